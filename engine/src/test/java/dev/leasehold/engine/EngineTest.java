@@ -198,6 +198,22 @@ class EngineTest {
         });
   }
 
+  /** The mount is lost, and an old lease file lies below the mount point. */
+  @Test
+  void aLeaseFileWithoutItsLockspaceIsRefusedInTheFirstMoment() throws Exception {
+    run(
+        () -> {
+          LeaseManager one = manager("kvm1");
+          format(one);
+          one.lockspaces().addLockspace(LS, AREA, 0, AutoHostId.ANY, N1);
+          LeaseSession web = one.session(HolderLabel.command("web"));
+          web.acquire(web1(HoldMode.EXCLUSIVE)).release();
+          storage.move(AREA, "/unmounted/LS");
+          assertThatThrownBy(() -> web.acquire(web1(HoldMode.EXCLUSIVE)))
+              .hasMessageContaining(AREA + " is not there any more");
+        });
+  }
+
   @Test
   void aLeaseOfALostLockspaceIsInvalidForGoodEvenAfterANewJoin() throws Exception {
     run(

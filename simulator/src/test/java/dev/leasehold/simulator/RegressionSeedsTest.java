@@ -65,6 +65,8 @@ class RegressionSeedsTest {
   @ParameterizedTest
   @CsvSource({
     "1449743476, '-vm-save'",
+    // An old file lay there already.
+    "1232275, '-vm-save'",
     // It was not known at first whether the file was made.
     "2697594502,"
         + " 'slow-io,failed-io,stuck-io,path-loss,drift,stubborn-guest,twin-name,cleanup,mount-loss'",

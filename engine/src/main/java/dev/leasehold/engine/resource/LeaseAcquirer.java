@@ -93,11 +93,10 @@ record LeaseAcquirer(
       throws LeaseException, FileChanging {
     LeaseFiles.Opened file = files.openOrMake(resource, request, wait);
     resource.opened(file.open());
-    if (file.born().isPresent()) {
-      resource.acquired(file.born().get(), context.clock().wallTime());
-      // Making it took a while: if the directory was unmounted meanwhile, it was made below.
-      resource.member().lookAtName();
-    } else {
+    file.born().ifPresent(hold -> resource.acquired(hold, context.clock().wallTime()));
+    // If the directory was unmounted, this file was found or made below: no other host sees it.
+    resource.member().lookAtName();
+    if (file.born().isEmpty()) {
       FormerOwner former = new FormerOwner(request, options, wait);
       PaxosHold hold = ballot(resource, file.open(), request, options, former);
       resource.acquired(hold, context.clock().wallTime());

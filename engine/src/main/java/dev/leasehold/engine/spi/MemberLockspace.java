@@ -75,8 +75,8 @@ public interface MemberLockspace extends ValidityCheck, HostViews {
   void ensureNamed() throws LeaseException;
 
   /**
-   * Looks at that now. To be asked where a lease has no file: perhaps all files were removed, and
-   * the lease is held.
+   * Looks at that now. To be asked before a lease file is made (perhaps all files were removed, and
+   * the lease is held), and after one was opened (perhaps it lies below a lost mount).
    *
    * @throws LeaseException as {@link #ensureNamed}; AIO_TIMEOUT if it cannot be seen
    */

@@ -142,7 +142,8 @@ public final class CHost implements Node {
             .allMatch(lease -> lease.holders.stream().noneMatch(Connection::alive))) {
           joined.disarm();
           joined.stop = true;
-          leases.clear();
+          // A release that goes on stays on its list, and keeps the next acquisition off (3.5).
+          leases.values().removeIf(lease -> lease.stage != Stage.REM);
           space = null;
           return;
         }
