@@ -11,6 +11,8 @@
 #   lab.sh define a|b NAME DISK...   define a tiny guest; DISK is path[:ro|:shared]
 #   lab.sh wait-boot a|b NAME        wait until the guest reacts to the power button
 #   lab.sh migrate a|b NAME [OPT...] live-migrate NAME to the other host
+#   lab.sh cut a|b                   a power cut: all its processes end at once
+#   lab.sh boot a|b                  boot it after that, with its own files
 #   lab.sh start-svc a|b SVC         start virtlockd | sanlock | libvirtd
 #   lab.sh stop-svc  a|b SVC [SIG]   stop it (default TERM), or just signal it
 #   lab.sh test-refuse  MODE[,MODE]  show that a second start is refused (up .. down)
@@ -35,6 +37,10 @@
 #   FILE_LOCKSPACE file_lockspace_dir in qemu-lockd.conf (default unset: direct);
 #                  /var/lib/libvirt/lockd is shared between the hosts
 #   EXTRA_LOCKD_CONF, EXTRA_SANLOCK_CONF  extra lines for the plugin config
+#   LEASEHOLD_CONF the lines of /etc/leasehold/leasehold.conf (default: no file)
+#   WDMD_FIRE      seconds: hosts have a watchdog that fires after so long (fakewdmd.py)
+#   LEASES_FS      a FUSE file system, called as PROGRAM BACKING MOUNTPOINT, through
+#                  which each host sees the lease directory (../faultfs)
 #   QEMU_NOLOCK    1 (default): guests run through a wrapper that adds
 #                  "locking":"off" to QEMU's file nodes, so that the lock manager
 #                  and not QEMU's own image locking refuses the second start
@@ -82,8 +88,9 @@ host_id()   { case $1 in a) echo 1;; *) echo 2;; esac; }
 
 mkhost() { # mkhost HOST MODE
     local h=$1 mode=$2 H=$LAB/$1 d
-    for d in etc/libvirt/qemu etc/sanlock var/lib/libvirt var/cache/libvirt var/log/libvirt; do mkdir -p "$H/$d"; done
+    for d in etc/leasehold etc/libvirt/qemu etc/sanlock var/lib/libvirt var/cache/libvirt var/log/libvirt; do mkdir -p "$H/$d"; done
     echo "$mode" > "$H/mode"
+    [ -z "${LEASEHOLD_CONF:-}" ] || echo "$LEASEHOLD_CONF" > "$H/etc/leasehold/leasehold.conf"
     # start from the packaged configuration, then replace what matters
     cp -a /etc/libvirt/. "$H/etc/libvirt/"
     rm -rf "$H/etc/libvirt/qemu" ; mkdir -p "$H/etc/libvirt/qemu"
@@ -145,6 +152,17 @@ boot() { # boot HOST : create the namespaces
     [ -e "$H/ready" ] || { cat "$H/init.log" >&2; die "host $h did not come up"; }
     # the child of unshare is PID 1 of the namespace
     pgrep -P "$(cat "$H/unshare.pid")" | head -1 > "$H/pid"
+    if [ -n "${LEASES_FS:-}" ]; then
+        svc_spawn "$h" leases "$LEASES_FS" "$SHARED/leases" /var/lib/libvirt/sanlock
+        wait_for "$h" leases 60 test -e /var/lib/libvirt/sanlock/.fault || die "no $LEASES_FS on $h"
+    fi
+    if [ -n "${WDMD_FIRE:-}" ]; then
+        svc_spawn "$h" wdmd python3 "$HERE/fakewdmd.py" "$WDMD_FIRE"
+        wait_for "$h" wdmd 60 grep -q "$LISTENS/wdmd.sock\$" /proc/net/unix || die "no watchdog on $h"
+    fi
+}
+start_locks() { # start_locks HOST
+    case $(mode_of "$1") in lockd) start_svc "$1" virtlockd ;; sanlock) start_svc "$1" sanlock ;; esac
 }
 
 svc_spawn() { # svc_spawn HOST NAME CMD... : background a foreground daemon
@@ -228,9 +246,7 @@ up() {
     chmod 755 "$LAB" "$SHARED" "$SHARED/images"
     mkhost a "$ma"; mkhost b "$mb"
     for h in a b; do boot $h; done
-    for h in a b; do
-        case $(mode_of $h) in lockd) start_svc $h virtlockd ;; sanlock) start_svc $h sanlock ;; esac
-    done
+    for h in a b; do start_locks $h; done
     # Both in parallel, because with sanlock each blocks for the lockspace join.
     # Host b waits until host a has created and initialised the lockspace file:
     # the plugin's own creation is racy (set LAB_RACE=1 to see it).
@@ -246,9 +262,9 @@ up() {
     echo "lab: up ($1), domain type $DOMTYPE"
 }
 
-down() {
+power_cut() { # power_cut HOST...
     local h i p pids=
-    for h in a b; do pids="$pids $(hostpid $h) $(cat "$LAB/$h/unshare.pid" 2>/dev/null)"; done
+    for h in "$@"; do pids="$pids $(hostpid $h) $(cat "$LAB/$h/unshare.pid" 2>/dev/null)"; done
     for p in $pids; do kill -KILL "$p" 2>/dev/null; done
     # the first process of a host is a zombie when all the others are gone
     for p in $pids; do
@@ -257,6 +273,10 @@ down() {
             sleep 0.1
         done
     done
+    for h in "$@"; do rm -f "$LAB/$h/pid" "$LAB/$h/unshare.pid"; done
+}
+down() {
+    power_cut a b
     [ -e "$LAB/.libvirt-lab" ] && rm -rf --one-file-system "$LAB"
     echo "lab: down"
 }
@@ -397,6 +417,8 @@ case $c in
 deps) deps ;;
 up) up "${1:?mode}" ;;
 down) down ;;
+cut) power_cut "$@" ;;
+boot) power_cut "$1"; boot "$1"; start_locks "$1"; start_svc "$1" libvirtd ;;
 on) on "$@" ;;
 virsh) virsh_on "$@" ;;
 define) define "$@" ;;

@@ -67,11 +67,11 @@ module Leasehold =
   let texts    = /disk_lease_dir|user|group/
 
   let own_bools   = bools | /protect_backing_files/
-  let own_numbers = numbers | /grace_period|watchdog_fire_timeout|min_hosts|max_hosts/
+  let own_numbers = numbers | /grace_period|watchdog_fire_timeout|min_hosts|max_hosts|restart_reserve/
   let own_texts   = texts
                   | /watchdog_device|host_name|sanlock_socket|virtlockd_socket/
                   | /libvirt_uri|fence_command|fence_hosts|notify_command/
-                  | /metrics_listen|metrics_names/
+                  | /metrics_listen|metrics_names|restart_first/
 
   let entry (e:lens) =
       entry_of own_bools bool e
@@ -79,6 +79,7 @@ module Leasehold =
     | entry_of /host_id/ (word /auto/) e
     | entry_of /lease_identity/ (word /path|canonical|device/) e
     | entry_of /lost_lease_action/ (word /guest|kill|poweroff|pause/) e
+    | entry_of /restart_guests/ (word /none|autostart|all/) e
     | entry_of /watchdog/ (word /auto|wdmd|device|none/) e
     | strings own_texts e
 

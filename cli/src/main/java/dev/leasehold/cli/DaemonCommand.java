@@ -22,9 +22,11 @@ import dev.leasehold.daemon.config.SanlockConf;
 import dev.leasehold.daemon.fence.FenceDoor;
 import dev.leasehold.daemon.http.HttpDoor;
 import dev.leasehold.daemon.http.ListenAddress;
+import dev.leasehold.daemon.restart.RestartDoor;
 import dev.leasehold.libvirt.conf.ConfException;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.disklease.DiskLeases;
 import dev.leasehold.sanlockcommand.ServiceOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -32,6 +34,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.UnaryOperator;
 
 /** {@code leasehold daemon}: serves every door. */
@@ -163,12 +166,31 @@ final class DaemonCommand implements Command {
     if (leases.sanlockSocket().isPresent()) {
       doors.add(SanlockDoor::new);
     }
+    // Before libvirt can ask for anything: it must not start marked guests by itself.
+    List<RestartDoor> restarts = new CopyOnWriteArrayList<>();
     if (leases.virtlockdSocket().isPresent()) {
-      doors.add(context -> new LibvirtDoor(context, leases));
+      if (leases.restarts().isOn()) {
+        doors.add(
+            context -> {
+              restarts.add(new RestartDoor(context, leases));
+              return restarts.getFirst();
+            });
+      }
+      doors.add(
+          context ->
+              new LibvirtDoor(
+                  context,
+                  leases,
+                  restarts.isEmpty() ? DiskLeases.Witness.NONE : restarts.getFirst().witness()));
     }
-    leases
-        .fenceCommand()
-        .ifPresent(command -> doors.add(context -> new FenceDoor(context, leases, command)));
+    if (leases.fenceCommand().isPresent()) {
+      doors.add(
+          context -> {
+            FenceDoor fence = new FenceDoor(context, leases, leases.fenceCommand().orElseThrow());
+            restarts.forEach(door -> door.fenceBy(fence::wanted));
+            return fence;
+          });
+    }
     Optional<String> listen = named.or(leases::metricsListen);
     if (listen.isPresent()) {
       try {

@@ -11,6 +11,7 @@ import dev.leasehold.cli.libvirt.VirtSanlockCleanup;
 import dev.leasehold.cli.verify.VerifyStorageCommand;
 import dev.leasehold.cli.view.EventsCommand;
 import dev.leasehold.cli.view.FencedCommand;
+import dev.leasehold.cli.view.GuestsCommand;
 import dev.leasehold.cli.view.HostsCommand;
 import dev.leasehold.cli.view.StatusCommand;
 import dev.leasehold.cli.view.TopCommand;
@@ -55,6 +56,7 @@ public final class Main {
         new WhyCommand(),
         new EventsCommand(),
         new HostsCommand(),
+        new GuestsCommand(),
         new FencedCommand(),
         new DumpCommand(),
         new TopCommand(),

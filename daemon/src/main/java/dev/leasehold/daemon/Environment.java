@@ -30,7 +30,7 @@ public record Environment(Path runDirectory, boolean privileged, Map<String, Str
   }
 
   /** What outlives a boot of this host: where it was, which host id it had. */
-  Path stateDirectory() {
+  public Path stateDirectory() {
     String named = variables.getOrDefault("LEASEHOLD_STATE_DIR", "");
     return named.startsWith("/") ? Path.of(named) : StateDirectory.path();
   }

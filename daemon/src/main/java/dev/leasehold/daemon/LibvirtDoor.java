@@ -63,7 +63,7 @@ public final class LibvirtDoor implements Door {
   private volatile boolean closed;
 
   /** Of this configuration, which has a socket. */
-  public LibvirtDoor(DaemonContext context, LeaseholdConfig config) {
+  public LibvirtDoor(DaemonContext context, LeaseholdConfig config, DiskLeases.Witness witness) {
     this.context = context;
     this.config = config;
     LinuxPorts ports = context.ports();
@@ -78,6 +78,7 @@ public final class LibvirtDoor implements Door {
                 context.environment().stateDirectory(),
                 DiskLeases.World.GUESTS),
             config,
+            witness,
             new LeaseLog(context));
   }
 

@@ -29,6 +29,7 @@ import dev.leasehold.libvirt.check.Finding.Topic;
 import dev.leasehold.libvirt.check.Surroundings;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.disklease.Obstacle;
+import dev.leasehold.libvirt.restart.Rehearsal;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.run.WatchdogFire;
 import java.time.Instant;
@@ -98,7 +99,12 @@ public final class CheckCommand implements Command {
             StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> hostId(leases));
     List<Finding> found = Doctor.examine(host, files, directory);
     List<Finding> findings =
-        Stream.of(endangered(leases, found), soon(WatchdogFire.of(files)), found.stream())
+        Stream.of(
+                endangered(leases, found),
+                soon(WatchdogFire.of(files)),
+                found.stream(),
+                Rehearsal.of(files.config(), StateDirectory.path(), HostPorts.clock().wallTime())
+                    .stream())
             .flatMap(some -> some)
             .map(finding -> accepted.contains(finding.topic()) ? finding.accepted() : finding)
             .toList();

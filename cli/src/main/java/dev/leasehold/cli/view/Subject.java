@@ -2,6 +2,7 @@
 package dev.leasehold.cli.view;
 
 import dev.leasehold.console.Briefly;
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
@@ -16,12 +17,18 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
+import dev.leasehold.libvirt.restart.GuestFiles;
+import dev.leasehold.libvirt.restart.GuestRecord;
+import dev.leasehold.libvirt.restart.GuestStore;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.run.local.LocalRuns;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -159,6 +166,46 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     return view.leases(true).stream()
         .filter(one -> defined.contains(one.name()) || one.lastNoteOf(operand).isPresent())
         .toList();
+  }
+
+  /** What hosts with {@code restart_guests} know of its last run; only root may read that. */
+  private Optional<GuestRecord> lastRun() {
+    if (isPath() || directory.isDefault()) {
+      return Optional.empty();
+    }
+    try {
+      Optional<UUID> uuid = GuestFiles.uuidOf(operand);
+      GuestStore store = new GuestStore(directory.path());
+      return uuid.isPresent()
+          ? store.record(uuid.get())
+          : store.records().stream().filter(record -> record.isCalled(operand)).findFirst();
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Where it lives, behind a semicolon; nothing if that is not known. */
+  String home(Instant now) {
+    return lastRun()
+        .map(GuestRecord::run)
+        .map(
+            run ->
+                "; it lives on host %s since %s"
+                    .formatted(Printable.line(run.host()), ClockTime.of(run.since(), now)))
+        .orElse("");
+  }
+
+  /** Why this host's daemon would refuse its definition, if it would. */
+  Optional<String> olderThanLastRun() {
+    List<KnownDisks.GuestDisk> disks =
+        KnownDisks.ofGuest(operand).orElse(List.of()).stream().filter(it -> !it.shared()).toList();
+    return lastRun()
+        .flatMap(
+            last ->
+                last.refusal(
+                    operand,
+                    disks.stream().map(KnownDisks.GuestDisk::path).toList(),
+                    disks.stream().flatMap(disk -> disk.below().stream()).toList()));
   }
 
   /** Whether a disk that is wanted has no lease yet. */

@@ -110,15 +110,16 @@ public final class WhoCommand implements Command {
     return new Answer(
         code,
         held.isEmpty()
-            ? idle(Printable.line(subject.operand()))
+            ? idle(subject)
             : held.stream()
                 .map(lease -> holders("disk " + Printable.line(lease.title()), lease, view))
                 .collect(Collectors.joining()));
   }
 
-  private static String idle(String guest) {
-    return "guest %s has no disk in use; \"leasehold why %s\" says why%n"
-        .formatted(guest, ShellWord.of(guest));
+  private static String idle(Subject subject) {
+    String guest = Printable.line(subject.operand());
+    return "guest %s has no disk in use%s; \"leasehold why %s\" says why%n"
+        .formatted(guest, subject.home(HostPorts.clock().wallTime()), ShellWord.of(guest));
   }
 
   private static ExitCode exitCode(Optional<LeaseLine> lease, View view) {
@@ -152,7 +153,7 @@ public final class WhoCommand implements Command {
       return subject.isPath()
           ? what + " does not exist here, and " + subject.nobody() + "\n"
           : subject.isDefinedGuest()
-              ? idle(name)
+              ? idle(subject)
               : "no guest and no disk here is called " + name + ": " + subject.nobody() + "\n";
     }
     return switch (view.state(lease.get())) {

@@ -107,7 +107,13 @@ public final class WhyCommand implements Command {
     }
     Instant now = HostPorts.clock().wallTime();
     String who = isGuest ? "guest " + Printable.line(subject.operand()) : subject.words();
-    Optional<NewerImage> newer = isGuest ? subject.newer(leases) : Optional.empty();
+    Optional<StatusVerdict> newer =
+        isGuest
+            ? subject
+                .olderThanLastRun()
+                .map(words -> StatusVerdict.critical(Printable.line(words), ""))
+                .or(() -> subject.newer(leases).map(image -> image.verdict(now)))
+            : Optional.empty();
     String start =
         isGuest && newer.isEmpty()
             ? "start it: virsh start " + ShellWord.of(Printable.line(subject.operand()))
@@ -141,7 +147,7 @@ public final class WhyCommand implements Command {
       LeaseStorage.full(view.directory().path())
           .ifPresent(full -> reasons.add(StatusVerdict.critical(full.words(), full.remedy())));
     }
-    newer.ifPresent(image -> reasons.addFirst(image.verdict(now)));
+    newer.ifPresent(reasons::addFirst);
     Optional<StatusVerdict> stopped = stopped(subject, view.host(), leases, now);
     if (!reasons.isEmpty()) {
       stopped.map(past -> StatusVerdict.ok(past.words(), "")).ifPresent(reasons::add);
@@ -151,7 +157,8 @@ public final class WhyCommand implements Command {
       return StatusVerdict.ok(stopped.get().words(), stopped.get().remedy());
     }
     if (isGuest) {
-      return StatusVerdict.ok(who + " can start: nobody keeps it from its disks", start)
+      return StatusVerdict.ok(
+              who + " can start: nobody keeps it from its disks" + subject.home(now), start)
           .with(here.level() == StatusVerdict.Level.OK ? List.of() : List.of(here));
     }
     return StatusVerdict.ok(

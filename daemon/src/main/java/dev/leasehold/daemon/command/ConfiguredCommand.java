@@ -1,6 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.command;
 
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.resource.AcquireOptions;
+import dev.leasehold.engine.resource.AcquireRequest;
+import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.DiskLocation;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.ondisk.LeaseException;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -103,9 +118,35 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
     return builder.start();
   }
 
-  /** Of the process. */
-  public int pid() {
-    return Math.toIntExact(process.pid());
+  /**
+   * Takes a lease of the lease directory for this process, so that one host at a time runs the
+   * command. It is given back with the end of the process.
+   *
+   * @param label who has it, for people
+   * @return false if somebody else has it
+   */
+  public boolean claims(LeaseManager manager, LeaseholdConfig config, String lease, String label)
+      throws LeaseException {
+    HolderId holder =
+        manager
+            .leases()
+            .register(Math.toIntExact(process.pid()), Lifetime.PROCESS, HolderLabel.command(label));
+    LeaseRequest request =
+        LeaseRequest.of(
+                ResourceLocation.of(
+                    ResourceId.of(LeaseholdConfig.LOCKSPACE, lease),
+                    DiskLocation.of(config.leasePath(lease))),
+                HoldMode.EXCLUSIVE)
+            .creating(config.creation());
+    AcquireRequest alone =
+        new AcquireRequest(List.of(request), AcquireOptions.DEFAULT.withoutWaiting());
+    if (manager.leases().acquire(holder, alone) instanceof AcquireResult.Refused(Refusal refusal)) {
+      if (!refusal.code().isInUse()) {
+        throw new LeaseException(refusal.code(), refusal.message());
+      }
+      return false;
+    }
+    return true;
   }
 
   /**

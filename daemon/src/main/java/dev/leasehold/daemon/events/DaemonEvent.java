@@ -42,6 +42,8 @@ public record DaemonEvent(
           process(lockspace, String.valueOf(facts.get("pid")));
       case LEASE_TAKEN_OVER, UNKNOWN_LEASE_FORMAT ->
           facts.containsKey("lease") ? lockspace + " lease " + facts.get("lease") : lockspace;
+      case GUEST_RESTARTED, GUEST_DOWN, GUEST_SETTLED -> "guest " + facts.get("uuid");
+      case AUTOSTART_SKIPPED -> "autostart " + facts.get("uuid");
       case NO_WATCHDOG, WATCHDOG_FOUND -> WATCHDOG;
       case CONFIGURATION_IGNORED, CONFIGURATION_USED -> "configuration " + facts.get("part");
       case RESET_COMING -> "reset";

@@ -363,6 +363,11 @@ public final class EventLog implements LeaseListener {
                                 "a lease was refused: " + refused.message())));
   }
 
+  /** Of a guest that {@code restart_guests} starts, or does not. */
+  public void guest(EventName name, Name lockspace, Map<String, Object> facts, String words) {
+    add(name, lockspace, facts, words);
+  }
+
   /** What comes of that, in words. */
   public static String words(LateWriter writer, Optional<String> reset) {
     return Facts.words(writer, reset);

@@ -54,6 +54,14 @@ public enum EventName {
   HOST_BACK(System.Logger.Level.WARNING, true),
   /** {@code fence_command} did not switch a host off. */
   FENCE_FAILED(System.Logger.Level.ERROR, false),
+  /** A guest that was lost with its host runs again, on this one. */
+  GUEST_RESTARTED(System.Logger.Level.WARNING, true),
+  /** Such a guest is down, and this host does not start it. */
+  GUEST_DOWN(System.Logger.Level.ERROR, false),
+  /** After that: somebody else has started it, or it is not to be started. */
+  GUEST_SETTLED(System.Logger.Level.WARNING, true),
+  /** A guest that is marked to start at boot was not started. */
+  AUTOSTART_SKIPPED(System.Logger.Level.WARNING, false),
   /** A lease of ours is one that a host which is gone never gave back. */
   LEASE_TAKEN_OVER(System.Logger.Level.INFO, false),
   /** A lease area was written by a version that is not known. */

@@ -9,21 +9,11 @@ import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
-import dev.leasehold.engine.holder.Lifetime;
-import dev.leasehold.engine.resource.AcquireOptions;
-import dev.leasehold.engine.resource.AcquireRequest;
-import dev.leasehold.engine.resource.AcquireResult;
-import dev.leasehold.engine.resource.DiskLocation;
-import dev.leasehold.engine.resource.LeaseRequest;
-import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.engine.resource.ResourceId;
-import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.engine.spi.StopSwitch;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.FencedHost;
-import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.OwnerWait;
@@ -238,7 +228,17 @@ public final class FenceDoor implements Door, LeaseListener {
         || who.name().equals(Claim.HOLDER)) {
       return; // another directory is not ours to know; and nobody wants a disk
     }
-    Member host = new Member(owner.leader().ownerId(), owner.leader().ownerGeneration());
+    wanted(
+        new Member(owner.leader().ownerId(), owner.leader().ownerGeneration()),
+        owner.untilBootNanos());
+  }
+
+  /**
+   * The disks of a host are wanted: it is switched off if it stays silent.
+   *
+   * @param until when they are free without that, by the boot-time clock
+   */
+  public void wanted(Member host, long until) {
     List<HostView> hosts = hosts();
     // Until the next look at the lockspace it may still be the host that had this id before.
     Optional<HostView> seen =
@@ -255,32 +255,13 @@ public final class FenceDoor implements Door, LeaseListener {
                 .orElseGet(() -> new SilentHost(host, seen.get().ownerName()));
         silent.put(host.hostId(), found);
       }
-      found.isWanted(seen.get(), hosts, owner.untilBootNanos());
+      found.isWanted(seen.get(), hosts, until);
     }
   }
 
   /** Only one host asks; the lease is given back with the end of the process. */
   private boolean mayAsk(ConfiguredCommand process) throws LeaseException {
-    HolderId holder =
-        manager
-            .leases()
-            .register(process.pid(), Lifetime.PROCESS, HolderLabel.command("fence_command"));
-    LeaseRequest request =
-        LeaseRequest.of(
-                ResourceLocation.of(
-                    new ResourceId(LOCKSPACE, CLAIM),
-                    DiskLocation.of(config.leasePath(CLAIM.toString()))),
-                HoldMode.EXCLUSIVE)
-            .creating(config.creation());
-    AcquireRequest alone =
-        new AcquireRequest(List.of(request), AcquireOptions.DEFAULT.withoutWaiting());
-    if (manager.leases().acquire(holder, alone) instanceof AcquireResult.Refused(Refusal refusal)) {
-      if (!refusal.code().isInUse()) {
-        throw new LeaseException(refusal.code(), refusal.message());
-      }
-      return false;
-    }
-    return true;
+    return process.claims(manager, config, CLAIM.toString(), "fence_command");
   }
 
   /** One generation of a host whose disks are wanted, and what was tried to switch it off. */

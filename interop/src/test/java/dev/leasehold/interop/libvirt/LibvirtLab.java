@@ -87,7 +87,12 @@ final class LibvirtLab implements AutoCloseable {
         leasehold(directory), PosixFilePermissions.fromString("rwxr-xr-x"));
   }
 
-  /** The command that runs ours. */
+  /** The command that runs ours, for a shell on a host. */
+  Path leasehold() {
+    return leasehold(directory);
+  }
+
+  /** The same, of a lab in that directory. */
   static Path leasehold(Path directory) {
     return directory.resolve("leasehold");
   }
@@ -110,6 +115,11 @@ final class LibvirtLab implements AutoCloseable {
     a.configure(settings, "a", leasehold(directory).toString());
     b.configure(settings, "b", leasehold(directory).toString());
     return up(directory, settings, a.mode() + "," + b.mode());
+  }
+
+  /** A lab with our daemon on both hosts and these settings of {@code lab.sh}, up. */
+  static LibvirtLab up(Map<String, String> settings) throws IOException {
+    return up(Files.createTempDirectory("lh"), settings, "lockd");
   }
 
   private static LibvirtLab up(Path directory, Map<String, String> settings, String modes)

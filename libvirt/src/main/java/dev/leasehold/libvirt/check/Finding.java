@@ -34,7 +34,8 @@ public record Finding(Level level, Topic topic, String words, String remedy) {
     LEASES,
     WATCHDOG,
     DAEMON,
-    LIBVIRT
+    LIBVIRT,
+    RESTARTS
   }
 
   static Finding ok(Topic topic, String words) {

@@ -182,7 +182,8 @@ public final class KnownDisks {
     }
   }
 
-  private static String unescaped(String xml) {
+  /** The text that libvirt's XML stands for. */
+  public static String unescaped(String xml) {
     return xml.replace("&lt;", "<")
         .replace("&gt;", ">")
         .replace("&quot;", "\"")

@@ -97,7 +97,11 @@ final class ConfigValues {
         words(Key.FENCE_HOSTS),
         text(Key.NOTIFY_COMMAND).filter(command -> !command.isBlank()),
         served(Key.METRICS_LISTEN, ""),
-        words(Key.METRICS_NAMES));
+        words(Key.METRICS_NAMES),
+        new RestartPolicy(
+            RestartPolicy.Which.valueOf(word(Key.RESTART_GUESTS, "none")),
+            words(Key.RESTART_FIRST),
+            number(Key.RESTART_RESERVE).orElse(RestartPolicy.USUAL.reserve())));
   }
 
   private int gracePeriod(int fire) throws ConfException {

@@ -35,6 +35,9 @@ public enum Key {
   LIBVIRT_URI(false, new KeyType.Text()),
   FENCE_COMMAND(false, new KeyType.Text()),
   FENCE_HOSTS(false, new KeyType.Text()),
+  RESTART_GUESTS(false, new KeyType.Choice(List.of("none", "autostart", "all"))),
+  RESTART_FIRST(false, new KeyType.Text()),
+  RESTART_RESERVE(false, new KeyType.Whole(0, 100_000_000)),
   NOTIFY_COMMAND(false, new KeyType.Text()),
   METRICS_LISTEN(false, new KeyType.Text()),
   METRICS_NAMES(false, new KeyType.Text());

@@ -41,6 +41,7 @@ import java.util.stream.Collectors;
  * @param notifyCommand tells people of events
  * @param metricsListen {@code HOST:PORT} or {@code unix:PATH}, empty: not served
  * @param metricsNames by which this host is called there, beside those it has by itself
+ * @param restarts which lost guests are started again
  */
 public record LeaseholdConfig(
     boolean autoDiskLeases,
@@ -67,7 +68,8 @@ public record LeaseholdConfig(
     List<String> fenceHosts,
     Optional<String> notifyCommand,
     Optional<String> metricsListen,
-    List<String> metricsNames) {
+    List<String> metricsNames,
+    RestartPolicy restarts) {
 
   /** Name of the lockspace, and of its file in the lease directory. */
   public static final String LOCKSPACE = "__LIBVIRT__DISKS__";

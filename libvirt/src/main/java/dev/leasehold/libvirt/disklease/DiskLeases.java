@@ -9,6 +9,7 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.naming.LeaseNaming;
+import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -40,6 +41,7 @@ public final class DiskLeases implements AutoCloseable {
   private final GuestHolders holders;
   private final OldMemory memory;
   private final World world;
+  private final Witness witness;
   private final Log log;
   private volatile boolean closed;
 
@@ -64,8 +66,22 @@ public final class DiskLeases implements AutoCloseable {
     public static final Path GUESTS = ConfigFiles.RUNNING_GUESTS;
   }
 
+  /** Hears of each disk that a guest is to have for itself, while libvirt waits. May block. */
+  public interface Witness {
+    /** Nobody. */
+    Witness NONE = new Witness() {};
+
+    /** Before its lease is asked for; a failure is the refusal. */
+    default void asks(Guest guest) throws LeaseFailure {}
+
+    /** The lease is granted, and the guest does not know it yet; a failure takes it back. */
+    default void got(Guest guest, String disk) throws LeaseFailure {}
+  }
+
   /** Leases in the configured directory; nothing happens before {@link #start}. */
-  public DiskLeases(LeaseManager manager, World world, LeaseholdConfig config, Log log) {
+  public DiskLeases(
+      LeaseManager manager, World world, LeaseholdConfig config, Witness witness, Log log) {
+    this.witness = witness;
     this.manager = manager;
     this.config = config;
     this.world = world;
@@ -121,8 +137,17 @@ public final class DiskLeases implements AutoCloseable {
    */
   public void acquire(Guest guest, Wanted wanted, Asks asks) throws LeaseFailure {
     asks.add(wanted.key());
+    // libvirt ends a guest that is refused what it has already, at a reboot.
+    Optional<String> witnessed =
+        config.restarts().isOn()
+                && config.autoDiskLeases()
+                && wanted instanceof Wanted.Disk disk
+                && !disk.shared()
+                && holders.find(guest).filter(holder -> holder.hasAlone(wanted.key())).isEmpty()
+            ? Optional.of(disk.path())
+            : Optional.empty();
     try {
-      acquireAsked(guest, wanted, asks);
+      acquireAsked(guest, wanted, asks, witnessed.isPresent());
     } catch (LeaseFailure e) {
       if (holders.find(guest).filter(holder -> holder.confirm(wanted, asks)).isPresent()) {
         log.warn("%s keeps %s as it has it: %s".formatted(guest, wanted.described(), e.words()));
@@ -131,9 +156,25 @@ public final class DiskLeases implements AutoCloseable {
       asks.refused(wanted.key());
       throw e;
     }
+    if (witnessed.isPresent()) {
+      tellWitness(guest, wanted, witnessed.get());
+    }
   }
 
-  private void acquireAsked(Guest guest, Wanted wanted, Asks asks) throws LeaseFailure {
+  private void tellWitness(Guest guest, Wanted wanted, String disk) throws LeaseFailure {
+    try {
+      files.run("the record of " + guest, () -> witness.got(guest, disk));
+      manager.lockspaces().ensureValid(Name.of(LeaseholdConfig.LOCKSPACE)); // that took time
+    } catch (LeaseFailure | LeaseException e) {
+      boolean _ = release(guest, wanted.key());
+      throw e instanceof LeaseFailure told
+          ? told
+          : LeaseFailure.unavailable(wanted.described() + ": " + e.getMessage());
+    }
+  }
+
+  private void acquireAsked(Guest guest, Wanted wanted, Asks asks, boolean witnessed)
+      throws LeaseFailure {
     GuestHolder holder = holders.of(guest);
     Optional<GuestStatus> status = GuestStatus.read(world.guests(), guest);
     List<Need> needs = files.get(wanted.described(), () -> planner.needs(wanted, status));
@@ -142,6 +183,9 @@ public final class DiskLeases implements AutoCloseable {
       return;
     }
     awaitLockspaces(wanted);
+    if (witnessed) {
+      files.run("the record of " + guest, () -> witness.asks(guest));
+    }
     try {
       holder.acquire(
           wanted,

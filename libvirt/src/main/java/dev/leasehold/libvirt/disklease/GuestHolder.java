@@ -168,6 +168,13 @@ final class GuestHolder {
     return wants.containsKey(key);
   }
 
+  /** Whether it has this for itself now; false also if that is not known yet. */
+  boolean hasAlone(Wanted.Key key) {
+    return Optional.ofNullable(wants.get(key))
+        .flatMap(entry -> manager.leases().modeOf(id, entry.needs().getFirst().id()))
+        .equals(Optional.of(HoldMode.EXCLUSIVE));
+  }
+
   /** Where its process gets its memory from, which is older than the process. */
   void restoredFrom(Optional<SavedMemory> file) {
     turn.lock();

@@ -74,6 +74,23 @@ public final class TimedCalls {
     }
   }
 
+  /** Work with files that gives nothing. */
+  @FunctionalInterface
+  interface Work {
+    void run() throws LeaseFailure;
+  }
+
+  /** As {@link #get}. */
+  void run(String what, Work work) throws LeaseFailure {
+    boolean _ =
+        get(
+            what,
+            () -> {
+              work.run();
+              return true;
+            });
+  }
+
   private <T> FutureTask<T> begun(String what, Look<T> look) throws LeaseFailure {
     FutureTask<T> task =
         new FutureTask<>(

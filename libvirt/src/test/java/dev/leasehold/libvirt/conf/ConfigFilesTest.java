@@ -57,7 +57,8 @@ class ConfigFilesTest {
                 List.of(),
                 Optional.empty(),
                 Optional.empty(),
-                List.of()));
+                List.of(),
+                new RestartPolicy(RestartPolicy.Which.NONE, List.of(), 1024)));
   }
 
   @Test
@@ -87,6 +88,7 @@ class ConfigFilesTest {
             sanlock_socket = ""; virtlockd_socket = "/v"; libvirt_uri = "x:///"
             fence_command = "off $LEASEHOLD_HOST"; notify_command = 'mail "$LEASEHOLD_TEXT"'
             fence_hosts = "kvm* db1"
+            restart_guests = "autostart"; restart_first = "dns db*"; restart_reserve = 0
             metrics_listen = "[::1]:9600"; metrics_names = "kvm1 kvm1.example"
             """);
     assertThat(config)
@@ -116,7 +118,8 @@ class ConfigFilesTest {
                 List.of("kvm*", "db1"),
                 Optional.of("mail \"$LEASEHOLD_TEXT\""),
                 Optional.of("[::1]:9600"),
-                List.of("kvm1", "kvm1.example")));
+                List.of("kvm1", "kvm1.example"),
+                new RestartPolicy(RestartPolicy.Which.AUTOSTART, List.of("dns", "db*"), 0)));
     assertThat(config.fileMode()).isEqualTo(0660);
     assertThat(config("").fileMode()).isEqualTo(0600);
   }

@@ -8,6 +8,7 @@ import dev.leasehold.engine.LeaseJournal;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.LostLeaseAction;
+import dev.leasehold.libvirt.conf.RestartPolicy;
 import dev.leasehold.libvirt.conf.WatchdogChoice;
 import dev.leasehold.libvirt.disklease.DiskLeases;
 import dev.leasehold.libvirt.naming.LeaseIdentity;
@@ -89,7 +90,12 @@ final class TestDoor implements AutoCloseable {
 
   /** For a daemon that goes on with another configuration. */
   DiskLeases leases(LeaseholdConfig config) {
-    return new DiskLeases(manager, world, config, (level, line) -> log.add(level + " " + line));
+    return new DiskLeases(
+        manager,
+        world,
+        config,
+        DiskLeases.Witness.NONE,
+        (level, line) -> log.add(level + " " + line));
   }
 
   static LeaseholdConfig config(Path leaseDirectory, Setting setting) {
@@ -118,7 +124,8 @@ final class TestDoor implements AutoCloseable {
         List.of(),
         Optional.empty(),
         Optional.empty(),
-        List.of());
+        List.of(),
+        RestartPolicy.USUAL);
   }
 
   /** A process that stands for a guest's; it is gone with the door. */

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.console.json.Json;
+import dev.leasehold.console.json.JsonWriter;
+import dev.leasehold.libvirt.conf.ConfException;
+import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.restart.GuestFiles;
+import dev.leasehold.libvirt.restart.GuestRecord;
+import dev.leasehold.libvirt.restart.GuestStore;
+import dev.leasehold.libvirt.restart.ThisMachine;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/** {@code leasehold guests}. */
+public final class GuestsCommand implements Command {
+  private static final long LONGEST_PAUSE = 366L * 86_400;
+
+  @Override
+  public CommandSpec spec() {
+    return new CommandSpec(
+        "guests",
+        "show where guests live; pause their restarts, or forget one",
+        List.of(
+            "With restart_guests in leasehold.conf, the definition of each guest is kept beside"
+                + " the leases, and the guests of a dead host are started on the others. This shows"
+                + " the host that each one ran on last; whether it runs now says \"leasehold who\"."
+                + " GUEST is a name or a UUID. Needs root."),
+        List.of(
+            Option.value(
+                "pause",
+                "TIME",
+                "No restarts for so long, as in 30m or 2h; 0 ends a pause. Of GUEST; without it,"
+                    + " none of this host's guests elsewhere, and none on this host."),
+            Option.flag(
+                "forget",
+                "Remove what is kept of GUEST, until it runs again: it is not started by itself,"
+                    + " and no definition of it is refused as older."),
+            Option.flag("xml", "Print the definition that GUEST ran with last, for virsh define."),
+            ViewOptions.JSON),
+        List.of("[GUEST]"),
+        Optional.empty(),
+        List.of(
+            new CommandSpec.Example("leasehold guests", "Shows where each guest lives."),
+            new CommandSpec.Example(
+                "leasehold guests --pause 2h", "Before work on this host: no restarts for now."),
+            new CommandSpec.Example(
+                "leasehold guests web1 --xml | virsh define /dev/stdin",
+                "Gives this host the newest definition of web1.")));
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+    List<String> asked =
+        List.of("pause", "forget", "xml", "json").stream().filter(arguments::flag).toList();
+    if (asked.size() > 1) {
+      throw new UsageException("give only one of --" + String.join(", --", asked));
+    }
+    try {
+      LeaseholdConfig config = ConfigFiles.readUsual().config();
+      try {
+        carryOut(arguments, config, terminal);
+      } catch (IOException e) {
+        throw new Failure(
+            ExitCode.IO_ERROR,
+            "the guests in %s: %s%nRun this as root, with the lease directory mounted."
+                .formatted(config.diskLeaseDir(), Reason.of(e)),
+            e);
+      }
+    } catch (ConfException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+    return ExitCode.OK.number();
+  }
+
+  private static void carryOut(Arguments arguments, LeaseholdConfig config, Terminal terminal)
+      throws IOException, UsageException, Failure {
+    GuestStore store = new GuestStore(config.diskLeaseDir());
+    Instant now = HostPorts.clock().wallTime();
+    Optional<String> name = arguments.operands().stream().findFirst();
+    List<GuestRecord> guests =
+        store.records().stream()
+            .filter(guest -> name.isEmpty() || guest.isCalled(name.get()))
+            .sorted(Comparator.comparing(guest -> guest.guest().name()))
+            .toList();
+    if (name.isPresent() && guests.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "nothing is kept of a guest %s in %s%n\"leasehold guests\" shows those that are known."
+              .formatted(Printable.line(name.get()), config.diskLeaseDir()));
+    }
+    if (arguments.flag("pause")) {
+      Instant until = now.plusSeconds(arguments.seconds("pause", 0, LONGEST_PAUSE).orElseThrow());
+      store.pause(
+          name.isPresent()
+              ? one(name, guests).uuid().toString()
+              : ThisMachine.of(StateDirectory.path(), config).id(),
+          until.equals(now) ? Instant.EPOCH : until); // over by every host's clock
+      terminal.print(
+          "restarts %s %s%n"
+              .formatted(
+                  name.map(it -> "of guest " + Printable.line(it)).orElse("from and on this host"),
+                  until.equals(now)
+                      ? "are not paused any more"
+                      : "are paused until " + ClockTime.of(until, now)));
+    } else if (arguments.flag("forget")) {
+      store.forget(one(name, guests).uuid());
+      terminal.print("guest " + Printable.line(name.orElseThrow()) + " is forgotten\n");
+    } else if (arguments.flag("xml")) {
+      Map<String, byte[]> parts =
+          store
+              .kept(one(name, guests).uuid())
+              .orElseThrow(() -> new IOException("its definition is damaged"))
+              .definition();
+      terminal.print(
+          new String(parts.getOrDefault(GuestFiles.RUNNING, new byte[0]), StandardCharsets.UTF_8));
+    } else {
+      list(guests, store, config, arguments.flag("json"), terminal);
+    }
+  }
+
+  private static GuestRecord one(Optional<String> name, List<GuestRecord> guests)
+      throws UsageException {
+    if (name.isEmpty()) {
+      throw new UsageException("GUEST is missing: which one is meant?");
+    }
+    if (guests.size() > 1) {
+      throw new UsageException(
+          guests.stream()
+              .map(it -> "\n  " + it.uuid() + "  on host " + Printable.line(it.run().host()))
+              .collect(
+                  Collectors.joining("", "several guests have that name; give the UUID:", "")));
+    }
+    return guests.getFirst();
+  }
+
+  private static void list(
+      List<GuestRecord> guests,
+      GuestStore store,
+      LeaseholdConfig config,
+      boolean json,
+      Terminal terminal)
+      throws IOException {
+    Instant now = HostPorts.clock().wallTime();
+    Table table = new Table("GUEST", "HOST", "SINCE", "IF THAT HOST DIES");
+    List<Json> all = new ArrayList<>();
+    for (GuestRecord guest : guests) {
+      GuestRecord.Run run = guest.run();
+      Optional<Instant> paused = store.pausedUntil(now, guest.uuid().toString(), run.machine());
+      table.row(
+          guest.guest().name(),
+          run.host(),
+          ClockTime.of(run.since(), now),
+          paused.map(until -> "paused until " + ClockTime.of(until, now)).orElse(fate(guest)));
+      all.add(
+          new Json.Members()
+              .put("guest", guest.guest().name())
+              .put("uuid", guest.uuid().toString())
+              .put("host", run.host())
+              .put("since", run.since().toString())
+              .put("wanted", guest.guest().wanted())
+              .put("restarts", Json.array(guest.restarts(), at -> new Json.Text(at.toString())))
+              .putText("paused_until", paused.map(Instant::toString)));
+    }
+    if (json) {
+      Json answer =
+          new Json.Members()
+              .put("lease_dir", config.diskLeaseDir())
+              .put("guests", new Json.Array(all));
+      terminal.print(JsonWriter.render(answer) + "\n");
+    } else if (guests.isEmpty()) {
+      terminal.tell(
+          "no guest is known in %s%s%n"
+              .formatted(
+                  config.diskLeaseDir(),
+                  config.restarts().isOn() ? "" : "; set restart_guests in leasehold.conf"));
+    } else {
+      terminal.tell(table.render());
+    }
+  }
+
+  private static String fate(GuestRecord guest) {
+    if (!guest.guest().wanted()) {
+      return "stays down: not marked";
+    }
+    if (!guest.guest().bound().isEmpty()) {
+      return "waits for it: has " + guest.guest().bound();
+    }
+    return guest.run().watchdog() ? "is restarted if it ran" : "waits until it is said to be off";
+  }
+}

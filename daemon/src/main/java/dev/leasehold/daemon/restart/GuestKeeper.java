@@ -1,0 +1,319 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.restart;
+
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.disklease.DiskLeases;
+import dev.leasehold.libvirt.disklease.Guest;
+import dev.leasehold.libvirt.disklease.LeaseFailure;
+import dev.leasehold.libvirt.restart.GuestFiles;
+import dev.leasehold.libvirt.restart.GuestRecord;
+import dev.leasehold.libvirt.restart.GuestRecord.Held;
+import dev.leasehold.libvirt.restart.GuestRecord.Run;
+import dev.leasehold.libvirt.restart.GuestRecord.Traits;
+import dev.leasehold.libvirt.restart.GuestStore;
+import dev.leasehold.libvirt.restart.Restarter;
+import dev.leasehold.libvirt.restart.ThisMachine;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+
+/**
+ * Keeps the records of this host's guests up to date, and refuses a start by a definition that is
+ * older than the record. A record names a lease before the guest is told that it has it, so no
+ * guest writes to a disk that its record does not know. Thread-safe; blocks on storage.
+ */
+final class GuestKeeper implements DiskLeases.Witness {
+  /** So often a record is read again: a late write of another host may have replaced it. */
+  private static final Duration CHECK = Duration.ofSeconds(20);
+
+  private final DaemonContext context;
+  private final LeaseholdConfig config;
+  private final GuestStore store;
+  private final ThisMachine machine;
+  private final LocalGuests local;
+  private final Map<UUID, Object> locks = new ConcurrentHashMap<>();
+
+  /** The records by which this host is starting lost guests. */
+  private final Map<UUID, GuestRecord> begun = new ConcurrentHashMap<>();
+
+  /** Why the record of a guest could not be written. */
+  private final Map<UUID, String> faults = new ConcurrentHashMap<>();
+
+  /** Of {@link #follow} alone. */
+  private final Map<UUID, Followed> followed = new HashMap<>();
+
+  private record Followed(List<Object> version, Optional<GuestRecord> record, long at) {}
+
+  GuestKeeper(
+      DaemonContext context,
+      LeaseholdConfig config,
+      GuestStore store,
+      ThisMachine machine,
+      LocalGuests local) {
+    this.context = context;
+    this.config = config;
+    this.store = store;
+    this.machine = machine;
+    this.local = local;
+  }
+
+  // ---- while libvirt waits for a lease ----
+
+  @Override
+  public void asks(Guest guest) throws LeaseFailure {
+    Optional<GuestFiles> files = files(guest).filter(it -> !it.migrates());
+    Optional<GuestRecord> last;
+    try {
+      last = files.isEmpty() ? Optional.empty() : store.record(guest.uuid());
+    } catch (GuestStore.Untrusted e) {
+      return; // no host believes what is there
+    } catch (IOException e) {
+      throw LeaseFailure.unavailable(
+          "what guest %s ran with last cannot be read in %s: %s; look at the storage"
+              .formatted(guest.name(), config.diskLeaseDir(), Reason.of(e)));
+    }
+    if (last.isEmpty() || isOf(last.get(), guest.pid())) {
+      return;
+    }
+    Optional<String> older =
+        last.get().refusal(guest.name(), files.orElseThrow().disks(), files.get().below());
+    if (older.isPresent()) {
+      throw LeaseFailure.unavailable(older.get());
+    }
+  }
+
+  @Override
+  public void got(Guest guest, String disk) throws LeaseFailure {
+    Optional<GuestRecord> restart = Optional.ofNullable(begun.get(guest.uuid()));
+    if (restart.isPresent() && !Restarter.follows(restart.get(), held(leases(), guest.pid()))) {
+      begun.remove(guest.uuid());
+      throw LeaseFailure.unavailable(
+          "somebody else has had disk %s since guest %s was lost; start it by hand if it is to run"
+              .formatted(disk, guest.name()));
+    }
+    try {
+      if (keep(guest).filter(record -> isOf(record, guest.pid())).isPresent()) {
+        begun.remove(guest.uuid());
+      }
+    } catch (GuestStore.Untrusted e) {
+      fault(guest, e);
+    } catch (IOException e) {
+      fault(guest, e);
+      withdraw(guest, disk, e);
+    }
+  }
+
+  /** A guest may run without a record, but not with one by which another host would start it. */
+  private void withdraw(Guest guest, String disk, IOException why) throws LeaseFailure {
+    try {
+      synchronized (lock(guest.uuid())) {
+        if (store
+            .record(guest.uuid())
+            .filter(record -> isOf(record, guest.pid()) || record.starter().isPresent())
+            .isPresent()) {
+          store.forget(guest.uuid());
+        }
+      }
+    } catch (IOException e) {
+      throw LeaseFailure.unavailable(
+          "disk %s cannot be noted for the other hosts in %s: %s; look at the storage"
+              .formatted(disk, config.diskLeaseDir(), Reason.of(why)));
+    }
+  }
+
+  // ---- later ----
+
+  /** Writes the records that have changed. By one thread, about once a second. */
+  void follow() {
+    List<GuestFiles> guests = local.look();
+    Set<UUID> all = guests.stream().map(GuestFiles::uuid).collect(Collectors.toSet());
+    followed.keySet().retainAll(all);
+    faults.keySet().retainAll(all);
+    List<LeaseSnapshot> leases = leases();
+    for (GuestFiles files : guests) {
+      Guest guest = new Guest(files.uuid(), files.name(), files.pid());
+      List<Object> version =
+          List.of(files.version(), held(leases, guest.pid()), context.watchdog().protects());
+      long now = context.ports().clock().bootNanos();
+      Optional<Followed> same =
+          Optional.ofNullable(followed.get(guest.uuid()))
+              .filter(it -> it.version().equals(version));
+      if (same.isPresent() && now - same.get().at() < CHECK.toNanos()) {
+        continue;
+      }
+      Optional<GuestRecord> record = Optional.empty();
+      try {
+        record = store.record(guest.uuid());
+        if (record.isEmpty() || !record.equals(same.flatMap(Followed::record))) {
+          record = keep(guest);
+        }
+      } catch (IOException e) {
+        record = Optional.empty();
+        fault(guest, e);
+      }
+      followed.put(guest.uuid(), new Followed(version, record, now));
+    }
+  }
+
+  /** Returns the record that the guest has afterwards. */
+  private Optional<GuestRecord> keep(Guest guest) throws IOException {
+    synchronized (lock(guest.uuid())) {
+      Optional<GuestRecord> before = store.record(guest.uuid());
+      Optional<GuestFiles> found = files(guest);
+      Optional<Member> me = member();
+      if (found.isEmpty() || me.isEmpty()) {
+        return before;
+      }
+      GuestFiles files = found.get();
+      List<Held> leases = held(leases(), guest.pid());
+      boolean hasAll =
+          !leases.isEmpty() && leases.stream().map(Held::disk).toList().containsAll(files.disks());
+      Optional<GuestRecord> own = before.filter(record -> isOf(record, guest.pid()));
+      Optional<GuestRecord> sameDisks = own.filter(it -> it.guest().disks().equals(files.disks()));
+      // Without its leases a guest may be somebody else's. But a paused one can get a snapshot.
+      if (!hasAll && (own.isEmpty() || sameDisks.isPresent() || files.migrates())) {
+        return before;
+      }
+      Map<String, byte[]> definition = files.definition();
+      Instant now = context.ports().clock().wallTime();
+      GuestRecord record =
+          new GuestRecord(
+              traits(files, definition),
+              new Run(
+                  machine.id(),
+                  machine.name(),
+                  hasAll ? me.get() : own.orElseThrow().run().member(),
+                  context.watchdog().protects(),
+                  guest.pid(),
+                  before
+                      .map(GuestRecord::run)
+                      .filter(run -> run.machine().equals(machine.id()))
+                      .map(Run::since)
+                      .orElse(now),
+                  sameDisks.map(it -> it.run().noted()).orElse(now)),
+              hasAll ? leases : own.orElseThrow().leases(),
+              before.map(GuestRecord::restarts).orElse(List.of()),
+              Optional.empty());
+      if (!before.equals(Optional.of(record))) {
+        if (hasAll) {
+          local.runs(files);
+        }
+        store.keep(record, definition);
+      }
+      faults.remove(guest.uuid());
+      return Optional.of(record);
+    }
+  }
+
+  private Traits traits(GuestFiles files, Map<String, byte[]> definition) {
+    return new Traits(
+        files.uuid(),
+        files.name(),
+        config.restarts().wants(files.autostart()),
+        files.autostart(),
+        files.memory(),
+        files.disks(),
+        files.below(),
+        files.bound(config.diskLeaseDir()),
+        GuestStore.digest(definition));
+  }
+
+  /** See {@link Restarter.Site#replace}. */
+  boolean replace(GuestRecord before, GuestRecord after) throws IOException {
+    synchronized (lock(before.uuid())) {
+      Optional<GuestStore.Kept> kept = store.kept(before.uuid());
+      if (kept.isEmpty() && store.record(before.uuid()).isPresent()) {
+        throw new IOException("its kept definition is damaged; start it by hand");
+      }
+      if (kept.filter(it -> it.record().equals(before)).isEmpty()) {
+        return false;
+      }
+      store.keep(after, kept.get().definition());
+      return true;
+    }
+  }
+
+  /** The next start of this guest is that of a lost one, by this record. */
+  void expect(GuestRecord record) {
+    begun.put(record.uuid(), record);
+  }
+
+  /** libvirt has answered. */
+  void expectNoMore(GuestRecord record) {
+    begun.remove(record.uuid(), record);
+  }
+
+  /** Which guests would not run again, because their records are missing. */
+  List<String> troubles() {
+    return faults.values().stream().sorted().limit(1).toList();
+  }
+
+  private void fault(Guest guest, IOException why) {
+    String words =
+        "guest %s would not run again if this host died: its definition cannot be kept in %s: %s"
+            .formatted(guest.name(), config.diskLeaseDir(), Reason.of(why));
+    if (!words.equals(faults.put(guest.uuid(), words))) {
+      context.log().warn(words);
+    }
+  }
+
+  private Object lock(UUID guest) {
+    return locks.computeIfAbsent(guest, _ -> new Object());
+  }
+
+  private static Optional<GuestFiles> files(Guest guest) {
+    return GuestFiles.of(guest.name())
+        .filter(files -> files.uuid().equals(guest.uuid()) && files.pid() == guest.pid());
+  }
+
+  private boolean isOf(GuestRecord record, int pid) {
+    return record.run().machine().equals(machine.id()) && record.run().pid() == pid;
+  }
+
+  /** What this host is in the lease directory, while its leases there are good. */
+  Optional<Member> member() {
+    try {
+      context.manager().lockspaces().ensureValid(RestartDoor.LOCKSPACE);
+      return context
+          .manager()
+          .lockspaces()
+          .find(RestartDoor.LOCKSPACE)
+          .filter(space -> !space.missing())
+          .map(space -> new Member(space.spec().hostId(), space.generation()));
+    } catch (LeaseException e) {
+      return Optional.empty();
+    }
+  }
+
+  private List<LeaseSnapshot> leases() {
+    return context.manager().leases().snapshot().leases();
+  }
+
+  private static List<Held> held(List<LeaseSnapshot> leases, int pid) {
+    return leases.stream()
+        .filter(lease -> lease.mode() == HoldMode.EXCLUSIVE && lease.granted())
+        .filter(lease -> lease.holders().stream().anyMatch(share -> share.pid() == pid))
+        .filter(lease -> lease.where().id().lockspace().sameName(RestartDoor.LOCKSPACE))
+        .flatMap(
+            lease ->
+                lease.diskPath().stream()
+                    .map(disk -> new Held(lease.where().id().resource() + "", disk, lease.lver())))
+        .sorted(Comparator.comparing(Held::name))
+        .toList();
+  }
+}

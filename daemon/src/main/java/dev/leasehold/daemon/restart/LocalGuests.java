@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.restart;
+
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.restart.GuestFiles;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * The guests that have a process on this host, and which of them have ended on purpose. While the
+ * storage is away a guest cannot give its leases back, and looks lost to everybody else. It reads
+ * and writes this host's own files only, so it goes on then. Thread-safe.
+ */
+final class LocalGuests {
+  private final DaemonContext context;
+
+  /** Has a file for each process that has ended, unless that was for its leases. */
+  private final Path ended;
+
+  private final Map<String, Seen> guests = new HashMap<>();
+
+  /** Processes that outlived the loss of their leases, as a paused guest does. */
+  private final Set<Integer> spared = new HashSet<>();
+
+  private record Seen(GuestFiles guest, Optional<Instant> noted) {}
+
+  LocalGuests(DaemonContext context, Path ended) {
+    this.context = context;
+    this.ended = ended;
+  }
+
+  /** Looks now, and returns those that there are. */
+  synchronized List<GuestFiles> look() {
+    for (Seen seen : List.copyOf(guests.values())) {
+      if (!seen.guest().lives()) {
+        guests.remove(seen.guest().name());
+        hasEnded(seen.guest());
+      }
+    }
+    for (String name : GuestFiles.names(ConfigFiles.RUNNING_GUESTS)) {
+      Optional<Instant> noted = GuestFiles.noted(name);
+      if (!guests.containsKey(name) || !guests.get(name).noted().equals(noted)) {
+        GuestFiles.of(name).ifPresent(guest -> guests.put(name, new Seen(guest, noted)));
+      }
+    }
+    List<GuestFiles> all = guests.values().stream().map(Seen::guest).toList();
+    for (GuestFiles guest : all) {
+      if (guest.paused() && wasToldToStop(guest) && !hasLeases(guest) && spared.add(guest.pid())) {
+        context.log().info("guest " + guest.name() + " stays paused until it has leases again");
+      }
+    }
+    return all;
+  }
+
+  private boolean hasLeases(GuestFiles guest) {
+    return context.manager().leases().snapshot().holdersOf(_ -> true).stream()
+        .anyMatch(holder -> holder.process().pid() == guest.pid());
+  }
+
+  private boolean wasToldToStop(GuestFiles guest) {
+    return context.restart().losses().stream()
+        .flatMap(loss -> loss.holders().stream())
+        .anyMatch(holder -> holder.process().pid() == guest.pid());
+  }
+
+  private void hasEnded(GuestFiles guest) {
+    if (spared.remove(guest.pid()) || !wasToldToStop(guest)) {
+      try {
+        Files.createDirectories(ended);
+        Files.writeString(
+            mark(guest.uuid(), guest.pid()),
+            "\n",
+            StandardOpenOption.CREATE,
+            StandardOpenOption.SYNC);
+      } catch (IOException e) {
+        context
+            .log()
+            .warn(ended + ": the end of " + guest.name() + " is not noted: " + Reason.of(e));
+      }
+    }
+  }
+
+  private Path mark(UUID guest, int pid) {
+    return ended.resolve(guest + "." + pid);
+  }
+
+  /** Whether that process of a guest has ended, and not because its leases were lost. */
+  boolean endedOnPurpose(UUID guest, int pid) {
+    var _ = look();
+    return Files.exists(mark(guest, pid));
+  }
+
+  /** The guest has leases again: what has become of it before does not count any more. */
+  synchronized void runs(GuestFiles guest) throws IOException {
+    spared.remove(guest.pid());
+    guests.put(guest.name(), new Seen(guest, Optional.empty()));
+    if (Files.isDirectory(ended)) {
+      try (var marks = Files.newDirectoryStream(ended, guest.uuid() + ".*")) {
+        for (Path mark : marks) {
+          Files.delete(mark);
+        }
+      }
+    }
+  }
+}

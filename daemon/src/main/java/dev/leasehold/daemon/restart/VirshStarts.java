@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.restart;
+
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.command.ConfiguredCommand;
+import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
+import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.restart.GuestFiles;
+import dev.leasehold.libvirt.restart.GuestRecord;
+import dev.leasehold.libvirt.restart.GuestStore;
+import dev.leasehold.linux.SystemProgram;
+import dev.leasehold.ondisk.ShellWord;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Starts guests with {@code virsh}, as an administrator does. What it replaces of this host's own
+ * definitions and UEFI variables it puts aside first.
+ *
+ * @param directory for root alone, on this host's own disk
+ * @param calledOff whether the daemon ends
+ */
+record VirshStarts(
+    DaemonContext context, LeaseholdConfig config, Path directory, BooleanSupplier calledOff) {
+
+  /** A start may wait for a lease, and libvirt may be starting itself. */
+  private static final long MOST_SECONDS = 600;
+
+  private static final String VIRSH =
+      """
+      v() { virsh -q -c "$LEASEHOLD_URI" "$@"; }
+      for try in $(seq 60); do v uri >/dev/null 2>&1 && break; sleep 1; done
+      """;
+
+  /** {@code create}, not {@code start}: that would restore a saved memory which lies here. */
+  private static final String RESTART =
+      """
+      cd "$LEASEHOLD_FILES" || exit
+      if [ -e resume ]; then v resume "$LEASEHOLD_GUEST"; exit; fi
+      if [ -e defined.xml ]; then v define defined.xml || exit; fi
+      if [ -e autostart ]; then v autostart "$LEASEHOLD_GUEST" || exit; fi
+      v create running.xml
+      """;
+
+  /** While it is there, libvirt starts no guest by itself. Ours names those that are to start. */
+  private static final Path AUTOSTARTED = ConfigFiles.RUNNING_GUESTS.resolve("autostarted");
+
+  // ---- lost guests ----
+
+  /** The process that is to start a lost guest; it does nothing yet. */
+  ConfiguredCommand restart(UUID guest) throws IOException {
+    return command("leasehold-restart-" + guest, RESTART, guest.toString());
+  }
+
+  private ConfiguredCommand command(String unit, String script, String guest) throws IOException {
+    return new ConfiguredCommand(
+        unit,
+        VIRSH + script,
+        Map.of(
+            "LEASEHOLD_URI", config.libvirtUri(),
+            "LEASEHOLD_GUEST", guest,
+            "LEASEHOLD_FILES", directory.resolve(guest).toString()));
+  }
+
+  /**
+   * Lets it start the guest.
+   *
+   * @param isHome whether it was lost on this host, whose own files are then the newest
+   */
+  ConfiguredCommand.Result run(ConfiguredCommand restart, GuestStore.Kept kept, boolean isHome)
+      throws IOException {
+    Path files = Files.createDirectories(directory.resolve(kept.record().uuid().toString()));
+    try {
+      clear(files);
+      prepare(files, kept.record(), kept.definition(), isHome);
+      return restart.run(MOST_SECONDS, calledOff);
+    } finally {
+      clear(files);
+      Files.delete(files);
+    }
+  }
+
+  private void prepare(Path files, GuestRecord record, Map<String, byte[]> parts, boolean isHome)
+      throws IOException {
+    String name = record.guest().name();
+    Optional<GuestFiles> here = GuestFiles.of(name);
+    if (here.isPresent()) {
+      if (!isHome || here.get().pid() != record.run().pid()) {
+        throw new IOException(
+            "libvirt here has a process of that name, perhaps a paused old copy; end it: virsh"
+                + " destroy "
+                + ShellWord.of(name));
+      }
+      Files.createFile(files.resolve("resume")); // it was paused for its leases
+      return;
+    }
+    byte[] running = parts.getOrDefault(GuestFiles.RUNNING, new byte[0]);
+    Files.write(files.resolve(GuestFiles.RUNNING), running);
+    if (isHome) {
+      return;
+    }
+    if (GuestFiles.uuidOf(name).filter(other -> !other.equals(record.uuid())).isPresent()) {
+      throw new IOException(
+          "another guest here has that name; rename or undefine it, or give it the UUID "
+              + record.uuid());
+    }
+    byte[] defined = parts.get(GuestFiles.DEFINED);
+    if (defined != null) {
+      putAside(GuestFiles.defined(name), defined);
+      Files.write(files.resolve(GuestFiles.DEFINED), defined);
+      if (record.guest().autostart()) {
+        Files.createFile(files.resolve("autostart"));
+      }
+    }
+    byte[] variables = parts.get(GuestFiles.NVRAM);
+    Optional<Path> file = GuestFiles.variables(new String(running, StandardCharsets.UTF_8));
+    if (variables != null
+        && file.isPresent()
+        && Sharing.ofFile(file.get().toString()) != Sharing.SHARED) {
+      putAside(file.get(), variables);
+      Files.write(file.get(), variables);
+    }
+  }
+
+  private void putAside(Path file, byte[] next) throws IOException {
+    byte[] old = Files.exists(file) ? Files.readAllBytes(file) : next;
+    if (!Arrays.equals(old, next)) {
+      Path copy =
+          Files.createDirectories(directory.resolve("replaced"))
+              .resolve("%s.%08x".formatted(file.getFileName(), Arrays.hashCode(old)));
+      Files.write(copy, old, StandardOpenOption.CREATE, StandardOpenOption.SYNC);
+      context.log().info(file + " is replaced by a newer one; the old one is kept as " + copy);
+    }
+  }
+
+  private static void clear(Path files) throws IOException {
+    for (String name : List.of(GuestFiles.RUNNING, GuestFiles.DEFINED, "resume", "autostart")) {
+      Files.deleteIfExists(files.resolve(name));
+    }
+  }
+
+  // ---- autostart ----
+
+  /**
+   * Takes the start of marked guests from libvirt, if that has not run since the boot. It would
+   * start old copies, and answer nobody while one of them waits for a lease.
+   *
+   * @return the names of the guests that are still to be started in this boot
+   */
+  List<String> takeAutostart() throws IOException {
+    for (Path made :
+        List.of(ConfigFiles.RUNNING_GUESTS.resolve("..").normalize(), ConfigFiles.RUNNING_GUESTS)) {
+      if (!Files.isDirectory(made)) {
+        Files.createDirectory(made);
+        Files.setPosixFilePermissions(made, PosixFilePermissions.fromString("rwxr-xr-x"));
+        var _ = SystemProgram.REAL.run("restorecon", made.toString()); // where SELinux is
+      }
+    }
+    try {
+      Files.write(
+          AUTOSTARTED, GuestFiles.names(GuestFiles.AUTOSTART), StandardOpenOption.CREATE_NEW);
+    } catch (FileAlreadyExistsException e) {
+      // libvirt's, which is empty, or that of a daemon before this one.
+    }
+    return Files.readAllLines(AUTOSTARTED);
+  }
+
+  /** Notes for the next daemon which guests are left. */
+  void autostartLeaves(List<String> names) throws IOException {
+    Files.write(AUTOSTARTED, names);
+  }
+
+  /** Starts a guest as it is defined here. */
+  ConfiguredCommand.Result autostart(UUID guest) throws IOException {
+    try (ConfiguredCommand start =
+        command("leasehold-autostart-" + guest, "v start \"$LEASEHOLD_GUEST\"", guest.toString())) {
+      return start.run(MOST_SECONDS, calledOff);
+    }
+  }
+}

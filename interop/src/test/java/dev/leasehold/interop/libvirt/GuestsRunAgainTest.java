@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.leasehold.interop.FaultFs;
+import dev.leasehold.interop.Programs;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+
+/**
+ * {@code restart_guests} with two libvirt hosts (docs/restarts.md). The stories mostly wait for
+ * hosts to count as dead, so they run side by side.
+ */
+@Tag("lab")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Order(1)
+class GuestsRunAgainTest {
+  private static final Duration LONG = Duration.ofMinutes(8);
+  private static final String FAULT = "/var/lib/libvirt/sanlock/.fault";
+  private static final String CONF =
+      """
+      restart_guests = "all"
+      restart_reserve = 0
+      io_timeout = 5
+      watchdog_fire_timeout = 30
+      grace_period = 20
+      """;
+
+  private final SideBySide stories = new SideBySide();
+
+  @BeforeAll
+  void begin() {
+    LibvirtLab.require();
+    assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
+    Path source = Path.of(System.getProperty("leasehold.root"), "testdata", "faultfs", "faultfs.c");
+    stories.begin("dead", () -> play(Map.of("WDMD_FIRE", "30"), GuestsRunAgainTest::dead));
+    stories.begin("power", () -> play(Map.of(), GuestsRunAgainTest::power));
+    stories.begin(
+        "storage",
+        () ->
+            play(
+                Map.of("WDMD_FIRE", "30", "LEASES_FS", FaultFs.compiled(source).toString()),
+                GuestsRunAgainTest::storage));
+  }
+
+  @AfterAll
+  void end() {
+    stories.close();
+  }
+
+  @Test
+  void theGuestsOfADeadHostRunAgainAndItStartsNoOldCopy() throws Exception {
+    stories.await("dead");
+  }
+
+  @Test
+  void afterAPowerCutEachHostStartsItsOwnAndWithoutAWatchdogNobodyElseDoes() throws Exception {
+    stories.await("power");
+  }
+
+  @Test
+  void afterLostStorageGuestsRunAgainButNoneThatWasEndedByHand() throws Exception {
+    stories.await("storage");
+  }
+
+  private interface Story {
+    void tell(LibvirtLab lab) throws Exception;
+  }
+
+  private static void play(Map<String, String> more, Story story) throws Exception {
+    Map<String, String> settings = new HashMap<>(more);
+    settings.put("LEASEHOLD_CONF", CONF);
+    try (LibvirtLab lab = LibvirtLab.up(settings)) {
+      lab.explained(() -> story.tell(lab));
+    }
+  }
+
+  private static void dead(LibvirtLab lab) {
+    String older = guest(lab, "snap", "", "a", "b");
+    String newer = older.replace(".raw", ".qcow2");
+    String plugged = lab.disk("plugged.raw");
+    guest(lab, "saved", "", "a", "b");
+    guest(lab, "off", "", "a");
+    guest(lab, "held", "", "a");
+    virsh(lab, "b", "start saved; managedsave saved");
+    lab.startSoon("a", "saved");
+    virsh(lab, "a", "start snap; autostart snap; start off; destroy off; start held");
+    lab.leasehold("a", "guests", "held", "--pause", "1h").succeeded();
+    assertThat(lab.leasehold("a", "check").output())
+        .contains("if this host died now, 2 of its 3 guests would run again")
+        .contains("guest held would not run again: restarts are paused");
+    virsh(
+        lab, "a", "snapshot-create-as snap --disk-only --no-metadata --diskspec vda,file=" + newer);
+    virsh(lab, "a", "attach-disk snap " + plugged + " vdb --live");
+    await(() -> lab.leasehold("b", "guests", "snap", "--xml").output().contains(plugged));
+
+    lab.run("cut", "a").succeeded();
+    awaitLog(lab, "b", "guest snap runs again, on host labb; it was lost with host laba, and down");
+    awaitLog(lab, "b", "guest saved runs again");
+    assertThat(running(lab, "b")).containsExactly("saved", "snap");
+    assertThat(virsh(lab, "b", "domblklist snap")).contains(newer, plugged);
+    assertThat(virsh(lab, "b", "domblklist snap --inactive"))
+        .contains(newer)
+        .doesNotContain(plugged);
+    assertThat(virsh(lab, "b", "dominfo snap")).containsPattern("Autostart: +enable");
+    assertThat(virsh(lab, "b", "dominfo saved")).containsPattern("Managed save: +yes");
+    assertThat(virsh(lab, "b", "domstate saved --reason")).contains("running (booted)");
+    assertThat(
+            lab.on("b", "sh", "-c", "cat /var/lib/leasehold/guests/replaced/snap.xml.*").output())
+        .contains(older);
+
+    awaitLog(lab, "b", "event=guest_down");
+    assertThat(lab.leasehold("b", "status").output())
+        .contains("guest held, lost with host laba, is DOWN: restarts are paused until");
+    lab.leasehold("b", "guests", "held", "--pause", "0").succeeded();
+    awaitLog(lab, "b", "guest held runs again");
+
+    lab.destroy("b", "snap");
+    lab.run("boot", "a").succeeded();
+    assertThat(running(lab, "a")).isEmpty();
+    awaitLog(
+        lab,
+        "a",
+        "guest snap is marked to start at boot, and was not started here: it lives on host labb");
+    assertThat(running(lab, "a")).isEmpty();
+    assertThat(running(lab, "b")).containsExactly("held", "saved");
+    assertThat(lab.leasehold("a", "who", "snap").output()).contains("it lives on host labb since");
+
+    // A snapshot at its new home: the definition here has the image below.
+    String newest = older.replace(".raw", ".2");
+    virsh(lab, "b", "start snap");
+    virsh(
+        lab,
+        "b",
+        "snapshot-create-as snap --disk-only --no-metadata --diskspec vda,file=" + newest);
+    await(() -> lab.leasehold("a", "guests", "snap", "--xml").output().contains(newest));
+    lab.destroy("b", "snap");
+    String refusal = "the definition of guest snap on this host is OLDER than its data";
+    assertThat(lab.start("a", "snap").failed().output()).contains(refusal, newest);
+    assertThat(lab.leasehold("a", "why", "snap").failed().output()).startsWith(refusal);
+    lab.on("a", "sh", "-c", lab.leasehold() + " guests snap --xml | virsh define /dev/stdin")
+        .succeeded();
+    lab.startSoon("a", "snap");
+  }
+
+  private static void power(LibvirtLab lab) {
+    for (String host : List.of("a", "b")) {
+      guest(lab, "of" + host, "", "a", "b");
+      virsh(lab, host, "start of" + host);
+    }
+    guest(lab, "marked", "", "b");
+    virsh(lab, "b", "autostart marked");
+    lab.run("cut", "a", "b").succeeded();
+    lab.run("boot", "a").succeeded();
+    lab.run("boot", "b").succeeded();
+    awaitLog(lab, "a", "guest ofa runs again");
+    awaitLog(lab, "b", "guest ofb runs again");
+    await(() -> running(lab, "b").equals(List.of("marked", "ofb")));
+    assertThat(running(lab, "a")).containsExactly("ofa");
+
+    // Only its daemon stands still: its guest goes on writing.
+    lab.run("stop-svc", "a", "virtlockd", "STOP").succeeded();
+    awaitLog(lab, "b", "guest ofa, lost with host laba, is DOWN: host laba has no watchdog");
+    assertThat(running(lab, "b")).containsExactly("marked", "ofb");
+    lab.run("cut", "a").succeeded();
+    lab.leasehold("b", "fenced", "--yes", "laba").succeeded();
+    await(() -> running(lab, "b").equals(List.of("marked", "ofa", "ofb")));
+  }
+
+  private static void storage(LibvirtLab lab) {
+    guest(lab, "stopped", "", "a");
+    guest(lab, "paused", "pause", "a");
+    guest(lab, "ended", "pause", "a");
+    guest(lab, "early", "", "a");
+    virsh(lab, "a", "start stopped; start paused; start ended; start early");
+    storage(lab, "a", "hang");
+    storage(lab, "b", "hang");
+    lab.destroy("a", "early"); // it cannot give its lease back
+    awaitLog(lab, "a", "guest ended stays paused");
+    awaitLog(lab, "a", "guest paused stays paused");
+    lab.destroy("a", "ended");
+    await(() -> lab.state("a", "stopped").equals("shut off"));
+    storage(lab, "b", "ok");
+    storage(lab, "a", "ok");
+    awaitLog(lab, "a", "guest stopped runs again");
+    awaitLog(lab, "a", "guest paused runs again");
+    assertThat(virsh(lab, "a", "domstate paused --reason")).contains("running (unpaused)");
+    assertThat(running(lab, "a")).containsExactly("paused", "stopped");
+
+    // Now one host alone, for good.
+    storage(lab, "a", "hang");
+    awaitLog(lab, "b", "guest stopped runs again");
+    awaitLog(lab, "b", "guest paused runs again");
+    assertThat(running(lab, "b")).containsExactly("paused", "stopped");
+    assertThat(running(lab, "a")).isEmpty();
+    storage(lab, "a", "ok");
+    await(
+        () -> lab.virsh("a", "resume", "paused").failed().output().contains("older than the disk"));
+  }
+
+  /** Defines a guest with one UUID on some hosts, and returns its disk. */
+  private static String guest(LibvirtLab lab, String name, String onLoss, String... hosts) {
+    String disk = lab.disk(name + ".raw");
+    String uuid = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8)).toString();
+    for (String host : hosts) {
+      lab.define(Map.of("DOMUUID", uuid, "ON_LOCKFAILURE", onLoss), host, name, disk);
+    }
+    return disk;
+  }
+
+  private static String virsh(LibvirtLab lab, String host, String commands) {
+    String said = lab.virsh(host, commands).succeeded().output();
+    assertThat(said).doesNotContain("error:");
+    return said;
+  }
+
+  private static List<String> running(LibvirtLab lab, String host) {
+    return virsh(lab, host, "list --name --state-running").strip().lines().sorted().toList();
+  }
+
+  private static void storage(LibvirtLab lab, String host, String how) {
+    String each = "for kind in read write open stat; do echo $kind ";
+    lab.on(host, "sh", "-ec", each + how + " >" + FAULT + "; done").succeeded();
+  }
+
+  private static void awaitLog(LibvirtLab lab, String host, String words) {
+    eventually("host " + host + " says: " + words, LONG, () -> lab.log(host).contains(words));
+  }
+
+  /** For what takes a process to find out. */
+  private static void await(BooleanSupplier condition) {
+    eventually(
+        "it has happened",
+        LONG,
+        () -> {
+          LibvirtLab.pause(1000);
+          return condition.getAsBoolean();
+        });
+  }
+}

@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.restart;
+
+import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
+import dev.leasehold.libvirt.cleanup.KnownDisks;
+import dev.leasehold.libvirt.cleanup.KnownDisks.GuestDisk;
+import dev.leasehold.libvirt.conf.ConfigFiles;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * A guest with a process on this host, as libvirt's files have it (docs/spec/libvirt-lockd.md 7.4,
+ * 7.6).
+ *
+ * @param domain its running definition, which libvirt takes as it is
+ */
+public record GuestFiles(
+    UUID uuid, String name, int pid, boolean paused, boolean migrates, String domain) {
+
+  /** The part of a definition that the guest ran with. */
+  public static final String RUNNING = "running.xml";
+
+  /** The part that libvirt keeps for the next start; a transient guest has none. */
+  public static final String DEFINED = "defined.xml";
+
+  /** The part with its UEFI variables, if it has some. */
+  public static final String NVRAM = "nvram";
+
+  /** Where libvirt keeps definitions. */
+  public static final Path DEFINITIONS = ConfigFiles.LIBVIRT.resolve("qemu");
+
+  /** Has a link for each guest that libvirt starts at boot. */
+  public static final Path AUTOSTART = DEFINITIONS.resolve("autostart");
+
+  private static final String XML = ".xml";
+  private static final Path VARIABLES = Path.of("/var/lib/libvirt/qemu/nvram");
+
+  private static final Pattern STATUS =
+      Pattern.compile("<domstatus state='([a-z]+)'[^>]* pid='([0-9]{1,9})'");
+  private static final Pattern MIGRATES = Pattern.compile("<job [^>]*async='migration ");
+  private static final Pattern ID = Pattern.compile("<uuid>([0-9a-f-]{36})</uuid>");
+  private static final Pattern MEMORY = Pattern.compile("<memory [^>]*unit='KiB'>([0-9]{1,15})<");
+  private static final Pattern UEFI = Pattern.compile("<nvram[^>]*>(/[^<]*)</nvram>");
+  private static final Pattern MIRROR =
+      Pattern.compile("<mirror[\\s>].*?</mirror>", Pattern.DOTALL);
+  private static final Pattern NETWORK =
+      Pattern.compile("<interface type='(network|bridge)'.*?<source \\1='([^']*)'", Pattern.DOTALL);
+
+  /** The guest of a name, if it has a process. */
+  public static Optional<GuestFiles> of(String name) {
+    try {
+      return parse(name, Files.readString(ConfigFiles.RUNNING_GUESTS.resolve(name + XML)))
+          .filter(GuestFiles::lives);
+    } catch (IOException e) {
+      return Optional.empty(); // it has ended
+    }
+  }
+
+  static Optional<GuestFiles> parse(String name, String text) {
+    int begin = text.indexOf("<domain ");
+    int end = text.lastIndexOf("</domain>");
+    Matcher status = STATUS.matcher(text);
+    Matcher id = ID.matcher(text);
+    return begin < 0 || end < begin || !status.find() || !id.find(begin)
+        ? Optional.empty()
+        : Optional.of(
+            new GuestFiles(
+                UUID.fromString(id.group(1)),
+                name,
+                Integer.parseInt(status.group(2)),
+                status.group(1).equals("paused"),
+                MIGRATES.matcher(text).find(),
+                text.substring(begin, end) + "</domain>\n"));
+  }
+
+  /** The names of the guests or networks in a directory of libvirt; none if there is none. */
+  public static List<String> names(Path directory) {
+    List<String> names = new ArrayList<>();
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*" + XML)) {
+      for (Path file : files) {
+        String name = String.valueOf(file.getFileName());
+        names.add(name.substring(0, name.length() - XML.length()));
+      }
+    } catch (IOException e) {
+      // libvirt has not run yet.
+    }
+    return names.stream().sorted().toList();
+  }
+
+  /** Where the guest of a name is defined, if it is. */
+  public static Path defined(String name) {
+    return DEFINITIONS.resolve(name + XML);
+  }
+
+  /** The UUID of the guest that is defined under a name. */
+  public static Optional<UUID> uuidOf(String name) {
+    try {
+      return first(ID, Files.readString(defined(name))).map(UUID::fromString);
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** When libvirt has changed its note of the guest of a name. */
+  public static Optional<Instant> noted(String name) {
+    return changed(ConfigFiles.RUNNING_GUESTS.resolve(name + XML));
+  }
+
+  /** When a file was changed last, if it is there. */
+  public static Optional<Instant> changed(Path file) {
+    try {
+      return Optional.of(Files.getLastModifiedTime(file).toInstant());
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Whether its process is still there. */
+  public boolean lives() {
+    return Files.exists(Path.of("/proc", Integer.toString(pid)));
+  }
+
+  /** Whether libvirt is to start it at boot. */
+  public boolean autostart() {
+    return Files.exists(AUTOSTART.resolve(name + XML), LinkOption.NOFOLLOW_LINKS);
+  }
+
+  private Stream<GuestDisk> own() {
+    return KnownDisks.disks(MIRROR.matcher(domain).replaceAll(""), ConfigFiles.RUNNING_GUESTS)
+        .stream()
+        .filter(disk -> !disk.shared());
+  }
+
+  /** Those that it alone writes to, without the target of a block job. */
+  public List<String> disks() {
+    return own().map(GuestDisk::path).toList();
+  }
+
+  /** The images below these. */
+  public List<String> below() {
+    return own().flatMap(disk -> disk.below().stream()).toList();
+  }
+
+  /** MiB. Huge pages are set aside, and libvirt refuses a guest for which there are too few. */
+  public long memory() {
+    return domain.contains("<hugepages")
+        ? 0
+        : first(MEMORY, domain).map(kib -> Long.parseLong(kib) / 1024).orElse(0L);
+  }
+
+  /** What its interfaces need, as in {@code network default} and {@code bridge br0}. */
+  public List<String> networks() {
+    return NETWORK.matcher(domain).results().map(it -> it.group(1) + " " + it.group(2)).toList();
+  }
+
+  /**
+   * What it has that only this host has. libvirt would not always refuse it elsewhere: there the
+   * same path or address may be something else. Blocks for as long as the disks' storage does.
+   */
+  public String bound(String leaseDirectory) {
+    if (domain.contains("<hostdev") || domain.contains("<interface type='hostdev'")) {
+      return "a device of the host";
+    }
+    if (domain.contains("<tpm")) {
+      return "a TPM";
+    }
+    boolean isCluster = Sharing.ofFile(leaseDirectory) != Sharing.LOCAL;
+    return Stream.concat(disks().stream(), below().stream())
+        .filter(disk -> isCluster && !disk.startsWith("/dev/"))
+        .filter(disk -> Sharing.ofFile(disk) == Sharing.LOCAL)
+        .findFirst()
+        .map(disk -> "the local disk " + disk)
+        .orElse("");
+  }
+
+  /** The file with the UEFI variables of a definition, if it is in libvirt's own directory. */
+  public static Optional<Path> variables(String domain) {
+    return first(UEFI, domain)
+        .map(path -> Path.of(KnownDisks.unescaped(path)).normalize())
+        .filter(path -> VARIABLES.equals(path.getParent()));
+  }
+
+  private Map<String, Path> files() {
+    Map<String, Path> files = new TreeMap<>(Map.of(DEFINED, defined(name)));
+    variables(domain).ifPresent(file -> files.put(NVRAM, file));
+    return files;
+  }
+
+  /** Another one whenever {@link #definition} may be another one; reads no file. */
+  public List<Object> version() {
+    return List.of(this, autostart(), files().values().stream().map(GuestFiles::changed).toList());
+  }
+
+  /** What another host needs to start it, by the names of the parts. */
+  public Map<String, byte[]> definition() throws IOException {
+    Map<String, byte[]> parts = new TreeMap<>();
+    parts.put(RUNNING, domain.getBytes(StandardCharsets.UTF_8));
+    for (Map.Entry<String, Path> part : files().entrySet()) {
+      try {
+        parts.put(part.getKey(), Files.readAllBytes(part.getValue()));
+      } catch (NoSuchFileException e) {
+        // It has none.
+      }
+    }
+    return parts;
+  }
+
+  private static Optional<String> first(Pattern pattern, String text) {
+    return pattern.matcher(text).results().findFirst().map(found -> found.group(1));
+  }
+}

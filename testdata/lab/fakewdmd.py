@@ -1,0 +1,34 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""wdmd for a host of the lab (docs/spec/algorithms.md 6): its reset kills every process of that host.
+
+usage: fakewdmd.py FIRE_SECONDS, inside a host of lab.sh
+"""
+import os, select, signal, socket, struct, sys, time
+
+SIZE, TEST_LIVE, STATUS = 176, 4, 5
+fire = int(sys.argv[1])
+if not os.path.exists("/run/lab-wdmd.pid"):
+    sys.exit("not in a host of the lab")
+os.makedirs("/run/wdmd", exist_ok=True)
+listener = socket.socket(socket.AF_UNIX)
+listener.bind("/run/wdmd/wdmd.sock")
+listener.listen()
+clients, expiry = [], {}  # a client that is gone leaves its test armed
+while not any(0 < at <= time.monotonic() - fire + 1 for at in expiry.values()):
+    for ready in select.select([listener] + clients, [], [], 0.2)[0]:
+        if ready is listener:
+            clients.append(listener.accept()[0])
+            continue
+        try:
+            message = bytearray(ready.recv(SIZE, socket.MSG_WAITALL))
+            (command,) = struct.unpack_from("I", message, 4)
+            if command == TEST_LIVE:
+                (expiry[ready],) = struct.unpack_from("Q", message, 40)
+            elif command == STATUS:
+                struct.pack_into("I", message, 20, fire)
+                ready.sendall(message)
+        except (OSError, struct.error):
+            clients.remove(ready)
+print("reset", flush=True)
+os.kill(-1, signal.SIGKILL)
