@@ -72,6 +72,12 @@ groups:
         annotations:
           summary: 'host {{ $labels.host }} is dead, and its disks are free; make sure that it is off before its guests are started elsewhere'
           runbook: docs/runbook.md, host_dead
+      - alert: LeaseholdGuestDown
+        expr: increase(leasehold_events_total{event="guest_down"}[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'a guest of a dead host is down, and {{ $labels.instance }} does not start it'
+          runbook: docs/runbook.md, guest_down
       - alert: LeaseholdStorageSlow
         expr: leasehold_renewal_read_seconds + leasehold_renewal_write_seconds > 0.25 * leasehold_io_timeout_seconds
         for: 5m

@@ -58,6 +58,7 @@ class DocumentsTest {
         "docs/migration.md",
         "docs/runbook.md",
         "docs/safety.md",
+        "docs/restarts.md",
         "docs/sizing.md",
         "docs/troubleshooting.md",
         "docs/tutorial.md");
