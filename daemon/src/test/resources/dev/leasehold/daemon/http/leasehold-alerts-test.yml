@@ -204,6 +204,21 @@ tests:
               summary: reads or writes of kvm2 missed their deadline
               runbook: docs/runbook.md, renewal_failed
 
+  - name: a lost guest is not started
+    interval: 1m
+    input_series:
+      - series: leasehold_events_total{instance="kvm2", event="guest_down"}
+        values: '0 0 1x30'
+    alert_rule_test:
+      - {alertname: LeaseholdGuestDown, eval_time: 1m, exp_alerts: []}
+      - alertname: LeaseholdGuestDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: kvm2, event: guest_down}
+            exp_annotations:
+              summary: a guest of a dead host is down, and kvm2 does not start it
+              runbook: docs/runbook.md, guest_down
+
   - name: only who has joined needs a watchdog
     interval: 5m
     input_series:

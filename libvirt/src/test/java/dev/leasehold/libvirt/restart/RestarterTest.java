@@ -1,27 +1,220 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.restart;
 
+import static dev.leasehold.libvirt.restart.Records.KVM1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.conf.RestartPolicy;
+import dev.leasehold.libvirt.restart.Restarter.Leader;
+import dev.leasehold.libvirt.restart.Restarter.Life;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
-/** What must hold in every cluster is in {@link SimulatedCluster}. */
-class RestarterTest {
-  private static final int SEEDS = Integer.getInteger("leasehold.restart.seeds", 300);
+/** One rule each, as kvm2 sees the guests of kvm1. */
+class RestarterTest implements Restarter.Site {
+  private static final Member KVM2 = new Member(2, 1);
+
+  private final Map<UUID, GuestRecord> records = new HashMap<>();
+  private final Map<String, Leader> leases = new HashMap<>();
+  private final List<String> told = new ArrayList<>();
+  private final RestartPolicy policy =
+      new RestartPolicy(RestartPolicy.Which.ALL, List.of("dns", "db*"), 0);
+  private final Restarter restarter = new Restarter(this, "m2", policy::rank);
+  private Optional<String> failure = Optional.empty();
+  private long second;
+  private long room = 100;
+
+  private void ran(GuestRecord record) {
+    records.put(record.uuid(), record);
+    record.leases().forEach(it -> leases.put(it.name(), new Leader(KVM1, it.lver(), false)));
+  }
+
+  private List<GuestRecord> look(Life kvm1) throws IOException {
+    return restarter.look(new Restarter.Cluster(KVM2, Map.of(KVM1, kvm1, KVM2, Life.LIVES)));
+  }
+
+  private void pass(int seconds, Life kvm1) throws IOException {
+    for (int i = 0; i < seconds; i++, second++) {
+      look(kvm1).forEach(restarter::attempt);
+    }
+  }
 
   @Test
-  void everyLostGuestRunsAgainOnceAndNoneThatWasStopped() {
-    int restarts = 0;
-    for (int seed = 1; seed <= SEEDS; seed++) {
-      SimulatedCluster cluster = new SimulatedCluster(seed);
-      try {
-        cluster.play();
-      } catch (AssertionError e) {
-        throw new AssertionError("seed " + seed + ": " + e.getMessage(), e);
-      }
-      restarts += cluster.restarts;
-    }
-    System.out.println(SEEDS + " seeds from 1, " + restarts + " restarts");
-    assertThat(restarts).isGreaterThan(SEEDS);
+  void aFewAtATimeInTheOrderThatIsSet() throws IOException {
+    List.of("app", "db2", "web", "dns", "db1").forEach(name -> ran(Records.of(name)));
+    assertThat(look(Life.OFF))
+        .extracting(it -> it.guest().name())
+        .containsExactly("dns", "db1", "db2");
+    assertThat(look(Life.OFF)).isEmpty();
+  }
+
+  @Test
+  void aGuestForWhichThereIsNoRoomIsToldOfAndHoldsUpNoOther() throws IOException {
+    ran(Records.of("a", 60, "", 0));
+    ran(Records.of("b", 60, "", 0));
+    ran(Records.of("c", 30, "", 0));
+    pass(30, Life.OFF);
+    assertThat(told)
+        .containsExactly(
+            "a runs",
+            "c runs",
+            "b: it needs 60 MiB, and this host has 10 to spare; make room on a host");
+    assertThat(restarter.troubles()).singleElement().asString().startsWith("guest b, lost with");
+    room = 60;
+    pass(5, Life.OFF);
+    assertThat(told).endsWith("b runs");
+    assertThat(restarter.troubles()).isEmpty();
+  }
+
+  @Test
+  void aHostThatMayBeComingBackHasAMinuteForItsOwn() throws IOException {
+    ran(Records.of("web"));
+    pass(60, Life.DEAD);
+    assertThat(told).isEmpty();
+    pass(1, Life.DEAD);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  @Test
+  void aSilentHostIsWantedOnlyForAGuestThatRanThere() throws IOException {
+    ran(Records.of("web"));
+    leases.put("/web", new Leader(KVM1, 5, true));
+    pass(10, Life.SILENT);
+    assertThat(told).isEmpty();
+    ran(Records.of("web"));
+    pass(3, Life.SILENT);
+    assertThat(told).containsExactly("host 1 is wanted");
+  }
+
+  @Test
+  void whatIsNotSureIsLeftToPeople() throws IOException {
+    ran(Records.of("snap", 1, "", 0, "/snap", "/overlay"));
+    ran(Records.of("tpm", 1, "a TPM", 0));
+    pass(30, Life.OFF);
+    assertThat(told).hasSize(2);
+    assertThat(restarter.troubles().getFirst()).contains("which of /snap, /overlay have its data");
+    assertThat(restarter.troubles().getLast()).contains("a TPM, which stays with host kvm1");
+    records.clear();
+    pass(5, Life.OFF);
+    assertThat(told).hasSize(4).contains("snap is settled", "tpm is settled");
+  }
+
+  @Test
+  void aStartThatFailsIsNoRestartAndIsTriedAgain() throws IOException {
+    ran(Records.of("web"));
+    failure = Optional.of("no such network");
+    pass(600, Life.OFF);
+    assertThat(told).containsExactly("web: it cannot be started on this host: no such network");
+    failure = Optional.empty();
+    pass(301, Life.OFF);
+    assertThat(told).endsWith("web runs");
+  }
+
+  @Test
+  void aDefinitionIsOlderIfItHasAnotherDiskInThePlaceOfOne() {
+    GuestRecord web = Records.of("web");
+    Optional<Instant> before = Optional.of(Records.THEN.minusSeconds(1));
+    Optional<Instant> after = Optional.of(Records.THEN.plusSeconds(1));
+    assertThat(web.newerThan(List.of("/base"), List.of(), after)).containsExactly("/web");
+    assertThat(web.newerThan(List.of("/copy"), List.of(), before)).containsExactly("/web");
+    assertThat(web.newerThan(List.of("/copy"), List.of(), after)).isEmpty();
+    assertThat(web.newerThan(List.of("/over"), List.of("/web"), before)).isEmpty();
+    assertThat(web.newerThan(List.of("/web", "/more"), List.of(), before)).isEmpty();
+  }
+
+  @Override
+  public long nanos() {
+    return second * 1_000_000_000L;
+  }
+
+  @Override
+  public Instant now() {
+    return Records.THEN.plusSeconds(second);
+  }
+
+  @Override
+  public String shown(Instant at) {
+    return at.toString();
+  }
+
+  @Override
+  public List<GuestRecord> records() {
+    return List.copyOf(records.values());
+  }
+
+  @Override
+  public Optional<GuestRecord> record(UUID guest) {
+    return Optional.ofNullable(records.get(guest));
+  }
+
+  @Override
+  public boolean replace(GuestRecord before, GuestRecord after) {
+    return records.replace(before.uuid(), before, after);
+  }
+
+  @Override
+  public Optional<Leader> leader(String lease) {
+    return Optional.ofNullable(leases.get(lease));
+  }
+
+  @Override
+  public Optional<Instant> pausedUntil(GuestRecord guest) {
+    return Optional.empty();
+  }
+
+  @Override
+  public boolean endedOnPurpose(GuestRecord guest) {
+    return false;
+  }
+
+  @Override
+  public long room() {
+    return room;
+  }
+
+  @Override
+  public void wanted(Member silent) {
+    told.add("host " + silent.hostId() + " is wanted");
+  }
+
+  @Override
+  public Optional<Restarter.Start> claim(GuestRecord guest) {
+    return Optional.of(
+        new Restarter.Start() {
+          @Override
+          public Optional<String> run(GuestRecord begun) {
+            if (failure.isEmpty()) {
+              room -= begun.guest().memory();
+              records.remove(begun.uuid());
+            }
+            return failure;
+          }
+
+          @Override
+          public void close() {}
+        });
+  }
+
+  @Override
+  public void restarted(GuestRecord guest) {
+    told.add(guest.guest().name() + " runs");
+  }
+
+  @Override
+  public void notRestarted(GuestRecord guest, String why) {
+    told.add(guest.guest().name() + ": " + why);
+  }
+
+  @Override
+  public void settled(GuestRecord guest) {
+    told.add(guest.guest().name() + " is settled");
   }
 }
