@@ -28,6 +28,12 @@ fi
 [ -e root ] || debootstrap --variant=minbase \
   --include=systemd-sysv,dbus,kmod,iproute2,procps,nfs-common,nfs-kernel-server,netbase,sanlock,util-linux,e2fsprogs,udev,lvm2,lvm2-lockd \
   trixie root "$mirror"
+if [ ! -e root/usr/sbin/libvirtd ]; then
+  printf '#!/bin/sh\nexit 101\n' > root/usr/sbin/policy-rc.d; chmod 755 root/usr/sbin/policy-rc.d
+  chroot root sh -ec 'apt-get -qq update; DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io \
+    install libvirt-daemon-system libvirt-daemon-plugin-lockd libvirt-clients qemu-system-x86 qemu-utils; systemctl mask libvirtd libvirt-guests'
+  rm root/usr/sbin/policy-rc.d
+fi
 dpkg -x linux.deb kernel; cp -a kernel/usr/bin/linux.uml root/usr/bin/; cp -a kernel/usr/lib/uml/modules root/usr/lib/
 mkdir -p root/lab root/ctl root/exp
 gcc -O2 -static -o root/lab/agent "$here/guest/agent.c"

@@ -73,7 +73,7 @@ groups:
           summary: 'host {{ $labels.host }} is dead, and its disks are free; make sure that it is off before its guests are started elsewhere'
           runbook: docs/runbook.md, host_dead
       - alert: LeaseholdGuestDown
-        expr: increase(leasehold_events_total{event="guest_down"}[10m]) > 0
+        expr: leasehold_guests_down > 0
         labels: {severity: critical}
         annotations:
           summary: 'a guest of a dead host is down, and {{ $labels.instance }} does not start it'

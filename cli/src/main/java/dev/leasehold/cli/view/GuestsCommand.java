@@ -101,6 +101,7 @@ public final class GuestsCommand implements Command {
     Optional<String> name = arguments.operands().stream().findFirst();
     List<GuestRecord> guests =
         store.records().stream()
+            .filter(guest -> !guest.isForgotten())
             .filter(guest -> name.isEmpty() || guest.isCalled(name.get()))
             .sorted(Comparator.comparing(guest -> guest.guest().name()))
             .toList();
@@ -125,7 +126,7 @@ public final class GuestsCommand implements Command {
                       ? "are not paused any more"
                       : "are paused until " + ClockTime.of(until, now)));
     } else if (arguments.flag("forget")) {
-      store.forget(one(name, guests).uuid());
+      store.keep(one(name, guests).forgotten(), Map.of());
       terminal.print("guest " + Printable.line(name.orElseThrow()) + " is forgotten\n");
     } else if (arguments.flag("xml")) {
       Map<String, byte[]> parts =
@@ -203,6 +204,9 @@ public final class GuestsCommand implements Command {
   private static String fate(GuestRecord guest) {
     if (!guest.guest().wanted()) {
       return "stays down: not marked";
+    }
+    if (!guest.guest().unfit().isEmpty()) {
+      return "stays down: " + guest.guest().unfit();
     }
     if (!guest.guest().bound().isEmpty()) {
       return "waits for it: has " + guest.guest().bound();

@@ -187,6 +187,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   /** Where it lives, behind a semicolon; nothing if that is not known. */
   String home(Instant now) {
     return lastRun()
+        .filter(record -> !record.isForgotten())
         .map(GuestRecord::run)
         .map(
             run ->
@@ -197,15 +198,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
 
   /** Why this host's daemon would refuse its definition, if it would. */
   Optional<String> olderThanLastRun() {
-    List<KnownDisks.GuestDisk> disks =
-        KnownDisks.ofGuest(operand).orElse(List.of()).stream().filter(it -> !it.shared()).toList();
-    return lastRun()
-        .flatMap(
-            last ->
-                last.refusal(
-                    operand,
-                    disks.stream().map(KnownDisks.GuestDisk::path).toList(),
-                    disks.stream().flatMap(disk -> disk.below().stream()).toList()));
+    return lastRun().flatMap(last -> last.refusal(operand, GuestFiles.definedDisks(operand)));
   }
 
   /** Whether a disk that is wanted has no lease yet. */

@@ -20,6 +20,7 @@ import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.daemon.verdict.StopOutcome;
 import dev.leasehold.libvirt.check.LeaseStorage;
+import dev.leasehold.libvirt.restart.Restarter;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -147,6 +148,10 @@ public final class WhyCommand implements Command {
       LeaseStorage.full(view.directory().path())
           .ifPresent(full -> reasons.add(StatusVerdict.critical(full.words(), full.remedy())));
     }
+    view.host().daemon().said().stream()
+        .flatMap(facts -> facts.troubles().stream())
+        .filter(words -> words.startsWith(Restarter.about(subject.operand())))
+        .forEach(words -> reasons.addFirst(StatusVerdict.critical(Printable.line(words), "")));
     newer.ifPresent(reasons::addFirst);
     Optional<StatusVerdict> stopped = stopped(subject, view.host(), leases, now);
     if (!reasons.isEmpty()) {

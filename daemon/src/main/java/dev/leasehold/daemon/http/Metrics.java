@@ -23,6 +23,7 @@ import dev.leasehold.ondisk.Name;
 import io.prometheus.metrics.core.metrics.Counter;
 import io.prometheus.metrics.core.metrics.CounterWithCallback;
 import io.prometheus.metrics.core.metrics.Gauge;
+import io.prometheus.metrics.core.metrics.GaugeWithCallback;
 import io.prometheus.metrics.core.metrics.Histogram;
 import io.prometheus.metrics.core.metrics.Info;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
@@ -32,7 +33,9 @@ import java.io.OutputStream;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * Every metric there is; docs/metrics.md is held against this list by a test. Gauges are set when
@@ -115,8 +118,14 @@ final class Metrics implements LeaseListener {
    *
    * @param io counts transfers by itself; they are read when somebody asks
    * @param events likewise
+   * @param facts of the daemon's doors
    */
-  Metrics(IoCounts io, EventLog events) {
+  Metrics(IoCounts io, EventLog events, Supplier<Map<String, String>> facts) {
+    GaugeWithCallback.builder()
+        .name("leasehold_guests_down")
+        .help("Guests that were lost with their host, and that this one does not start.")
+        .callback(it -> it.call(Double.parseDouble(facts.get().getOrDefault("guests_down", "0"))))
+        .register(registry);
     CounterWithCallback.builder()
         .name("leasehold_io")
         .help("Reads and writes of lease areas by what they were at their deadline.")

@@ -2,6 +2,8 @@
 package dev.leasehold.daemon.restart;
 
 import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
@@ -54,6 +56,9 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** Why the record of a guest could not be written. */
   private final Map<UUID, String> faults = new ConcurrentHashMap<>();
 
+  /** What the other hosts know of the guests that are here. */
+  private final Map<UUID, GuestRecord> written = new ConcurrentHashMap<>();
+
   /** Of {@link #follow} alone. */
   private final Map<UUID, Followed> followed = new HashMap<>();
 
@@ -90,8 +95,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     if (last.isEmpty() || isOf(last.get(), guest.pid())) {
       return;
     }
-    Optional<String> older =
-        last.get().refusal(guest.name(), files.orElseThrow().disks(), files.get().below());
+    Optional<String> older = last.get().refusal(guest.name(), files.orElseThrow().disks());
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
     }
@@ -124,9 +128,10 @@ final class GuestKeeper implements DiskLeases.Witness {
       synchronized (lock(guest.uuid())) {
         if (store
             .record(guest.uuid())
-            .filter(record -> isOf(record, guest.pid()) || record.starter().isPresent())
+            .filter(record -> isOf(record, guest.pid()) || record.tried())
             .isPresent()) {
-          store.forget(guest.uuid());
+          store.remove(guest.uuid());
+          written.remove(guest.uuid());
         }
       }
     } catch (IOException e) {
@@ -144,6 +149,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     Set<UUID> all = guests.stream().map(GuestFiles::uuid).collect(Collectors.toSet());
     followed.keySet().retainAll(all);
     faults.keySet().retainAll(all);
+    written.keySet().retainAll(all);
     List<LeaseSnapshot> leases = leases();
     for (GuestFiles files : guests) {
       Guest guest = new Guest(files.uuid(), files.name(), files.pid());
@@ -170,6 +176,37 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
   }
 
+  /**
+   * While this host's leases are lost: kills guests that others are going to start, and that are
+   * left over because they have no lease any more. A copy that was paused for the loss would stay
+   * for ever, and a snapshot of it writes to its disk. No I/O.
+   */
+  void endLeftOvers() {
+    List<GuestFiles> guests = local.look();
+    Optional<LossReport> loss =
+        HostStanding.openLoss(LossReport.in(config.lockspacePath(), context.restart().losses()));
+    if (loss.isEmpty()) {
+      return;
+    }
+    List<LeaseSnapshot> leases = leases();
+    for (GuestFiles guest : guests) {
+      boolean wasTold =
+          loss.get().holders().stream().anyMatch(holder -> holder.process().pid() == guest.pid());
+      // It has moved to a disk that needs no lease, or lost its last one, unseen by other hosts.
+      boolean runsOn =
+          Optional.ofNullable(written.get(guest.uuid()))
+              .filter(record -> isOf(record, guest.pid()) && record.isWhole())
+              .filter(record -> loss.get().member().equals(Optional.of(record.run().member())))
+              .filter(record -> record.guest().unfit().isEmpty())
+              .isPresent();
+      if (config.restarts().wants(guest.autostart())
+          && (guest.paused() ? wasTold : runsOn && !wasTold)
+          && held(leases, guest.pid()).isEmpty()) {
+        local.kill(guest);
+      }
+    }
+  }
+
   /** Returns the record that the guest has afterwards. */
   private Optional<GuestRecord> keep(Guest guest) throws IOException {
     synchronized (lock(guest.uuid())) {
@@ -193,12 +230,13 @@ final class GuestKeeper implements DiskLeases.Witness {
       Instant now = context.ports().clock().wallTime();
       GuestRecord record =
           new GuestRecord(
-              traits(files, definition),
+              traits(files, before, definition),
               new Run(
                   machine.id(),
                   machine.name(),
                   hasAll ? me.get() : own.orElseThrow().run().member(),
                   context.watchdog().protects(),
+                  context.options().watchdogFireTimeout(),
                   guest.pid(),
                   before
                       .map(GuestRecord::run)
@@ -208,6 +246,7 @@ final class GuestKeeper implements DiskLeases.Witness {
                   sameDisks.map(it -> it.run().noted()).orElse(now)),
               hasAll ? leases : own.orElseThrow().leases(),
               before.map(GuestRecord::restarts).orElse(List.of()),
+              false,
               Optional.empty());
       if (!before.equals(Optional.of(record))) {
         if (hasAll) {
@@ -216,11 +255,13 @@ final class GuestKeeper implements DiskLeases.Witness {
         store.keep(record, definition);
       }
       faults.remove(guest.uuid());
+      written.put(guest.uuid(), record);
       return Optional.of(record);
     }
   }
 
-  private Traits traits(GuestFiles files, Map<String, byte[]> definition) {
+  private Traits traits(
+      GuestFiles files, Optional<GuestRecord> before, Map<String, byte[]> definition) {
     return new Traits(
         files.uuid(),
         files.name(),
@@ -229,7 +270,10 @@ final class GuestKeeper implements DiskLeases.Witness {
         files.memory(),
         files.disks(),
         files.below(),
+        before.map(record -> record.leftFor(files.disks())).orElse(List.of()),
+        GuestFiles.devices(files.disks()),
         files.bound(config.diskLeaseDir()),
+        files.unfit(),
         GuestStore.digest(definition));
   }
 
@@ -245,6 +289,22 @@ final class GuestKeeper implements DiskLeases.Witness {
       }
       store.keep(after, kept.get().definition());
       return true;
+    }
+  }
+
+  /** Puts a record back that was replaced for a start which has failed after all. */
+  void putBack(GuestStore.Kept lost) throws IOException {
+    GuestRecord record = lost.record();
+    synchronized (lock(record.uuid())) {
+      if (GuestFiles.of(record.guest().name()).isEmpty()
+          && store
+              .record(record.uuid())
+              .filter(
+                  now -> !now.tried() && record.starter().equals(Optional.of(now.run().member())))
+              .filter(now -> Restarter.follows(record, now.leases()))
+              .isPresent()) {
+        store.keep(record, lost.definition());
+      }
     }
   }
 

@@ -31,8 +31,8 @@ final class LocalGuests {
 
   private final Map<String, Seen> guests = new HashMap<>();
 
-  /** Processes that outlived the loss of their leases, as a paused guest does. */
-  private final Set<Integer> spared = new HashSet<>();
+  /** Processes that were killed here, and have not ended yet. */
+  private final Set<Integer> killed = new HashSet<>();
 
   private record Seen(GuestFiles guest, Optional<Instant> noted) {}
 
@@ -55,28 +55,30 @@ final class LocalGuests {
         GuestFiles.of(name).ifPresent(guest -> guests.put(name, new Seen(guest, noted)));
       }
     }
-    List<GuestFiles> all = guests.values().stream().map(Seen::guest).toList();
-    for (GuestFiles guest : all) {
-      if (guest.paused() && wasToldToStop(guest) && !hasLeases(guest) && spared.add(guest.pid())) {
-        context.log().info("guest " + guest.name() + " stays paused until it has leases again");
-      }
+    return guests.values().stream().map(Seen::guest).toList();
+  }
+
+  /** Ends a guest for the loss of its leases. */
+  synchronized void kill(GuestFiles guest) {
+    if (killed.add(guest.pid())) {
+      context
+          .log()
+          .warn(
+              "guest " + guest.name() + " is killed: it has no leases, and is to be started anew");
+      ProcessHandle.of(guest.pid()).ifPresent(ProcessHandle::destroyForcibly);
     }
-    return all;
   }
 
-  private boolean hasLeases(GuestFiles guest) {
-    return context.manager().leases().snapshot().holdersOf(_ -> true).stream()
-        .anyMatch(holder -> holder.process().pid() == guest.pid());
-  }
-
+  /** For a loss that is not over: after that its end has other reasons. */
   private boolean wasToldToStop(GuestFiles guest) {
     return context.restart().losses().stream()
+        .filter(loss -> loss.over().isEmpty())
         .flatMap(loss -> loss.holders().stream())
         .anyMatch(holder -> holder.process().pid() == guest.pid());
   }
 
   private void hasEnded(GuestFiles guest) {
-    if (spared.remove(guest.pid()) || !wasToldToStop(guest)) {
+    if (!killed.remove(guest.pid()) && !wasToldToStop(guest)) {
       try {
         Files.createDirectories(ended);
         Files.writeString(
@@ -96,15 +98,20 @@ final class LocalGuests {
     return ended.resolve(guest + "." + pid);
   }
 
-  /** Whether that process of a guest has ended, and not because its leases were lost. */
-  boolean endedOnPurpose(UUID guest, int pid) {
-    var _ = look();
-    return Files.exists(mark(guest, pid));
+  /** Whether that process of a guest is suspended, or has ended, and not for its leases. */
+  synchronized boolean endedOnPurpose(UUID guest, int pid) {
+    return look().stream()
+            .anyMatch(
+                it ->
+                    it.uuid().equals(guest)
+                        && it.pid() == pid
+                        && it.paused()
+                        && !killed.contains(pid))
+        || Files.exists(mark(guest, pid));
   }
 
   /** The guest has leases again: what has become of it before does not count any more. */
   synchronized void runs(GuestFiles guest) throws IOException {
-    spared.remove(guest.pid());
     guests.put(guest.name(), new Seen(guest, Optional.empty()));
     if (Files.isDirectory(ended)) {
       try (var marks = Files.newDirectoryStream(ended, guest.uuid() + ".*")) {

@@ -32,6 +32,7 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -126,6 +127,11 @@ public final class RestartDoor implements Door {
         .toList();
   }
 
+  @Override
+  public Map<String, String> facts() {
+    return Map.of("guests_down", work.map(it -> it.restarter.troubles().size()).orElse(0) + "");
+  }
+
   /** A daemon that is to end starts no more guests, and keeps the records of those that run. */
   @Override
   public void retire() {
@@ -187,6 +193,7 @@ public final class RestartDoor implements Door {
     /** When the disks of silent hosts are free, by the boot-time clock. */
     private final Map<Member, Long> freeAt = new ConcurrentHashMap<>();
 
+    private volatile List<String> damaged = List.of();
     private volatile Optional<Long> offered = Optional.empty();
 
     AtWork(ThisMachine machine, Path own) {
@@ -208,11 +215,20 @@ public final class RestartDoor implements Door {
     }
 
     Stream<String> troubles() {
-      return Stream.concat(restarter.troubles().stream(), keeper.troubles().stream());
+      Stream<String> unread =
+          damaged.stream()
+              .limit(1)
+              .map(
+                  file ->
+                      file
+                          + " is damaged: no host starts its guest by itself; start it by hand, or"
+                          + " remove the file");
+      return Stream.of(restarter.troubles().stream(), keeper.troubles().stream(), unread)
+          .flatMap(some -> some);
     }
 
     private boolean lookHere() {
-      var _ = local.look();
+      keeper.endLeftOvers();
       return true;
     }
 
@@ -225,7 +241,13 @@ public final class RestartDoor implements Door {
           }
           store.offer(
               new GuestStore.Offer(
-                  machine.id(), machine.name(), now(), room(), ThisMachine.networks()));
+                  machine.id(),
+                  machine.name(),
+                  now(),
+                  room(),
+                  ThisMachine.networks(),
+                  ThisMachine.guests()));
+          damaged = store.damaged();
           offered = Optional.of(nanos());
         }
       }
@@ -252,7 +274,12 @@ public final class RestartDoor implements Door {
     private boolean autostart(List<String> marked, Set<String> ran) throws IOException {
       for (String name : List.copyOf(marked)) {
         local.look().forEach(guest -> ran.add(guest.name()));
-        Optional<UUID> guest = GuestFiles.uuidOf(name).filter(_ -> !ran.contains(name));
+        Optional<UUID> guest =
+            GuestFiles.uuidOf(name)
+                .filter(
+                    _ ->
+                        !ran.contains(name)
+                            && GuestFiles.names(GuestFiles.AUTOSTART).contains(name));
         Restarter.AtBoot verdict =
             guest.isPresent() ? atBoot(name, guest.get()) : Restarter.AtBoot.LOST;
         if (verdict == Restarter.AtBoot.LATER || retired) {
@@ -284,19 +311,34 @@ public final class RestartDoor implements Door {
       Optional<GuestRecord> record;
       try {
         record = store.record(guest);
+        if (record.isEmpty()
+            && store.damaged().stream().noneMatch(it -> it.endsWith("-" + guest))) {
+          return Restarter.AtBoot.STARTS;
+        }
       } catch (GuestStore.Untrusted e) {
         record = Optional.empty();
       }
-      if (record.isEmpty()) {
-        return Restarter.AtBoot.STARTS;
-      }
-      Restarter.AtBoot verdict = restarter.atBoot(record.get(), hosts.get());
+      Restarter.AtBoot verdict =
+          record.isPresent() ? restarter.atBoot(record.get(), hosts.get()) : Restarter.AtBoot.MOVED;
       if (verdict == Restarter.AtBoot.MOVED) {
-        GuestRecord.Run run = record.get().run();
         notAutostarted(
-            name, guest, "it lives on host %s since %s".formatted(run.host(), shown(run.since())));
+            name,
+            guest,
+            record
+                .map(this::whereItIs)
+                .orElse("where it ran last cannot be read; see \"leasehold status\""));
       }
       return verdict;
+    }
+
+    private String whereItIs(GuestRecord record) {
+      GuestRecord.Run run = record.run();
+      if (record.isForgotten()) {
+        return "it is forgotten, until somebody starts it";
+      }
+      return run.machine().equals(machine.id())
+          ? "another host has had one of its disks since; see \"leasehold why\""
+          : "it lives on host %s since %s".formatted(run.host(), shown(run.since()));
     }
 
     private void notAutostarted(String name, UUID guest, String why) {
@@ -340,7 +382,7 @@ public final class RestartDoor implements Door {
       if (host.state() == HostState.DEAD) {
         return Life.DEAD;
       }
-      Timing timing = new Timing(config.ioTimeout(), context.options().watchdogFireTimeout());
+      Timing timing = new Timing(config.ioTimeout(), fireTimeout());
       int io = timing.orOwn(host.ioTimeout());
       long last = Duration.ofSeconds(Math.max(host.lastLive(), host.firstCheck()) + 1).toNanos();
       long begun = nanos();
@@ -381,6 +423,11 @@ public final class RestartDoor implements Door {
     @Override
     public Instant now() {
       return context.ports().clock().wallTime();
+    }
+
+    @Override
+    public int fireTimeout() {
+      return context.options().watchdogFireTimeout();
     }
 
     @Override
@@ -434,8 +481,19 @@ public final class RestartDoor implements Door {
     }
 
     @Override
-    public boolean endedOnPurpose(GuestRecord guest) {
-      return local.endedOnPurpose(guest.uuid(), guest.run().pid());
+    public boolean endedOnPurpose(GuestRecord guest) throws IOException {
+      if (local.endedOnPurpose(guest.uuid(), guest.run().pid())) {
+        return true;
+      }
+      // Who has undefined it here, or has given it other disks, has taken it in hand.
+      String name = guest.guest().name();
+      List<String> now = GuestFiles.definedDisks(name);
+      return store
+          .kept(guest.uuid())
+          .flatMap(kept -> Optional.ofNullable(kept.definition().get(GuestFiles.DEFINED)))
+          .map(xml -> GuestFiles.disksIn(new String(xml, StandardCharsets.UTF_8)))
+          .filter(then -> !now.equals(then) && !now.equals(guest.guest().disks()))
+          .isPresent();
     }
 
     @Override
@@ -485,8 +543,11 @@ public final class RestartDoor implements Door {
         boolean mayGoOn = false; // libvirt does, if virsh is ended
         try {
           ConfiguredCommand.Result result =
-              virsh.run(process, kept, guest.run().machine().equals(machine.id()));
+              virsh.run(process, kept, guest.isAtHome(machine.id(), guest.starter().orElseThrow()));
           mayGoOn = result.code().isEmpty();
+          if (!mayGoOn && !result.succeeded()) {
+            keeper.putBack(kept);
+          }
           return result.succeeded()
               ? Optional.empty()
               : Optional.of(result.said().replaceFirst("^error: ", ""));

@@ -9,6 +9,7 @@ import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.restart.GuestFiles;
 import dev.leasehold.libvirt.restart.GuestRecord;
 import dev.leasehold.libvirt.restart.GuestStore;
+import dev.leasehold.libvirt.restart.ThisMachine;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
@@ -48,7 +49,6 @@ record VirshStarts(
   private static final String RESTART =
       """
       cd "$LEASEHOLD_FILES" || exit
-      if [ -e resume ]; then v resume "$LEASEHOLD_GUEST"; exit; fi
       if [ -e defined.xml ]; then v define defined.xml || exit; fi
       if [ -e autostart ]; then v autostart "$LEASEHOLD_GUEST" || exit; fi
       v create running.xml
@@ -95,31 +95,35 @@ record VirshStarts(
   private void prepare(Path files, GuestRecord record, Map<String, byte[]> parts, boolean isHome)
       throws IOException {
     String name = record.guest().name();
-    Optional<GuestFiles> here = GuestFiles.of(name);
-    if (here.isPresent()) {
-      if (!isHome || here.get().pid() != record.run().pid()) {
-        throw new IOException(
-            "libvirt here has a process of that name, perhaps a paused old copy; end it: virsh"
-                + " destroy "
-                + ShellWord.of(name));
-      }
-      Files.createFile(files.resolve("resume")); // it was paused for its leases
-      return;
+    if (GuestFiles.of(name).isPresent()) {
+      throw new IOException(
+          "a guest of that name has a process here; if that is a suspended old copy, end it: virsh"
+              + " destroy "
+              + ShellWord.of(name));
+    }
+    if (!GuestFiles.devices(record.guest().disks()).equals(record.guest().devices())) {
+      throw new IOException(
+          "a block device among %s is missing here, or is another one than on host %s"
+              .formatted(String.join(", ", record.guest().disks()), record.run().host()));
     }
     byte[] running = parts.getOrDefault(GuestFiles.RUNNING, new byte[0]);
     Files.write(files.resolve(GuestFiles.RUNNING), running);
     if (isHome) {
       return;
     }
-    if (GuestFiles.uuidOf(name).filter(other -> !other.equals(record.uuid())).isPresent()) {
+    if (ThisMachine.conflicts(ThisMachine.guests(), record.uuid(), name)) {
       throw new IOException(
-          "another guest here has that name; rename or undefine it, or give it the UUID "
-              + record.uuid());
+          "another guest here has its name or its UUID; undefine or rename that one");
     }
     byte[] defined = parts.get(GuestFiles.DEFINED);
     if (defined != null) {
-      putAside(GuestFiles.defined(name), defined);
-      Files.write(files.resolve(GuestFiles.DEFINED), defined);
+      // After a migration the definition that a host keeps may be older than the one here.
+      List<String> disks = record.guest().disks();
+      if (!GuestFiles.definedDisks(name).containsAll(disks)
+          || GuestFiles.disksIn(new String(defined, StandardCharsets.UTF_8)).containsAll(disks)) {
+        putAside(GuestFiles.defined(name), defined);
+        Files.write(files.resolve(GuestFiles.DEFINED), defined);
+      }
       if (record.guest().autostart()) {
         Files.createFile(files.resolve("autostart"));
       }
@@ -129,8 +133,25 @@ record VirshStarts(
     if (variables != null
         && file.isPresent()
         && Sharing.ofFile(file.get().toString()) != Sharing.SHARED) {
+      requireUnused(file.get(), name);
       putAside(file.get(), variables);
       Files.write(file.get(), variables);
+      Files.setPosixFilePermissions(file.get(), PosixFilePermissions.fromString("rw-------"));
+    }
+  }
+
+  /** A guest that was renamed keeps the file of its old name. */
+  private static void requireUnused(Path variables, String guest) throws IOException {
+    for (Path directory : List.of(GuestFiles.DEFINITIONS, ConfigFiles.RUNNING_GUESTS)) {
+      for (String other : GuestFiles.names(directory)) {
+        if (!other.equals(guest)
+            && GuestFiles.variables(Files.readString(directory.resolve(other + ".xml")))
+                .equals(Optional.of(variables))) {
+          throw new IOException(
+              "guest %s here has its UEFI variables in %s, too; give it a file of its own"
+                  .formatted(other, variables));
+        }
+      }
     }
   }
 
@@ -141,12 +162,14 @@ record VirshStarts(
           Files.createDirectories(directory.resolve("replaced"))
               .resolve("%s.%08x".formatted(file.getFileName(), Arrays.hashCode(old)));
       Files.write(copy, old, StandardOpenOption.CREATE, StandardOpenOption.SYNC);
-      context.log().info(file + " is replaced by a newer one; the old one is kept as " + copy);
+      context
+          .log()
+          .info(file + " is replaced by that of the guest's last host, and kept as " + copy);
     }
   }
 
   private static void clear(Path files) throws IOException {
-    for (String name : List.of(GuestFiles.RUNNING, GuestFiles.DEFINED, "resume", "autostart")) {
+    for (String name : List.of(GuestFiles.RUNNING, GuestFiles.DEFINED, "autostart")) {
       Files.deleteIfExists(files.resolve(name));
     }
   }

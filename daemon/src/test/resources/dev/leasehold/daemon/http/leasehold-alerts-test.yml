@@ -207,14 +207,14 @@ tests:
   - name: a lost guest is not started
     interval: 1m
     input_series:
-      - series: leasehold_events_total{instance="kvm2", event="guest_down"}
+      - series: leasehold_guests_down{instance="kvm2"}
         values: '0 0 1x30'
     alert_rule_test:
       - {alertname: LeaseholdGuestDown, eval_time: 1m, exp_alerts: []}
       - alertname: LeaseholdGuestDown
         eval_time: 3m
         exp_alerts:
-          - exp_labels: {severity: critical, instance: kvm2, event: guest_down}
+          - exp_labels: {severity: critical, instance: kvm2}
             exp_annotations:
               summary: a guest of a dead host is down, and kvm2 does not start it
               runbook: docs/runbook.md, guest_down

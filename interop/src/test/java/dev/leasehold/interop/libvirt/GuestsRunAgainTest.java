@@ -96,7 +96,9 @@ class GuestsRunAgainTest {
     String plugged = lab.disk("plugged.raw");
     guest(lab, "saved", "", "a", "b");
     guest(lab, "off", "", "a");
-    guest(lab, "held", "", "a");
+    String common = lab.disk("common.raw");
+    lab.define("a", "held", lab.disk("held.raw"), common + ":shared");
+    lab.define("b", "blocks", common);
     virsh(lab, "b", "start saved; managedsave saved");
     lab.startSoon("a", "saved");
     virsh(lab, "a", "start snap; autostart snap; start off; destroy off; start held");
@@ -127,7 +129,13 @@ class GuestsRunAgainTest {
     awaitLog(lab, "b", "event=guest_down");
     assertThat(lab.leasehold("b", "status").output())
         .contains("guest held, lost with host laba, is DOWN: restarts are paused until");
+    // Its start fails when it has its own disk already, and is tried again.
+    lab.startSoon("b", "blocks");
     lab.leasehold("b", "guests", "held", "--pause", "0").succeeded();
+    await(
+        () ->
+            lab.leasehold("b", "why", "held").output().contains("cannot be started on this host"));
+    lab.destroy("b", "blocks");
     awaitLog(lab, "b", "guest held runs again");
 
     lab.destroy("b", "snap");
@@ -185,21 +193,18 @@ class GuestsRunAgainTest {
   private static void storage(LibvirtLab lab) {
     guest(lab, "stopped", "", "a");
     guest(lab, "paused", "pause", "a");
-    guest(lab, "ended", "pause", "a");
     guest(lab, "early", "", "a");
-    virsh(lab, "a", "start stopped; start paused; start ended; start early");
+    guest(lab, "asleep", "", "a");
+    virsh(lab, "a", "start stopped; start paused; start early; start asleep");
     storage(lab, "a", "hang");
     storage(lab, "b", "hang");
-    lab.destroy("a", "early"); // it cannot give its lease back
-    awaitLog(lab, "a", "guest ended stays paused");
-    awaitLog(lab, "a", "guest paused stays paused");
-    lab.destroy("a", "ended");
+    virsh(lab, "a", "destroy early; suspend asleep"); // they cannot give their leases back
     await(() -> lab.state("a", "stopped").equals("shut off"));
+    await(() -> lab.state("a", "paused").equals("shut off"));
     storage(lab, "b", "ok");
     storage(lab, "a", "ok");
     awaitLog(lab, "a", "guest stopped runs again");
     awaitLog(lab, "a", "guest paused runs again");
-    assertThat(virsh(lab, "a", "domstate paused --reason")).contains("running (unpaused)");
     assertThat(running(lab, "a")).containsExactly("paused", "stopped");
 
     // Now one host alone, for good.
@@ -207,10 +212,8 @@ class GuestsRunAgainTest {
     awaitLog(lab, "b", "guest stopped runs again");
     awaitLog(lab, "b", "guest paused runs again");
     assertThat(running(lab, "b")).containsExactly("paused", "stopped");
-    assertThat(running(lab, "a")).isEmpty();
+    assertThat(virsh(lab, "a", "list --name").strip()).isEqualTo("asleep");
     storage(lab, "a", "ok");
-    await(
-        () -> lab.virsh("a", "resume", "paused").failed().output().contains("older than the disk"));
   }
 
   /** Defines a guest with one UUID on some hosts, and returns its disk. */

@@ -88,6 +88,9 @@ class SameDataLabTest {
       }
       assertThat(lab.virsh("a", "resume", "paused").failed().output())
           .contains(paused + "is in use by guest paused ");
+      assertThat(
+              lab.virsh("a", snapshot("paused", "/var/lib/libvirt/images/over")).failed().output())
+          .contains("that memory is older than the disk");
       lab.destroy("b", "paused");
       lab.destroy("b", "saved");
       eventually(

@@ -6,6 +6,7 @@ import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.libvirt.cleanup.KnownDisks.GuestDisk;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.naming.LeaseNaming;
@@ -194,6 +195,11 @@ public final class DiskLeases implements AutoCloseable {
           (process, saved) -> {
             if (status.isPresent() && wanted instanceof Wanted.Disk disk) {
               requireNewMemory(guest, process, saved, disk, needs.getFirst(), status.get());
+              // A snapshot or a copy of a paused guest would carry its old memory to a new disk.
+              if (status.get().phase() == GuestStatus.Phase.RUNS
+                  && status.get().disk(disk.path()).isEmpty()) {
+                requireNewMemory(holder, process, saved, status.get());
+              }
             }
           });
     } catch (LeaseFailure e) {
@@ -201,6 +207,20 @@ public final class DiskLeases implements AutoCloseable {
         awaitLockspaces(wanted); // left meanwhile, since its file is gone: this says so
       }
       throw e;
+    }
+  }
+
+  /** Of each disk whose lease the guest has given back. */
+  private void requireNewMemory(
+      GuestHolder holder, ProcessId process, Optional<SavedMemory> saved, GuestStatus status)
+      throws LeaseFailure {
+    for (GuestDisk known : status.disks()) {
+      Wanted.Disk disk = new Wanted.Disk(known.path(), known.shared());
+      if (!holder.has(disk.key())) {
+        Need lease =
+            files.get(disk.described(), () -> planner.needs(disk, Optional.empty())).getFirst();
+        requireNewMemory(holder.guest(), process, saved, disk, lease, status);
+      }
     }
   }
 

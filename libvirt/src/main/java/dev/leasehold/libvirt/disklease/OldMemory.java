@@ -6,6 +6,7 @@ import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.libvirt.cleanup.Claim;
+import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -102,7 +103,12 @@ record OldMemory(LeaseManager manager, Clock clock) {
             .orElse(Instant.MAX);
     return Instant.ofEpochSecond(note.acquiredAt()).isAfter(memory)
         // Saving takes a while, and the disk is free from its beginning on.
-        || (saved.isPresent() && !isOfTheSaved && note.lver() == leader.lver());
+        || (saved.isPresent() && !isOfTheSaved && note.lver() == leader.lver())
+        // It was saved later, but had been paused since before it ran on the other host.
+        || (isOfTheSaved
+            && !isHere
+            && !note.hostName().equals(HostName.current())
+            && saved.filter(SavedMemory::isOfThisHost).isPresent());
   }
 
   private long ownId(LeaderRecord leader) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.disklease;
 
+import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -41,6 +42,11 @@ record SavedMemory(Path file, Instant at, Instant written) {
     } catch (IOException | UncheckedIOException e) {
       return Optional.empty(); // it has ended
     }
+  }
+
+  /** Whether it was saved on this host: by {@code managedsave}, where other hosts do not see it. */
+  boolean isOfThisHost() {
+    return MANAGED.equals(file.getParent()) && Sharing.ofFile(MANAGED.toString()) == Sharing.LOCAL;
   }
 
   /** Of a guest whose file another process reads, past the page cache. */

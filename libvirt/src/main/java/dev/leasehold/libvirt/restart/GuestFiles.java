@@ -5,13 +5,18 @@ import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.cleanup.KnownDisks.GuestDisk;
 import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.naming.LeaseIdentity;
+import dev.leasehold.libvirt.naming.LeaseNaming;
+import dev.leasehold.libvirt.naming.UnsafeIdentityException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -55,7 +60,8 @@ public record GuestFiles(
   private static final Pattern MIGRATES = Pattern.compile("<job [^>]*async='migration ");
   private static final Pattern ID = Pattern.compile("<uuid>([0-9a-f-]{36})</uuid>");
   private static final Pattern MEMORY = Pattern.compile("<memory [^>]*unit='KiB'>([0-9]{1,15})<");
-  private static final Pattern UEFI = Pattern.compile("<nvram[^>]*>(/[^<]*)</nvram>");
+  private static final Pattern UEFI =
+      Pattern.compile("<nvram[^>]*>(?:\\s*<source file=')?(/[^<']*)");
   private static final Pattern MIRROR =
       Pattern.compile("<mirror[\\s>].*?</mirror>", Pattern.DOTALL);
   private static final Pattern NETWORK =
@@ -66,8 +72,8 @@ public record GuestFiles(
     try {
       return parse(name, Files.readString(ConfigFiles.RUNNING_GUESTS.resolve(name + XML)))
           .filter(GuestFiles::lives);
-    } catch (IOException e) {
-      return Optional.empty(); // it has ended
+    } catch (IOException | InvalidPathException e) {
+      return Optional.empty(); // it has ended, or this locale does not have the letters of its name
     }
   }
 
@@ -94,7 +100,9 @@ public record GuestFiles(
     try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*" + XML)) {
       for (Path file : files) {
         String name = String.valueOf(file.getFileName());
-        names.add(name.substring(0, name.length() - XML.length()));
+        if (name.indexOf('\uFFFD') < 0) { // no letter of this locale: no path can be made of it
+          names.add(name.substring(0, name.length() - XML.length()));
+        }
       }
     } catch (IOException e) {
       // libvirt has not run yet.
@@ -114,6 +122,16 @@ public record GuestFiles(
     } catch (IOException e) {
       return Optional.empty();
     }
+  }
+
+  /** The disks that the guest of a name alone writes to, by its definition on this host. */
+  public static List<String> definedDisks(String name) {
+    return own(KnownDisks.ofGuest(name).orElse(List.of())).map(GuestDisk::path).toList();
+  }
+
+  /** The same of a definition. */
+  public static List<String> disksIn(String domain) {
+    return own(domain).map(GuestDisk::path).toList();
   }
 
   /** When libvirt has changed its note of the guest of a name. */
@@ -140,20 +158,22 @@ public record GuestFiles(
     return Files.exists(AUTOSTART.resolve(name + XML), LinkOption.NOFOLLOW_LINKS);
   }
 
-  private Stream<GuestDisk> own() {
-    return KnownDisks.disks(MIRROR.matcher(domain).replaceAll(""), ConfigFiles.RUNNING_GUESTS)
-        .stream()
-        .filter(disk -> !disk.shared());
+  private static Stream<GuestDisk> own(String domain) {
+    return own(KnownDisks.disks(MIRROR.matcher(domain).replaceAll(""), DEFINITIONS));
+  }
+
+  private static Stream<GuestDisk> own(List<GuestDisk> disks) {
+    return disks.stream().filter(disk -> !disk.shared());
   }
 
   /** Those that it alone writes to, without the target of a block job. */
   public List<String> disks() {
-    return own().map(GuestDisk::path).toList();
+    return disksIn(domain);
   }
 
   /** The images below these. */
   public List<String> below() {
-    return own().flatMap(disk -> disk.below().stream()).toList();
+    return own(domain).flatMap(disk -> disk.below().stream()).toList();
   }
 
   /** MiB. Huge pages are set aside, and libvirt refuses a guest for which there are too few. */
@@ -180,19 +200,58 @@ public record GuestFiles(
       return "a TPM";
     }
     boolean isCluster = Sharing.ofFile(leaseDirectory) != Sharing.LOCAL;
-    return Stream.concat(disks().stream(), below().stream())
-        .filter(disk -> isCluster && !disk.startsWith("/dev/"))
-        .filter(disk -> Sharing.ofFile(disk) == Sharing.LOCAL)
-        .findFirst()
-        .map(disk -> "the local disk " + disk)
+    for (String disk : Stream.concat(disks().stream(), below().stream()).toList()) {
+      if (isDevice(disk)
+          ? key(disk).isEmpty()
+          : isCluster && Sharing.ofFile(disk) == Sharing.LOCAL) {
+        return "the local disk " + disk;
+      }
+    }
+    return uefi(domain)
+        .filter(file -> variables(domain).isEmpty() && Sharing.ofFile(file + "") == Sharing.LOCAL)
+        .map(file -> "UEFI variables in the local file " + file)
         .orElse("");
+  }
+
+  /** Why its definition may not name the images with its data; empty if it does. */
+  public String unfit() {
+    if (domain.contains("<mirror")) {
+      return "a block job was changing its disks";
+    }
+    return domain.contains("<transient") ? "it has a transient disk" : "";
+  }
+
+  /**
+   * What the block devices among these disks are known by on all hosts. A path says little: each
+   * host may have a volume of its own with that name.
+   */
+  public static List<String> devices(List<String> disks) {
+    return disks.stream().filter(GuestFiles::isDevice).map(disk -> key(disk).orElse("?")).toList();
+  }
+
+  private static boolean isDevice(String disk) {
+    try {
+      return Files.readAttributes(Path.of(disk), BasicFileAttributes.class).isOther();
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static Optional<String> key(String device) {
+    try {
+      return Optional.of(new LeaseNaming(LeaseIdentity.DEVICE).keys(device).getLast());
+    } catch (UnsafeIdentityException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static Optional<Path> uefi(String domain) {
+    return first(UEFI, domain).map(path -> Path.of(KnownDisks.unescaped(path)).normalize());
   }
 
   /** The file with the UEFI variables of a definition, if it is in libvirt's own directory. */
   public static Optional<Path> variables(String domain) {
-    return first(UEFI, domain)
-        .map(path -> Path.of(KnownDisks.unescaped(path)).normalize())
-        .filter(path -> VARIABLES.equals(path.getParent()));
+    return uefi(domain).filter(path -> VARIABLES.equals(path.getParent()));
   }
 
   private Map<String, Path> files() {

@@ -11,6 +11,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * What all hosts know of the last run of a guest. It does not say whether the guest runs: its
@@ -18,10 +19,18 @@ import java.util.stream.Collectors;
  *
  * @param leases those of its disks that it had for itself
  * @param restarts when it was started again, the last few times
- * @param starter who has found it lost and has begun to start it; it has not run since
+ * @param tried whether a host has found it lost, and has tried to start it; it has not run since
+ * @param starter who is trying just now, or has died at it
  */
 public record GuestRecord(
-    Traits guest, Run run, List<Held> leases, List<Instant> restarts, Optional<Member> starter) {
+    Traits guest,
+    Run run,
+    List<Held> leases,
+    List<Instant> restarts,
+    boolean tried,
+    Optional<Member> starter) {
+
+  private static final int MOST_FORMER = 64;
 
   /** Copies the lists. */
   public GuestRecord {
@@ -36,7 +45,10 @@ public record GuestRecord(
    * @param memory MiB that it takes of a host's free memory
    * @param disks that it alone writes to
    * @param below the images that these are based on
+   * @param former disks that it had before these, the latest first
+   * @param devices see {@link GuestFiles#devices}
    * @param bound what it has that no other host has; empty if there is nothing
+   * @param unfit why no host can know what to start it with; empty if they can
    * @param digest of the definition that is kept with this record
    */
   public record Traits(
@@ -47,7 +59,10 @@ public record GuestRecord(
       long memory,
       List<String> disks,
       List<String> below,
+      List<String> former,
+      List<String> devices,
       String bound,
+      String unfit,
       long digest) {}
 
   /**
@@ -56,6 +71,7 @@ public record GuestRecord(
    * @param machine the same at every boot of that host, and another one on each host
    * @param host its name for people
    * @param watchdog whether one resets that host before its leases are free
+   * @param fireTimeout seconds: its {@code watchdog_fire_timeout}
    * @param since when the guest came to that host
    * @param noted since when it has had these disks in this run
    */
@@ -64,6 +80,7 @@ public record GuestRecord(
       String host,
       Member member,
       boolean watchdog,
+      int fireTimeout,
       int pid,
       Instant since,
       Instant noted) {}
@@ -77,11 +94,42 @@ public record GuestRecord(
   }
 
   /** Whether definition and leases name the same disks: not so in a snapshot or a block job. */
-  boolean isWhole() {
+  public boolean isWhole() {
     return leases.stream()
         .map(Held::disk)
         .collect(Collectors.toSet())
         .equals(Set.copyOf(guest.disks()));
+  }
+
+  /** What {@code former} is to be in the next record of the guest, which has these disks. */
+  public List<String> leftFor(List<String> disks) {
+    return Stream.concat(guest.disks().stream(), guest.former().stream())
+        .filter(disk -> !disks.contains(disk))
+        .distinct()
+        .limit(MOST_FORMER)
+        .toList();
+  }
+
+  /** It lives on no host, so none starts it by itself; and any definition may be started. */
+  public GuestRecord forgotten() {
+    List<String> none = List.of();
+    return new GuestRecord(
+        new Traits(uuid(), guest.name(), false, false, 0, none, none, none, none, "", "", 0),
+        new Run("", "", run.member(), false, 0, 0, run.since(), run.noted()),
+        List.of(),
+        List.of(),
+        false,
+        Optional.empty());
+  }
+
+  /** Whether it is such a one. */
+  public boolean isForgotten() {
+    return run.machine().isEmpty();
+  }
+
+  /** Whether it ran on that host. Clones are one machine, but each has a host id of its own. */
+  public boolean isAtHome(String machine, Member member) {
+    return run.machine().equals(machine) && run.member().hostId() == member.hostId();
   }
 
   /** Whether that is its name, or its UUID. */
@@ -95,11 +143,26 @@ public record GuestRecord(
    *
    * @param name of the guest here
    * @param disks that the definition writes to
-   * @param below the images that these are based on
    */
-  public Optional<String> refusal(String name, List<String> disks, List<String> below) {
+  public Optional<String> refusal(String name, List<String> disks) {
+    List<String> coming =
+        leases.stream()
+            .map(Held::disk)
+            .filter(disk -> !guest.disks().contains(disk) && !guest.former().contains(disk))
+            .filter(disk -> !Files.notExists(Path.of(disk)))
+            .toList();
+    if (!coming.isEmpty() && disks.stream().noneMatch(coming::contains)) {
+      return Optional.of(
+          ("guest %s ended on host %s while it was getting %s, by a snapshot, a block job or as a"
+               + " new disk; if that has its newest data, put it into the definition (virsh edit);"
+               + " if not: leasehold guests %s --forget")
+              .formatted(name, run.host(), String.join(", ", coming), ShellWord.of(guest.name())));
+    }
     List<String> newer =
-        newerThan(disks, below, GuestFiles.changed(GuestFiles.defined(name))).stream()
+        newerThan(
+                disks.stream().filter(disk -> !coming.contains(disk)).toList(),
+                GuestFiles.changed(GuestFiles.defined(name)).filter(_ -> isCalled(name)))
+            .stream()
             .filter(disk -> !Files.notExists(Path.of(disk)))
             .toList();
     return newer.isEmpty()
@@ -115,15 +178,15 @@ public record GuestRecord(
    * The disks of this run that an older definition lacks. One that only has more or fewer disks is
    * not older.
    *
-   * @param edited when it was changed last, if that is known: who changed it later has meant it
+   * @param edited when it was changed last, if that is known: a disk that the guest never had is
+   *     meant if it was put in after this run began
    */
-  List<String> newerThan(List<String> disks, List<String> below, Optional<Instant> edited) {
+  List<String> newerThan(List<String> disks, Optional<Instant> edited) {
     List<String> others = disks.stream().filter(disk -> !guest.disks().contains(disk)).toList();
     boolean isOlder =
-        others.stream().anyMatch(guest.below()::contains)
+        others.stream()
+                .anyMatch(disk -> guest.below().contains(disk) || guest.former().contains(disk))
             || (!others.isEmpty() && edited.filter(run.noted()::isAfter).isPresent());
-    return guest.disks().stream()
-        .filter(disk -> isOlder && !disks.contains(disk) && !below.contains(disk))
-        .toList();
+    return guest.disks().stream().filter(disk -> isOlder && !disks.contains(disk)).toList();
   }
 }

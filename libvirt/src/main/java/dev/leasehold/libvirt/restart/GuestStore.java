@@ -37,6 +37,7 @@ import java.util.Properties;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -84,8 +85,15 @@ public final class GuestStore {
    *
    * @param room MiB that it has for them
    * @param networks as {@link GuestFiles#networks} names them
+   * @param guests that are defined there, as {@link ThisMachine#guests} names them
    */
-  public record Offer(String machine, String host, Instant at, long room, List<String> networks) {}
+  public record Offer(
+      String machine,
+      String host,
+      Instant at,
+      long room,
+      List<String> networks,
+      List<String> guests) {}
 
   /** A record with the parts of its definition. */
   public record Kept(GuestRecord record, Map<String, byte[]> definition) {}
@@ -99,7 +107,14 @@ public final class GuestStore {
 
   /** Of all guests. */
   public List<GuestRecord> records() throws IOException {
-    return all(GUEST, GuestStore::record);
+    return all(GUEST, GuestStore::record, _ -> {});
+  }
+
+  /** The files of guests that are damaged, or of a version that this one does not know. */
+  public List<String> damaged() throws IOException {
+    List<String> damaged = new ArrayList<>();
+    var _ = all(GUEST, GuestStore::record, name -> damaged.add(leases.resolve(NAME) + "/" + name));
+    return damaged;
   }
 
   /** Of one guest, without its definition. */
@@ -138,12 +153,16 @@ public final class GuestStore {
             .put("memory", guest.memory())
             .putAll("disks", guest.disks().stream())
             .putAll("below", guest.below().stream())
+            .putAll("former", guest.former().stream())
+            .putAll("devices", guest.devices().stream())
             .put("bound", guest.bound())
+            .put("unfit", guest.unfit())
             .put("digest", guest.digest())
             .put("machine", run.machine())
             .put("host", run.host())
             .put("member", text(run.member()))
             .put("watchdog", run.watchdog())
+            .put("fire_timeout", run.fireTimeout())
             .put("pid", run.pid())
             .put("since", run.since())
             .put("noted", run.noted())
@@ -151,6 +170,7 @@ public final class GuestStore {
             .putAll("lease_disks", record.leases().stream().map(Held::disk))
             .putAll("lvers", record.leases().stream().map(Held::lver))
             .putAll("restarts", record.restarts().stream())
+            .put("tried", record.tried())
             .putAll("starter", record.starter().stream().map(GuestStore::text));
     write(GUEST + guest.uuid(), head, definition);
   }
@@ -168,13 +188,17 @@ public final class GuestStore {
             Long.parseLong(head.get("memory")),
             head.list("disks"),
             head.list("below"),
+            head.list("former"),
+            head.list("devices"),
             head.get("bound"),
+            head.get("unfit"),
             Long.parseLong(head.get("digest"))),
         new Run(
             head.get("machine"),
             head.get("host"),
             member(head.get("member")),
             Boolean.parseBoolean(head.get("watchdog")),
+            Integer.parseInt(head.get("fire_timeout")),
             Integer.parseInt(head.get("pid")),
             Instant.parse(head.get("since")),
             Instant.parse(head.get("noted"))),
@@ -182,6 +206,7 @@ public final class GuestStore {
             .mapToObj(i -> new Held(names.get(i), disks.get(i), Long.parseLong(lvers.get(i))))
             .toList(),
         head.list("restarts").stream().map(Instant::parse).toList(),
+        Boolean.parseBoolean(head.get("tried")),
         head.list("starter").stream().findFirst().map(GuestStore::member));
   }
 
@@ -195,7 +220,7 @@ public final class GuestStore {
   }
 
   /** Removes what is kept of a guest. */
-  public void forget(UUID guest) throws IOException {
+  public void remove(UUID guest) throws IOException {
     try (SecureDirectoryStream<Path> directory = open()) {
       directory.deleteFile(Path.of(GUEST + guest));
     } catch (NoSuchFileException e) {
@@ -215,7 +240,9 @@ public final class GuestStore {
                 head.get("host"),
                 Instant.parse(head.get("at")),
                 Long.parseLong(head.get("room")),
-                head.list("networks")));
+                head.list("networks"),
+                head.list("guests")),
+        _ -> {});
   }
 
   /** Replaces that of a host. */
@@ -227,7 +254,8 @@ public final class GuestStore {
             .put("host", offer.host())
             .put("at", offer.at())
             .put("room", offer.room())
-            .putAll("networks", offer.networks().stream()),
+            .putAll("networks", offer.networks().stream())
+            .putAll("guests", offer.guests().stream()),
         Map.of());
   }
 
@@ -293,13 +321,16 @@ public final class GuestStore {
     }
   }
 
-  private <T> List<T> all(String kind, Function<Fields, T> parser) throws IOException {
+  private <T> List<T> all(String kind, Function<Fields, T> parser, Consumer<String> damaged)
+      throws IOException {
     List<T> all = new ArrayList<>();
     try (SecureDirectoryStream<Path> directory = open()) {
       for (Path file : directory) {
         String name = String.valueOf(file.getFileName());
         if (name.startsWith(kind)) {
-          read(directory, name, false).flatMap(parts -> parsed(parts, parser)).ifPresent(all::add);
+          read(directory, name, false)
+              .flatMap(parts -> parsed(parts, parser))
+              .ifPresentOrElse(all::add, () -> damaged.accept(name));
         }
       }
     } catch (NoSuchFileException e) {

@@ -113,6 +113,9 @@ public final class Rehearsal {
     if (store.pausedUntil(now, machine.id(), guest.uuid().toString()).isPresent()) {
       return stays(guest, "restarts are paused", "\"leasehold guests\" says until when");
     }
+    if (!guest.unfit().isEmpty()) {
+      return stays(guest, guest.unfit(), "");
+    }
     if (!record.get().isWhole()) {
       return stays(guest, "a snapshot or block job is changing its disks", "");
     }
@@ -129,8 +132,19 @@ public final class Rehearsal {
   }
 
   private Optional<Finding> place(GuestFiles guest) {
-    Optional<Map.Entry<Offer, Long>> best =
+    List<Map.Entry<Offer, Long>> hosts =
         room.entrySet().stream()
+            .filter(
+                host -> !ThisMachine.conflicts(host.getKey().guests(), guest.uuid(), guest.name()))
+            .toList();
+    if (hosts.isEmpty()) {
+      return stays(
+          guest,
+          "each other host has another guest with its name or its UUID",
+          "undefine or rename that one; a guest need not be defined there");
+    }
+    Optional<Map.Entry<Offer, Long>> best =
+        hosts.stream()
             .filter(host -> host.getKey().networks().containsAll(guest.networks()))
             .max(Map.Entry.comparingByValue());
     if (best.isEmpty()) {

@@ -81,6 +81,9 @@ public final class Restarter {
     /** The time of day. */
     Instant now();
 
+    /** This host's {@code watchdog_fire_timeout}, in seconds. */
+    int fireTimeout();
+
     /** A moment as people read it. */
     String shown(Instant at);
 
@@ -99,8 +102,10 @@ public final class Restarter {
     /** Until when restarts of this guest, from its host or on this one are paused. */
     Optional<Instant> pausedUntil(GuestRecord guest) throws IOException;
 
-    /** Whether this host has seen that its last run here ended, and not for its leases. */
-    boolean endedOnPurpose(GuestRecord guest);
+    /**
+     * Whether somebody here has ended or suspended its last run, or has changed its disks since.
+     */
+    boolean endedOnPurpose(GuestRecord guest) throws IOException;
 
     /** MiB that this host has for guests, beside those that run. */
     long room();
@@ -125,7 +130,8 @@ public final class Restarter {
   public interface Start extends AutoCloseable {
     /**
      * Has libvirt start it. The start must be refused unless it gets the next version of each lease
-     * in the record ({@link #follows}); and before the guest runs, its record is replaced.
+     * in the record ({@link #follows}). Before the guest runs its record is replaced; if it fails
+     * after that, this one is put back.
      *
      * @return why it did not start, if it did not
      */
@@ -189,7 +195,7 @@ public final class Restarter {
 
   private volatile Optional<Cluster> cluster = Optional.empty();
   private List<GuestRecord> records = List.of();
-  private boolean isOutdated;
+  private volatile boolean isOutdated;
   private long readAt;
   private long askedAt;
   private long joinedAt;
@@ -218,7 +224,7 @@ public final class Restarter {
       records = site.records().stream().sorted(order).toList();
       over.retainAll(new HashSet<>(records));
       readAt = now;
-      isOutdated = false;
+      isOutdated = down.values().stream().anyMatch(guest -> guest.starting); // that may still fail
       if (cluster.filter(before -> before.me().equals(hosts.me())).isEmpty()) {
         joinedAt = now;
       }
@@ -296,7 +302,7 @@ public final class Restarter {
       over.add(known);
       return false;
     }
-    if (isHome(record) && site.endedOnPurpose(record)) {
+    if (isOfThisMachine(record) && site.endedOnPurpose(record)) {
       // Its leases could not be given back, so the other hosts have to be told.
       return !site.replace(record, with(record, List.of(), record.restarts(), Optional.empty()));
     }
@@ -306,7 +312,7 @@ public final class Restarter {
       return true;
     }
     long room = site.room() - starting.stream().mapToLong(it -> it.first.guest().memory()).sum();
-    Optional<String> refusal = refusal(record, found, hosts).or(() -> noRoom(record, room));
+    Optional<String> refusal = refusal(record, found, hosts).or(() -> noRoom(record, hosts, room));
     if (refusal.isPresent()) {
       guest.why = refusal.get();
       guest.notBefore = now + AGAIN.toNanos();
@@ -331,7 +337,7 @@ public final class Restarter {
         inUse |= !leader.free() && !hosts.life(leader.owner()).isOver();
         boolean same =
             leader.lver() == lease.lver()
-                && (record.starter().isPresent()
+                && (record.tried()
                     || (!leader.free() && leader.owner().equals(record.run().member())));
         boolean tried =
             leader.lver() == lease.lver() + 1
@@ -344,18 +350,22 @@ public final class Restarter {
     return new Found(untouched, inUse);
   }
 
-  private boolean isHome(GuestRecord record) {
+  private boolean isOfThisMachine(GuestRecord record) {
     return record.run().machine().equals(machine);
   }
 
-  /** After an outage that all had, hosts come back one after the other. */
+  /**
+   * After an outage that all had, hosts come back one after the other. And a host whose watchdog
+   * fires later than ours is not reset yet when we count it as dead.
+   */
   private boolean isLeftToItsHost(GuestRecord record, Down guest, Cluster hosts, long now) {
     Life life = hosts.life(record.run().member());
+    Duration later = Duration.ofSeconds((long) record.run().fireTimeout() - site.fireTimeout());
     long since = life == Life.REPLACED ? Math.max(guest.since, joinedAt) : joinedAt;
-    return !isHome(record)
-        && record.starter().isEmpty()
+    return !record.isAtHome(machine, hosts.me())
+        && !record.tried()
         && life != Life.OFF
-        && now - since < HOME_FIRST.toNanos();
+        && (now - since < HOME_FIRST.toNanos() || now - guest.since < later.toNanos());
   }
 
   /** Why a lost guest may not be started here now, and what to do. */
@@ -366,6 +376,10 @@ public final class Restarter {
     if (paused.isPresent()) {
       return Optional.of("restarts are paused until " + site.shown(paused.get()));
     }
+    if (!record.guest().unfit().isEmpty()) {
+      return Optional.of(
+          record.guest().unfit() + "; find out which images have its data, and start it by hand");
+    }
     if (!record.isWhole() || found.untouched().size() < record.leases().size()) {
       return Optional.of(
           "its disks were being changed (a snapshot, a block job, a disk plugged in or out), or"
@@ -373,17 +387,17 @@ public final class Restarter {
                   .formatted(String.join(", ", record.leases().stream().map(Held::disk).toList()))
               + " by hand");
     }
-    if (!isHome(record) && !record.guest().bound().isEmpty()) {
+    if (!record.isAtHome(machine, hosts.me()) && !record.guest().bound().isEmpty()) {
       return Optional.of(
           "it has %s, which stays with host %s; bring that host back"
               .formatted(record.guest().bound(), host));
     }
-    // A host joins again only after its guests have ended, and a starter has made sure already.
+    // A host joins again only after its guests have ended, and who has tried has made sure.
     boolean hasEnded =
         record.run().watchdog()
             || hosts.life(record.run().member()) == Life.OFF
-            || isHome(record)
-            || record.starter().isPresent();
+            || record.isAtHome(machine, hosts.me())
+            || record.tried();
     if (!hasEnded) {
       return Optional.of(
           "host %s has no watchdog, so the guest may still run there; if that host is off, say so:"
@@ -405,8 +419,8 @@ public final class Restarter {
   }
 
   /** A host had room for its own guests before. */
-  private Optional<String> noRoom(GuestRecord record, long room) {
-    return isHome(record) || record.guest().memory() <= Math.max(0, room)
+  private Optional<String> noRoom(GuestRecord record, Cluster hosts, long room) {
+    return record.isAtHome(machine, hosts.me()) || record.guest().memory() <= Math.max(0, room)
         ? Optional.empty()
         : Optional.of(
             "it needs %d MiB, and this host has %d to spare; make room on a host"
@@ -461,7 +475,7 @@ public final class Restarter {
       // Another host may have had the claim since the look.
       Found found = found(chosen, hosts);
       if (found.inUse()
-          || (isHome(chosen) && site.endedOnPurpose(chosen))
+          || (isOfThisMachine(chosen) && site.endedOnPurpose(chosen))
           || refusal(chosen, found, hosts).isPresent()) {
         return Optional.empty();
       }
@@ -477,8 +491,11 @@ public final class Restarter {
         guest.started = true;
         site.restarted(chosen);
       } else {
+        // From here on a lease in a later version is not that of this try.
+        List<Held> now = found(begun, hosts).untouched();
         boolean _ =
-            site.replace(begun, with(begun, begun.leases(), chosen.restarts(), begun.starter()));
+            now.size() == begun.leases().size()
+                && site.replace(begun, with(begun, now, chosen.restarts(), Optional.empty()));
       }
       return failure;
     }
@@ -486,7 +503,7 @@ public final class Restarter {
 
   private static GuestRecord with(
       GuestRecord record, List<Held> leases, List<Instant> restarts, Optional<Member> starter) {
-    return new GuestRecord(record.guest(), record.run(), leases, restarts, starter);
+    return new GuestRecord(record.guest(), record.run(), leases, restarts, true, starter);
   }
 
   /**
@@ -506,7 +523,7 @@ public final class Restarter {
   public enum AtBoot {
     /** It starts, as libvirt would start it. */
     STARTS,
-    /** It has moved to another host. */
+    /** Another host has had it last, or one of its disks; or it is forgotten. */
     MOVED,
     /** It is lost, and is started by the rules for that. */
     LOST,
@@ -516,14 +533,23 @@ public final class Restarter {
 
   /** Of the guest of a record. */
   public AtBoot atBoot(GuestRecord record, Cluster hosts) throws IOException {
-    if (!isHome(record)) {
+    if (!isOfThisMachine(record)) {
       return AtBoot.MOVED;
     }
     Member member = record.run().member();
-    if (member.equals(hosts.me()) || !record.guest().wanted()) {
+    if (member.equals(hosts.me())) {
       return AtBoot.STARTS;
     }
-    if (found(record, hosts).untouched().isEmpty()) {
+    if (!record.guest().wanted() || found(record, hosts).untouched().isEmpty()) {
+      // It may have run elsewhere with another UUID, or on a host that keeps no records.
+      for (Held lease : record.leases()) {
+        if (site.leader(lease.name())
+            .map(leader -> leader.owner().hostId())
+            .filter(id -> id != member.hostId() && id != hosts.me().hostId())
+            .isPresent()) {
+          return AtBoot.MOVED;
+        }
+      }
       return AtBoot.STARTS;
     }
     return hosts.life(member).isOver() && !site.endedOnPurpose(record) ? AtBoot.LOST : AtBoot.LATER;
@@ -540,7 +566,11 @@ public final class Restarter {
 
   /** That a guest is down, and why. */
   public static String words(GuestRecord guest, String why) {
-    return "guest %s, lost with host %s, is DOWN: %s"
-        .formatted(guest.guest().name(), guest.run().host(), why);
+    return about(guest.guest().name()) + guest.run().host() + ", is DOWN: " + why;
+  }
+
+  /** How those words begin. */
+  public static String about(String guest) {
+    return "guest " + guest + ", lost with host ";
   }
 }

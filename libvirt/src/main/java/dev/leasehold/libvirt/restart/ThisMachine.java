@@ -78,6 +78,22 @@ public record ThisMachine(String id, String name) {
     }
   }
 
+  /** The guests that are defined here: UUID, a space, name. */
+  public static List<String> guests() {
+    return GuestFiles.names(GuestFiles.DEFINITIONS).stream()
+        .flatMap(name -> GuestFiles.uuidOf(name).map(uuid -> uuid + " " + name).stream())
+        .toList();
+  }
+
+  /** Whether libvirt would refuse a guest beside these: one has its name or its UUID, not both. */
+  public static boolean conflicts(List<String> guests, UUID uuid, String name) {
+    return guests.stream()
+        .anyMatch(
+            guest ->
+                guest.startsWith(uuid + " ")
+                    != guest.substring(guest.indexOf(' ') + 1).equals(name));
+  }
+
   /** What it has for guests' interfaces, as {@link GuestFiles#networks} names it. */
   public static List<String> networks() {
     Stream<String> active =

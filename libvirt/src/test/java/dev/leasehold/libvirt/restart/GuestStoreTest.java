@@ -50,6 +50,7 @@ class GuestStoreTest {
       for (byte[] bytes : List.of(damaged, Arrays.copyOf(whole, at))) {
         Files.write(file, bytes);
         assertThat(store.records()).isSubsetOf(List.of(WEB));
+        assertThat(store.damaged()).hasSize(1 - store.records().size());
         store
             .kept(WEB.uuid())
             .ifPresent(kept -> assertThat(kept.definition()).containsAllEntriesOf(DEFINITION));
@@ -70,6 +71,15 @@ class GuestStoreTest {
   }
 
   @Test
+  void aGuestThatWasLostInASnapshotDoesNotStartOnTheImageBelow() throws IOException {
+    String overlay = Files.createFile(leases.resolve("overlay")).toString();
+    GuestRecord web = Records.of("web", 1, "", 0, "/web", overlay);
+    assertThat(web.refusal("web", List.of("/web")).orElseThrow()).contains("getting " + overlay);
+    assertThat(web.refusal("web", List.of(overlay))).isEmpty();
+    assertThat(web.forgotten().refusal("web", List.of("/web"))).isEmpty();
+  }
+
+  @Test
   void nothingIsMadeBelowALostMount() throws IOException {
     Files.delete(leases.resolve(LeaseholdConfig.LOCKSPACE));
     assertThatThrownBy(() -> store.keep(WEB, DEFINITION)).isInstanceOf(IOException.class);
@@ -81,21 +91,31 @@ class GuestStoreTest {
     Path conf = Files.writeString(leases.resolve("conf"), "restart_guests = \"all\"\n");
     LeaseholdConfig config = ConfigFiles.read(conf, leases.resolve("none")).config();
     List<GuestFiles> guests = new ArrayList<>();
-    for (String name : List.of("a", "b", "net", "tpm")) {
+    for (String name : List.of("a", "b", "net", "tpm", "twin")) {
       GuestFiles guest = running(name, name.equals("net") ? "backup" : "default");
       guests.add(guest);
       store.keep(Records.of(name, 600, name.equals("tpm") ? "a TPM" : "", 0), Map.of());
     }
-    store.offer(new GuestStore.Offer("m2", "kvm2", THEN, 1000, List.of("network default")));
-    store.offer(new GuestStore.Offer("m3", "old", THEN.minusSeconds(600), 9999, List.of()));
+    store.offer(
+        new GuestStore.Offer(
+            "m2",
+            "kvm2",
+            THEN,
+            1000,
+            List.of("network default"),
+            List.of(Records.uuid("a") + " a", Records.uuid("x") + " twin")));
+    store.offer(
+        new GuestStore.Offer("m3", "old", THEN.minusSeconds(600), 9999, List.of(), List.of()));
     assertThat(new Rehearsal(config, store, new ThisMachine("m1", "kvm1"), THEN).play(guests))
         .extracting(Finding::words)
         .containsExactly(
-            "if this host died now, 1 of its 4 guests would run again on other hosts",
+            "if this host died now, 1 of its 5 guests would run again on other hosts",
             "guest b would not run again: it needs 600 MiB, and no other host has more than 400"
                 + " left",
             "guest net would not run again: no other host has network backup",
-            "guest tpm would not run again: it has a TPM");
+            "guest tpm would not run again: it has a TPM",
+            "guest twin would not run again: each other host has another guest with its name or its"
+                + " UUID");
   }
 
   private static GuestFiles running(String name, String network) {

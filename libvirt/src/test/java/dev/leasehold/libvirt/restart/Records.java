@@ -24,11 +24,23 @@ final class Records {
     List<String> disks = List.of("/" + name);
     return new GuestRecord(
         new GuestRecord.Traits(
-            uuid(name), name, true, false, memory, disks, List.of("/base"), bound, digest),
-        new GuestRecord.Run("m1", "kvm1", KVM1, true, 42, THEN, THEN),
+            uuid(name),
+            name,
+            true,
+            false,
+            memory,
+            disks,
+            List.of("/base"),
+            List.of("/left"),
+            List.of(),
+            bound,
+            "",
+            digest),
+        new GuestRecord.Run("m1", "kvm1", KVM1, true, 60, 42, THEN, THEN),
         (leases.length == 0 ? disks : List.of(leases))
             .stream().map(disk -> new GuestRecord.Held(disk, disk, 5)).toList(),
         List.of(),
+        false,
         Optional.empty());
   }
 

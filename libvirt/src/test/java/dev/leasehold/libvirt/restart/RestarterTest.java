@@ -84,6 +84,16 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Test
+  void aHostWhoseWatchdogFiresLaterIsWaitedForThatMuchLonger() throws IOException {
+    ran(Records.of("web"));
+    pass(100, Life.LIVES);
+    pass(30, Life.DEAD);
+    assertThat(told).isEmpty();
+    pass(1, Life.DEAD);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  @Test
   void aSilentHostIsWantedOnlyForAGuestThatRanThere() throws IOException {
     ran(Records.of("web"));
     leases.put("/web", new Leader(KVM1, 5, true));
@@ -123,11 +133,46 @@ class RestarterTest implements Restarter.Site {
     GuestRecord web = Records.of("web");
     Optional<Instant> before = Optional.of(Records.THEN.minusSeconds(1));
     Optional<Instant> after = Optional.of(Records.THEN.plusSeconds(1));
-    assertThat(web.newerThan(List.of("/base"), List.of(), after)).containsExactly("/web");
-    assertThat(web.newerThan(List.of("/copy"), List.of(), before)).containsExactly("/web");
-    assertThat(web.newerThan(List.of("/copy"), List.of(), after)).isEmpty();
-    assertThat(web.newerThan(List.of("/over"), List.of("/web"), before)).isEmpty();
-    assertThat(web.newerThan(List.of("/web", "/more"), List.of(), before)).isEmpty();
+    assertThat(web.newerThan(List.of("/base"), after)).containsExactly("/web");
+    assertThat(web.newerThan(List.of("/left"), after)).containsExactly("/web");
+    assertThat(web.newerThan(List.of("/left"), Optional.empty())).containsExactly("/web");
+    assertThat(web.newerThan(List.of("/new"), before)).containsExactly("/web");
+    assertThat(web.newerThan(List.of("/new"), after)).isEmpty();
+    assertThat(web.newerThan(List.of("/web", "/left"), before)).isEmpty();
+    assertThat(web.leftFor(List.of("/left"))).containsExactly("/web");
+  }
+
+  @Test
+  void whoHasADiskAfterAFailedTryIsNotTakenForThatTry() throws IOException {
+    ran(Records.of("web"));
+    failure = Optional.of("another guest has its name");
+    pass(2, Life.OFF);
+    leases.put("/web", new Leader(KVM2, 6, true)); // that one has run, and was stopped
+    failure = Optional.empty();
+    pass(600, Life.OFF);
+    assertThat(told).doesNotContain("web runs");
+  }
+
+  @Test
+  void aCloneDoesNotTakeTheGuestsOfItsTwinForItsOwn() throws IOException {
+    ran(Records.of("tpm", 1, "a TPM", 0));
+    Restarter clone = new Restarter(this, "m1", _ -> 0);
+    assertThat(clone.look(new Restarter.Cluster(KVM2, Map.of(KVM1, Life.OFF)))).isEmpty();
+  }
+
+  @Test
+  void atBootNoGuestStartsWhoseDiskAnotherHostHadOrThatIsForgotten() throws IOException {
+    Member again = new Member(1, 2);
+    Restarter.Cluster hosts = new Restarter.Cluster(again, Map.of(again, Life.LIVES));
+    Restarter home = new Restarter(this, "m1", _ -> 0);
+    GuestRecord web = Records.of("web");
+    ran(web);
+    assertThat(home.atBoot(web, hosts)).isEqualTo(Restarter.AtBoot.LOST);
+    leases.put("/web", new Leader(KVM1, 5, true));
+    assertThat(home.atBoot(web, hosts)).isEqualTo(Restarter.AtBoot.STARTS);
+    assertThat(home.atBoot(web.forgotten(), hosts)).isEqualTo(Restarter.AtBoot.MOVED);
+    leases.put("/web", new Leader(KVM2, 6, true));
+    assertThat(home.atBoot(web, hosts)).isEqualTo(Restarter.AtBoot.MOVED);
   }
 
   @Override
@@ -138,6 +183,11 @@ class RestarterTest implements Restarter.Site {
   @Override
   public Instant now() {
     return Records.THEN.plusSeconds(second);
+  }
+
+  @Override
+  public int fireTimeout() {
+    return 30;
   }
 
   @Override

@@ -280,12 +280,24 @@ final class SimulatedCluster {
           guest.uuid,
           new GuestRecord(
               new GuestRecord.Traits(
-                  guest.uuid, "g" + guest.number, true, false, 1, guest.disks, List.of(), "", 0),
-              new GuestRecord.Run("m" + id, "h" + id, member(), watchdog, 1, now, now),
+                  guest.uuid,
+                  "g" + guest.number,
+                  true,
+                  false,
+                  1,
+                  guest.disks,
+                  List.of(),
+                  List.of(),
+                  List.of(),
+                  "",
+                  "",
+                  0),
+              new GuestRecord.Run("m" + id, "h" + id, member(), watchdog, 60, 1, now, now),
               got,
               Optional.ofNullable(records.get(guest.uuid))
                   .map(GuestRecord::restarts)
                   .orElse(List.of()),
+              false,
               Optional.empty()));
     }
   }
@@ -345,6 +357,11 @@ final class SimulatedCluster {
     @Override
     public Instant now() {
       return Instant.ofEpochSecond(second);
+    }
+
+    @Override
+    public int fireTimeout() {
+      return 60;
     }
 
     @Override

@@ -1,0 +1,15 @@
+#!/bin/bash
+# SPDX-License-Identifier: Apache-2.0
+# kvm-host.sh NFS-VERSION: sets a host with libvirt up as an administrator does, for good: restart_guests, and the fast
+# setting of docs/sizing.md with the watchdog device.
+set -e
+v=$1; [ "$v" = 3 ] && v=3,nolock
+echo "srv:/exp /mnt/share nfs vers=$v,hard 0 0" >> /etc/fstab
+mkdir -p /mnt/share; mount /mnt/share; mkdir -p /mnt/share/leases
+# These kernels confine nothing.
+printf '%s\n' 'security_driver = "none"' 'namespaces = [ ]' 'cgroup_controllers = [ ]' >> /etc/libvirt/qemu.conf
+printf '%s\n' 'restart_guests = "autostart"' 'restart_reserve = 100' 'io_timeout = 5' 'watchdog_fire_timeout = 30' 'watchdog = "device"' \
+  >> /etc/leasehold/leasehold.conf
+systemctl mask -q wdmd; systemctl unmask -q leasehold-sanlock.socket libvirtd; systemctl enable -q --now libvirtd
+leasehold setup --yes --accept watchdog /mnt/share/leases
+sync

@@ -1,0 +1,78 @@
+#!/bin/bash
+# SPDX-License-Identifier: Apache-2.0
+# restarts.sh: restart_guests on two booted hosts with systemd, libvirt, a watchdog, and an NFS server (4.2 and 3).
+# Exit code 0: each step went as it must; 1: one did not; 2: the scene could not be played.
+# LAB and PACKAGE as for run.sh. Needs root and 4 GB of memory.
+set -u
+here=$(cd "$(dirname "$0")" && pwd)
+export LAB=${LAB:-$here/target}
+L=$here/lab.sh
+
+fail() { echo "$*" >&2; exit 2; }
+on() { "$L" sh "$1" "$2" "${3:-600}"; }
+must() { local said; said=$(on "$@" 2>&1) || { echo "$1: $2"; tail -n 9 <<< "$said"; return 1; }; }
+step() { # TEXT COMMAND...
+  local from=$SECONDS said h
+  said=$("${@:2}") && { printf '%5d s  %s%s\n' $((SECONDS - from)) "$1" "$said"; return; }
+  printf '%5d s  FAILED: %s\n%s\nThe journals are in %s.\n' $((SECONDS - from)) "$1" "$said" "$LAB"
+  for h in kvm1 kvm2; do "$L" sh $h 'journalctl -m --no-pager' 20 > "$LAB/$h.log"; done
+  exit 1
+}
+boot() { "$L" start "$1" "1${1#kvm}" 1500M; }
+running() { on "$1" 'virsh list --name --state-running | sort | xargs'; }
+runs() { # HOST GUESTS: waits until just these run there
+  local end=$((SECONDS + 900))
+  until [ "$(running "$1")" = "$2" ]; do
+    [ $SECONDS -lt $end ] || { echo "$1 runs $(running "$1"), not $2"; return 1; }
+    sleep 3
+  done
+}
+told() { must "$1" "until leasehold events | grep -q '$2'; do sleep 5; done"; } # HOST WORDS
+define() { # HOST GUEST NUMBER
+  must "$1" "d=/mnt/share/$2.raw; [ -e \$d ] || { truncate -s 8M \$d; printf '\\372\\364' | dd of=\$d conv=notrunc; printf '\\125\\252' | dd of=\$d bs=1 seek=510 conv=notrunc; }
+    virsh define /dev/stdin <<X
+<domain type='qemu'><name>$2</name><uuid>00000000-0000-4000-8000-00000000000$3</uuid><memory unit='MiB'>32</memory>
+<os><type arch='x86_64' machine='pc'>hvm</type></os><devices><controller type='usb' model='none'/><memballoon model='none'/>
+<disk type='file'><driver type='raw' cache='none'/><source file='\$d'/><target dev='vda'/></disk></devices></domain>
+X"
+}
+down() { on "$1" "leasehold events | grep -o 'guest $2 runs again.*' | tail -n 1 | sed 's/^/: /'"; } # HOST GUEST
+
+begin() {
+  define kvm1 web 1 && define kvm2 web 1 && define kvm1 db 2 && define kvm2 db 2 && define kvm1 off 3 &&
+    must kvm2 'virsh start db && virsh managedsave db && sleep 2 && sync' &&
+    must kvm1 'for g in web db off; do virsh start $g && virsh autostart $g || exit; done
+      virsh destroy off && virsh autostart --disable off &&
+      virsh snapshot-create-as web --disk-only --no-metadata --diskspec vda,file=/mnt/share/web.qcow2 &&
+      until leasehold guests web --xml | grep -q web.qcow2; do sleep 1; done; sleep 2; sync
+      leasehold check --accept watchdog | tee /dev/stderr | grep -q "2 of its 2 guests would run again"' &&
+    sleep 60 # for so long kvm2 leaves others' guests alone
+}
+dies() {
+  "$L" stop kvm1 && runs kvm2 'db web' && must kvm2 'virsh domblklist web | grep web.qcow2 && virsh domstate db --reason | grep booted && sync' &&
+    told kvm2 'guest web runs again' && down kvm2 web
+}
+comes_back() {
+  must kvm2 'virsh destroy db && sync' && boot kvm1 && must kvm1 'virsh list && leasehold status | grep "NOT READY"' &&
+    told kvm1 'guest web is marked' && told kvm1 'guest db is marked' && runs kvm1 '' && runs kvm2 web
+}
+all_off() {
+  must kvm1 'virsh start db && sync' && "$L" stop kvm1 && "$L" stop kvm2 && boot kvm1 && boot kvm2 && runs kvm1 db && runs kvm2 web
+}
+cut_off() {
+  sleep 60
+  "$L" mute kvm1 on && runs kvm2 'db web' && must kvm1 '! pgrep -f guest=d[b]' && told kvm2 'guest db runs again' && down kvm2 db
+}
+
+[ "$(id -u)" = 0 ] || fail "the lab needs root"
+"$here/build.sh" ${PACKAGE:+"$PACKAGE"} >&2 || fail "the lab cannot be built"
+trap '"$L" down' EXIT
+"$L" down; "$L" up; "$L" start srv 1; boot kvm1; boot kvm2
+must srv '/lab/srv.sh && chmod 777 /exp' || fail "the file server did not come up"
+step "kvm1 is set up, with NFS 4.2" must kvm1 '/lab/kvm-host.sh 4.2'
+step "kvm2 is set up, with NFS 3" must kvm2 '/lab/kvm-host.sh 3'
+step "kvm1 runs web, with a snapshot, and db; kvm2 has older definitions, and a managed save of db" begin
+step "kvm1 loses its power; kvm2 boots both, with the newer image" dies
+step "db is ended; kvm1 boots, its libvirt answers at once, and it starts neither" comes_back
+step "both lose their power, and each starts its own guest" all_off
+step "kvm1 loses the storage; db ends there, and runs on kvm2" cut_off
