@@ -48,7 +48,10 @@ public final class HttpDoor implements Door {
     this.daemon = daemon;
     this.peers = peers;
     this.metrics =
-        new Metrics(daemon.context().ports().storage().counts(), daemon.context().events());
+        new Metrics(
+            daemon.context().ports().storage().counts(),
+            daemon.context().events(),
+            daemon.context().facts());
     this.neighbours = new Neighbours(daemon.manager(), daemon.lockspace());
     this.state = new Recent(() -> bytes(new StatusPage(daemon, neighbours, peers).text()));
     this.numbers = new Recent(this::metrics);
