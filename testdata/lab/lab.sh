@@ -265,7 +265,10 @@ up() {
 power_cut() { # power_cut HOST...
     local h i p pids=
     for h in "$@"; do pids="$pids $(hostpid $h) $(cat "$LAB/$h/unshare.pid" 2>/dev/null)"; done
-    for p in $pids; do kill -KILL "$p" 2>/dev/null; done
+    for p in $pids; do
+        kill -KILL "$p" 2>/dev/null
+        pkill -KILL -f "^nsenter -t $p " # one whose service was stopped has stopped too, and would keep the host from ending
+    done
     # the first process of a host is a zombie when all the others are gone
     for p in $pids; do
         for i in $(seq 600); do

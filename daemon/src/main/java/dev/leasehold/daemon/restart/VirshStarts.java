@@ -111,16 +111,24 @@ record VirshStarts(
     if (isHome) {
       return;
     }
+    // Who has given it other disks here since its last run began has taken it in hand.
+    byte[] defined = parts.get(GuestFiles.DEFINED);
+    List<String> kept =
+        defined == null
+            ? List.of()
+            : GuestFiles.disksIn(new String(defined, StandardCharsets.UTF_8));
+    List<String> here = GuestFiles.definedDisks(name);
+    if (!here.equals(kept) && isEditedSince(record, here)) {
+      throw new IOException("its definition here has other disks by now; start it by hand");
+    }
     if (ThisMachine.conflicts(ThisMachine.guests(), record.uuid(), name)) {
       throw new IOException(
           "another guest here has its name or its UUID; undefine or rename that one");
     }
-    byte[] defined = parts.get(GuestFiles.DEFINED);
     if (defined != null) {
       // After a migration the definition that a host keeps may be older than the one here.
       List<String> disks = record.guest().disks();
-      if (!GuestFiles.definedDisks(name).containsAll(disks)
-          || GuestFiles.disksIn(new String(defined, StandardCharsets.UTF_8)).containsAll(disks)) {
+      if (!here.containsAll(disks) || kept.containsAll(disks)) {
         putAside(GuestFiles.defined(name), defined);
         Files.write(files.resolve(GuestFiles.DEFINED), defined);
       }
@@ -138,6 +146,19 @@ record VirshStarts(
       Files.write(file.get(), variables);
       Files.setPosixFilePermissions(file.get(), PosixFilePermissions.fromString("rw-------"));
     }
+  }
+
+  private static boolean isEditedSince(GuestRecord record, List<String> disks) {
+    GuestRecord.Traits last = record.guest();
+    return disks.stream()
+            .anyMatch(
+                it ->
+                    !last.disks().contains(it)
+                        && !last.former().contains(it)
+                        && !last.below().contains(it))
+        && GuestFiles.changed(GuestFiles.defined(record.guest().name()))
+            .filter(record.run().noted()::isBefore)
+            .isPresent();
   }
 
   /** A guest that was renamed keeps the file of its old name. */

@@ -44,6 +44,9 @@ public final class Restarter {
   /** For so long another host may do what this one cannot, before people are told. */
   private static final Duration UNTOLD = Duration.ofSeconds(15);
 
+  /** After so long people are told, also if nothing is known to be wrong. */
+  private static final Duration OVERDUE = Duration.ofMinutes(2);
+
   private static final Duration AGAIN = Duration.ofSeconds(3);
   private static final Duration LONGEST_PAUSE = Duration.ofMinutes(5);
   private static final Duration READ_ALL = Duration.ofMinutes(1);
@@ -400,10 +403,13 @@ public final class Restarter {
             || record.tried();
     if (!hasEnded) {
       return Optional.of(
-          "host %s has no watchdog, so the guest may still run there; if that host is off, say so:"
-                  .formatted(host)
-              + " leasehold fenced "
-              + ShellWord.ofHost(host, record.run().member().hostId()));
+          "host %s has no watchdog, so the guest may still run there; if that host is off, %s"
+              .formatted(
+                  host,
+                  hosts.life(record.run().member()) == Life.REPLACED
+                      ? "or has booted since, start the guest by hand"
+                      : "say so: leasehold fenced "
+                          + ShellWord.ofHost(host, record.run().member().hostId())));
     }
     List<Instant> recent = recent(record);
     return recent.size() < MOST_RESTARTS
@@ -435,9 +441,12 @@ public final class Restarter {
       }
       return true;
     }
+    if (guest.why.isEmpty() && now - guest.since >= OVERDUE.toNanos()) {
+      guest.why = "it has not started yet; see whether libvirt answers: virsh list";
+    }
     if (guest.why.isEmpty()) {
       guest.whySince = now;
-    } else if (!guest.told && !guest.starting && now - guest.whySince >= UNTOLD.toNanos()) {
+    } else if (!guest.told && !guest.started && now - guest.whySince >= UNTOLD.toNanos()) {
       guest.told = true;
       site.notRestarted(guest.first, guest.why);
     }

@@ -94,6 +94,14 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Test
+  void peopleAreToldIfLibvirtHangs() throws IOException {
+    List.of("a", "b", "c", "d").forEach(name -> ran(Records.of(name)));
+    assertThat(look(Life.OFF)).hasSize(3);
+    pass(140, Life.OFF);
+    assertThat(told).hasSize(4).allMatch(words -> words.contains("whether libvirt answers"));
+  }
+
+  @Test
   void aSilentHostIsWantedOnlyForAGuestThatRanThere() throws IOException {
     ran(Records.of("web"));
     leases.put("/web", new Leader(KVM1, 5, true));

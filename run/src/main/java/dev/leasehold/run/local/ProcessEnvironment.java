@@ -93,10 +93,21 @@ final class ProcessEnvironment {
     if (state.isKernel() || state.hasEmptyEnvironment()) {
       return Optional.of(false);
     }
-    if (!state.isDead()) {
+    if (!state.isDead() && !waitsForItsContainer(task)) {
       return Optional.empty();
     }
     return Optional.of(!isThread && state.threads() > 1 && anyThreadHas(task, line));
+  }
+
+  /**
+   * The first process of a container has closed its files, and may wait for the others for ever.
+   */
+  private static boolean waitsForItsContainer(Path task) {
+    try {
+      return Files.readString(task.resolve("wchan")).equals("zap_pid_ns_processes");
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   /** A thread that hangs in the kernel outlives the first one, which is that of the process. */
