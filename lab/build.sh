@@ -13,9 +13,7 @@ LAB=${LAB:-$here/target} deb=$(readlink -f "$1")
 for tool in debootstrap gcc mke2fs unshare; do
   command -v $tool >/dev/null || { echo "the lab needs $tool: apt-get install debootstrap gcc libc6-dev e2fsprogs" >&2; exit 69; }
 done
-mirror=$(sed -nE 's/^(deb|URIs:) +(\[[^]]*\] +)?([^ ]+).*/\3/p' /etc/apt/sources.list /etc/apt/sources.list.d/* 2>/dev/null |
-  grep debian | grep -v security | head -n 1) || true
-mirror=${MIRROR:-${mirror:-http://deb.debian.org/debian}}
+mirror=$("$here/mirror.sh")
 mkdir -p "$LAB/apt/lists/partial" "$LAB/apt/cache/archives/partial"; cd "$LAB"
 # The kernel: 7.2 of Debian's "forky" or later. 6.1 damages SSE registers, never use it.
 if [ ! -e linux.deb ]; then

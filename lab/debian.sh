@@ -19,12 +19,11 @@ group() { stat -c "lab-%i" "$LAB/$1"; } # its control group; other labs may have
 first() { pgrep -P "$(cat "$LAB/$1/pid")" | head -n 1; } # its process 1
 
 tree() {
-  local suite=$1 tree=$TREES/$1 mirror
+  local suite=$1 tree=$TREES/$1.2 mirror # the number changes with what is in a tree
   mkdir -p "$TREES"; exec 9>"$tree.lock"; flock 9 # somebody else may make it now
   [ ! -e "$tree/made" ] || { echo "$tree"; return; }
-  mirror=$(sed -nE 's/^(deb|URIs:) +(\[[^]]*\] +)?([^ ]+).*/\3/p' /etc/apt/sources.list /etc/apt/sources.list.d/* 2>/dev/null |
-    grep debian | grep -v security | head -n 1) || true
-  mirror=${MIRROR:-${mirror:-http://deb.debian.org/debian}}
+  mirror=$("$here/mirror.sh") || exit
+  [ "$suite" = bookworm ] || later+=' openjdk-25-jre-headless'
   wget -q --tries=5 --retry-connrefused --retry-on-host-error -O /dev/null "$mirror/dists/$suite/Release" || { echo "no archive of Debian at $mirror" >&2; exit 69; }
   rm -rf --one-file-system "$tree"; mkdir -p "$tree"
   {
@@ -32,6 +31,7 @@ tree() {
     mkdir -p "$tree/root/etc/dpkg/dpkg.cfg.d" && echo force-unsafe-io >"$tree/root/etc/dpkg/dpkg.cfg.d/lab" &&
     # The script of all releases since 2005: an older debootstrap does not know the names of new ones.
     debootstrap --variant=minbase --include=systemd-sysv,dbus,procps,iproute2 "$suite" "$tree/root" "$mirror" sid &&
+    tar -C "$tree/root" --exclude='*.deb' --exclude='./var/lib/apt/lists/*_*' -cf "$tree/base.tar" . && # for tests that want no more
     # Nothing may start here; at the boot everything does.
     printf '#!/bin/sh\nexit 101\n' >"$tree/root/usr/sbin/policy-rc.d" && chmod 755 "$tree/root/usr/sbin/policy-rc.d" &&
     chroot "$tree/root" sh -ec "export DEBIAN_FRONTEND=noninteractive

@@ -10,9 +10,7 @@ set -eu
 suite=$1 dir=$2; shift 2
 mkdir -p "$(dirname "$dir")"; exec 9>"$dir.lock"; flock 9 # somebody else may make it now
 [ ! -e "$dir/made" ] || { echo "$dir"; exit 0; }
-mirror=$(sed -nE 's/^(deb|URIs:) +(\[[^]]*\] +)?([^ ]+).*/\3/p' /etc/apt/sources.list /etc/apt/sources.list.d/* 2>/dev/null |
-  grep debian | grep -v security | head -n 1) || true
-mirror=${MIRROR:-${mirror:-http://deb.debian.org/debian}}
+mirror=$("$(dirname "$0")/mirror.sh")
 apt=$dir.apt; rm -rf --one-file-system "$dir" "$apt"
 mkdir -p "$apt"/{state/lists/partial,cache/archives/partial} "$dir"/usr/{bin,sbin,lib,lib64} "$dir/etc"
 : >"$apt/status" # nothing is installed there yet
