@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>dev.leasehold</groupId>
   <artifactId>leasehold-parent</artifactId>
-  <version>0.1.0-SNAPSHOT</version>
+  <version>0.1.0</version>
   <packaging>pom</packaging>
   <name>Leasehold</name>
   <description>A lock manager that keeps two virtual machines off one disk.</description>
@@ -38,7 +38,7 @@
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <!-- Fixed, so that the same sources give the same jars. Changed at each release. -->
+    <!-- Fixed, so that the same sources give the same jars. build/packages takes the commit's. -->
     <project.build.outputTimestamp>2025-01-01T00:00:00Z</project.build.outputTimestamp>
     <!-- The profile "quick" builds beside the normal build, so that neither disturbs the other. -->
     <leasehold.buildDirectory>${project.basedir}/target</leasehold.buildDirectory>

@@ -4,7 +4,7 @@
   <parent>
     <groupId>dev.leasehold</groupId>
     <artifactId>leasehold-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.1.0</version>
   </parent>
   <artifactId>leasehold-dist</artifactId>
   <name>Leasehold: dist</name>
@@ -45,6 +45,33 @@
   <build>
     <plugins>
       <plugin>
+        <artifactId>maven-clean-plugin</artifactId>
+        <executions>
+          <execution>
+            <!-- What an earlier build has left may be of other versions. -->
+            <id>earlier-packages</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>clean</goal>
+            </goals>
+            <configuration>
+              <excludeDefaultDirectories>true</excludeDefaultDirectories>
+              <filesets>
+                <fileset>
+                  <directory>${project.build.directory}</directory>
+                  <includes>
+                    <include>jars/**</include>
+                    <include>*.deb</include>
+                    <include>*.rpm</include>
+                    <include>*.cdx.json</include>
+                  </includes>
+                </fileset>
+              </filesets>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
           <execution>
@@ -56,7 +83,8 @@
             <configuration>
               <includeScope>runtime</includeScope>
               <outputDirectory>${project.build.directory}/jars</outputDirectory>
-              <overWriteSnapshots>true</overWriteSnapshots>
+              <!-- Their paths say what they are, for the SBOM. -->
+              <useRepositoryLayout>true</useRepositoryLayout>
             </configuration>
           </execution>
         </executions>

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # build.sh [PACKAGE.deb]: makes the disk that every machine of the lab starts from, $LAB/base.img: Debian with a
-# user-mode Linux kernel, the C sanlock for its wdmd, lvm2, and this package of Leasehold. What is there is kept.
+# user-mode Linux kernel, the C sanlock for its wdmd, lvm2, and this package of Leasehold with the leasehold-runtime beside it. What is there is kept.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 if [ $# = 0 ]; then
@@ -32,7 +32,8 @@ gcc -O2 -static -o root/lab/agent "$here/guest/agent.c"
 gcc -O2 -static -pthread -o root/lab/guest "$here/guest/guest.c"
 install -m 755 "$here"/guest/*.sh "$here"/guest/*.pl root/lab/
 install -m 644 "$here/guest/lab.service" root/etc/systemd/system/
-cp "$deb" root/root/leasehold.deb; chroot root dpkg -i /root/leasehold.deb
+cp "${deb%/*}"/leasehold-runtime_*.deb root/root/leasehold-runtime.deb; cp "$deb" root/root/leasehold.deb
+unshare --mount sh -c 'mount -t proc proc root/proc && chroot root dpkg -i /root/leasehold-runtime.deb /root/leasehold.deb'
 chroot root sh -c 'depmod "$(ls /usr/lib/modules)"; systemctl enable lab.service
   systemctl disable nfs-server nfs-blkmap wdmd leasehold lvmlockd lvmlocks
   rm -f /etc/systemd/system/sanlock.service # host.sh starts the daemon, and nobody else
@@ -42,6 +43,6 @@ chroot root sh -c 'depmod "$(ls /usr/lib/modules)"; systemctl enable lab.service
     proc-sys-fs-binfmt_misc.automount lvm2-monitor blk-availability' >/dev/null 2>&1
 echo '/dev/ubda / ext4 defaults 0 1' > root/etc/fstab
 : > root/etc/machine-id; mkdir -p root/var/log/journal
-rm -rf root/var/cache/apt/archives/*.deb root/var/lib/apt/lists/* root/root/leasehold.deb
+rm -rf root/var/cache/apt/archives/*.deb root/var/lib/apt/lists/* root/root/leasehold*.deb
 touch root/etc/.updated root/var/.updated
 rm -f base.img new.img; truncate -s 3G new.img; mke2fs -q -F -t ext4 -O ^has_journal -d root new.img; mv new.img base.img

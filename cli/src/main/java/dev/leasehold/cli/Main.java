@@ -100,7 +100,7 @@ public final class Main {
       return ExitCode.OK.number();
     }
     if (name.equals("--version") || name.equals("version")) {
-      terminal.print("leasehold " + Version.TEXT + "\n");
+      terminal.print("leasehold " + Version.TEXT + "\n" + Version.java() + "\n");
       return ExitCode.OK.number();
     }
     if (name.equals(SanlockCommand.NAME)) {

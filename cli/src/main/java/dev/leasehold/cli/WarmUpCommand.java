@@ -62,7 +62,7 @@ final class WarmUpCommand implements Command {
     return new CommandSpec(
         NAME,
         "do once what users do",
-        List.of("For the build."),
+        List.of("For the start-up cache."),
         List.of(),
         List.of("FILE"),
         Optional.empty(),

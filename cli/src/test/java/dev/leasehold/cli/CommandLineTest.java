@@ -165,7 +165,7 @@ class CommandLineTest {
     assertThat(run(List.of("--version"))).isZero();
     String pom = Files.readString(Path.of(System.getProperty("leasehold.root"), "pom.xml"));
     String version = pom.split("<version>", 2)[1].split("</version>", 2)[0];
-    assertThat(out()).isEqualTo("leasehold " + version + "\n");
+    assertThat(out()).startsWith("leasehold " + version + "\nJava " + Runtime.version() + " (");
   }
 
   @Test

@@ -1,17 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.dist;
 
-/** What both packages say of themselves. */
-final class Control {
-  static final String NAME = "leasehold";
-  static final String MAINTAINER = "Leasehold developers <maintainers@leasehold.invalid>";
-  static final String SUMMARY = "lock manager that keeps two virtual machines off one disk";
-  static final String LICENCE = "Apache-2.0";
-
-  /** The file that users change. */
-  static final String CONFIGURATION = "/etc/leasehold/leasehold.conf";
-
-  static final String DESCRIPTION =
+/** The two packages (docs/decisions/0072), and what they say of themselves in both formats. */
+enum Control {
+  PROGRAM(
+      "leasehold",
+      "Apache-2.0",
+      "lock manager that keeps two virtual machines off one disk",
       """
       Every read-write disk of a guest gets a lease on the shared storage itself,
       held while the guest runs, and safe to take over once the host that held it
@@ -19,9 +14,38 @@ final class Control {
       plugin, both unchanged; hosts that run the C sanlock daemon share the same
       lease files. "leasehold run" does the same for any command, without a daemon.
       .
-      The package brings its own Java runtime. It starts nothing when it is
-      installed: libvirt's socket starts the daemon when libvirt first asks.
-      """;
+      It starts no daemon when it is installed: libvirt's socket does that when
+      libvirt first asks.
+      """),
+  RUNTIME(
+      "leasehold-runtime",
+      "GPL-2.0-only WITH Classpath-exception-2.0",
+      "Java for Leasehold on systems that have no Java 25",
+      """
+      The part of OpenJDK 25 that Leasehold needs. While it is installed Leasehold
+      runs on it. Remove it where the distribution has a Java 25: that one gets the
+      distribution's security updates.
+      """);
 
-  private Control() {}
+  static final String MAINTAINER = "Leasehold developers <maintainers@leasehold.invalid>";
+
+  /** The file that users change. */
+  static final String CONFIGURATION = "/etc/leasehold/leasehold.conf";
+
+  final String packageName;
+  final String licence;
+  final String summary;
+  final String description;
+
+  Control(String packageName, String licence, String summary, String description) {
+    this.packageName = packageName;
+    this.licence = licence;
+    this.summary = summary;
+    this.description = description;
+  }
+
+  /** The one that has an installed file. */
+  static Control of(String path) {
+    return path.startsWith(Product.JRE) || path.contains(RUNTIME.packageName) ? RUNTIME : PROGRAM;
+  }
 }

@@ -15,22 +15,22 @@ import org.vafer.jdeb.shaded.commons.compress.archivers.tar.TarArchiveEntry;
 import org.vafer.jdeb.shaded.commons.compress.archivers.tar.TarConstants;
 
 /** The .deb, made by jdeb from the stage. */
-public record DebPackage(Path sources, Stage stage, Release release) {
+record DebPackage(Path sources, Stage stage, Release release, Control control) {
   /** Writes it into a directory; the file. */
-  public Path write(Path directory) throws IOException {
+  Path write(Path directory) throws IOException {
     Path deb =
-        directory.resolve(
-            "leasehold_" + release.version() + "_" + release.machine().debian() + ".deb");
-    Path control = directory.resolve("deb-control");
-    Files.createDirectories(control);
-    Path packaging = sources.resolve("dist/src/main/packaging/deb");
-    Files.writeString(control.resolve("control"), control());
-    Files.writeString(control.resolve("conffiles"), Control.CONFIGURATION + "\n");
-    for (String script : List.of("preinst", "postinst", "prerm", "postrm")) {
-      Files.writeString(control.resolve(script), Files.readString(packaging.resolve(script)));
+        directory.resolve(control.packageName + "_" + release.version() + "_" + machine() + ".deb");
+    Path files = Files.createDirectories(directory.resolve("deb-" + control.packageName));
+    Files.writeString(files.resolve("control"), fields());
+    if (control == Control.PROGRAM) {
+      Path packaging = sources.resolve("dist/src/main/packaging/deb");
+      Files.writeString(files.resolve("conffiles"), Control.CONFIGURATION + "\n");
+      for (String name : List.of("preinst", "postinst", "prerm", "postrm", "triggers")) {
+        Files.writeString(files.resolve(name), Files.readString(packaging.resolve(name)));
+      }
     }
     DebMaker maker = new DebMaker(new Quiet(), List.of(this::produce), List.of());
-    maker.setControl(control.toFile());
+    maker.setControl(files.toFile());
     maker.setDeb(deb.toFile());
     // Not xz: in Java it takes a minute, and saves a tenth of what is compressed already.
     maker.setCompression("gzip");
@@ -45,8 +45,26 @@ public record DebPackage(Path sources, Stage stage, Release release) {
     return deb;
   }
 
-  private String control() throws IOException {
-    String indented = " " + Control.DESCRIPTION.strip().replace("\n", "\n ");
+  private String machine() {
+    return control == Control.PROGRAM ? "all" : release.machine().debian();
+  }
+
+  private String relations() {
+    return switch (control) {
+      case PROGRAM ->
+          """
+          Depends: openjdk-25-jre-headless | leasehold-runtime (>= %s)
+          Recommends: iproute2
+          Suggests: libvirt-daemon-system\
+          """
+              .formatted(release.version());
+      // Before the first release its files were in the program's package.
+      case RUNTIME -> "Depends: libc6 (>= 2.28), zlib1g\nReplaces: leasehold (<< 0.1.0)";
+    };
+  }
+
+  private String fields() throws IOException {
+    String indented = " " + control.description.strip().replace("\n", "\n ");
     return String.format(
         Locale.ROOT,
         """
@@ -57,23 +75,22 @@ public record DebPackage(Path sources, Stage stage, Release release) {
         Architecture: %s
         Maintainer: %s
         Installed-Size: %d
-        Depends: libc6 (>= 2.28), zlib1g
-        Recommends: iproute2
-        Suggests: libvirt-daemon-system
+        %s
         Description: %s
         %s
         """,
-        Control.NAME,
+        control.packageName,
         release.version(),
-        release.machine().debian(),
+        machine(),
         Control.MAINTAINER,
-        (stage.bytes() + 1023) / 1024,
-        Control.SUMMARY,
+        (stage.bytes(control) + 1023) / 1024,
+        relations(),
+        control.summary,
         indented);
   }
 
   private void produce(DataConsumer consumer) throws IOException {
-    for (Stage.Entry entry : stage.entries()) {
+    for (Stage.Entry entry : stage.entries(control)) {
       try {
         produce(consumer, entry);
       } catch (IOException | RuntimeException e) {

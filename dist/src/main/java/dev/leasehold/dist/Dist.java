@@ -21,8 +21,9 @@ public final class Dist {
     Stage stage = Stage.empty(target.resolve("root"), release.time());
     new Product(sources, target, stage, release).lay();
     stage.finish();
-    System.out.println(new DebPackage(sources, stage, release).write(target));
-    System.out.println(new RpmPackage(sources, stage, release).write(target));
-    System.out.printf("installed size %.1f MiB%n", stage.bytes() / 1048576.0);
+    for (Control control : Control.values()) {
+      System.out.println(new DebPackage(sources, stage, release, control).write(target));
+      System.out.println(new RpmPackage(sources, stage, release, control).write(target));
+    }
   }
 }

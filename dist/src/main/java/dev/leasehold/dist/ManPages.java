@@ -59,7 +59,7 @@ public record ManPages(Path sources, Release release) {
   private String filled(String page) {
     return page.replace("@DATE@", LocalDate.ofInstant(release.time(), ZoneOffset.UTC).toString())
         .replace("@VERSION@", release.projectVersion())
-        .replace("@SUMMARY@", Roff.escaped(Control.SUMMARY));
+        .replace("@SUMMARY@", Roff.escaped(Control.PROGRAM.summary));
   }
 
   private static String sectionOf(CommandSpec spec) {

@@ -2,24 +2,26 @@
 package dev.leasehold.dist;
 
 import dev.leasehold.cli.Main;
-import dev.leasehold.console.FileTree;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Stream;
+import java.util.zip.CRC32;
 
 /** Lays out what is installed. */
 record Product(Path sources, Path target, Stage stage, Release release) {
   /** Everything private to the product. */
   static final String HOME = "/usr/lib/leasehold";
+
+  /** The Java of the package leasehold-runtime. */
+  static final String JRE = HOME + "/jre";
 
   private static final String DOC = "/usr/share/doc/leasehold";
 
@@ -40,10 +42,10 @@ record Product(Path sources, Path target, Stage stage, Release release) {
 
   void lay() throws IOException, InterruptedException {
     Files.createDirectories(stage.at(HOME));
-    RuntimeImage.make(stage.at(HOME + "/jre"));
-    jar();
+    RuntimeImage.make(stage.at(JRE));
+    sbom(Control.RUNTIME, JRE, new Sbom(release).runtime());
     files();
-    train();
+    jar();
     documents();
     completion();
     for (String name : SHARED_NAMES) {
@@ -52,45 +54,39 @@ record Product(Path sources, Path target, Stage stage, Release release) {
     }
   }
 
+  /** The jar, and what says what is in it. */
   private void jar() throws IOException {
     Path jar = stage.at(HOME + "/leasehold.jar");
-    try (Stream<Path> jars = Files.list(target.resolve("jars"))) {
-      List<Path> sorted = jars.filter(file -> file.toString().endsWith(".jar")).sorted().toList();
-      ProductJar.merge(sorted, jar, release.time());
+    Path repository = target.resolve("jars");
+    List<Path> jars;
+    try (Stream<Path> all = Files.walk(repository)) {
+      jars = all.filter(file -> file.toString().endsWith(".jar")).sorted().toList();
     }
-    // The JVM compares the jar's time with the one that it had when the cache was made.
-    Files.setLastModifiedTime(jar, FileTime.from(release.time()));
+    ProductJar.merge(jars, jar, release.time());
+    List<Path> libraries =
+        jars.stream()
+            .map(repository::relativize)
+            .filter(file -> !file.startsWith("dev/leasehold"))
+            .toList();
+    sbom(Control.PROGRAM, HOME, new Sbom(release).program(libraries));
+    CRC32 sum = new CRC32();
+    sum.update(Files.readAllBytes(jar));
+    for (String name : List.of("/usr/bin/leasehold", HOME + "/make-cache")) {
+      String script = Files.readString(stage.at(name));
+      stage.text(name, script.replace("@BUILD@", Long.toHexString(sum.getValue())));
+    }
   }
 
-  /** The cache that makes each start faster; from a run that does what users do. */
-  private void train() throws IOException, InterruptedException {
-    Path scratch = target.resolve("warm-up");
-    FileTree.remove(scratch);
-    Files.createDirectories(scratch);
-    Path disk = Files.createFile(scratch.resolve("disk"));
-    run(
-        List.of(stage.at("/usr/bin/leasehold").toString(), "warm-up", disk.toString()),
-        Map.of(
-            // Without half a megabyte of code that is made as fast as it is read.
-            "LEASEHOLD_JAVA_OPTS",
-            "-XX:-AOTAdapterCaching -XX:AOTCacheOutput=" + stage.at(HOME + "/leasehold.aot"),
-            "LEASEHOLD_STATE_DIR",
-            scratch.resolve("state").toString(),
-            "LEASEHOLD_RUNTIME_DIR",
-            scratch.resolve("run").toString(),
-            "SANLOCK_RUN_DIR",
-            scratch.resolve("s").toString(),
-            "SANLOCK_PRIVILEGED",
-            "0"));
-    FileTree.remove(scratch);
+  /** In the package, and beside it. */
+  private void sbom(Control control, String directory, String text) throws IOException {
+    stage.text(directory + "/" + control.packageName + ".cdx.json", text);
+    Files.writeString(
+        target.resolve(control.packageName + "-" + release.version() + ".cdx.json"), text);
   }
 
   /** Runs a program to its end; what it said if it failed is in the exception. */
-  static void run(List<String> command, Map<String, String> environment)
-      throws IOException, InterruptedException {
-    ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
-    builder.environment().putAll(environment);
-    Process process = builder.start();
+  static void run(List<String> command) throws IOException, InterruptedException {
+    Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
     process.getOutputStream().close();
     String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     int code = process.waitFor();
@@ -145,16 +141,23 @@ record Product(Path sources, Path target, Stage stage, Release release) {
                 Files.readString(page), name -> Files.exists(page.resolveSibling(name))));
       }
     }
+    for (Control control : Control.values()) {
+      changelog(control.packageName);
+    }
+  }
+
+  private void changelog(String name) throws IOException {
     stage.compressed(
-        DOC + "/changelog.gz",
+        "/usr/share/doc/" + name + "/changelog.gz",
         """
-        leasehold (%s) unstable; urgency=medium
+        %s (%s) unstable; urgency=medium
 
           * See CHANGELOG.md in the sources.
 
          -- %s  %s
         """
             .formatted(
+                name,
                 release.version(),
                 Control.MAINTAINER,
                 DateTimeFormatter.ofPattern("EEE, dd MMM yyyy HH:mm:ss Z", Locale.ROOT)

@@ -8,8 +8,9 @@ import java.lang.classfile.ClassTransform;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
 import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.ZoneOffset;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -78,7 +79,7 @@ final class ProductJar {
   private static void put(JarOutputStream out, String name, byte[] bytes, Instant time)
       throws IOException {
     ZipEntry entry = new ZipEntry(name);
-    entry.setLastModifiedTime(FileTime.from(time));
+    entry.setTimeLocal(LocalDateTime.ofInstant(time, ZoneOffset.UTC)); // in any time zone
     out.putNextEntry(entry);
     out.write(bytes);
     out.closeEntry();

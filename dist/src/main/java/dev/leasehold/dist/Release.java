@@ -9,7 +9,7 @@ import java.util.Locale;
  *
  * @param projectVersion as in the pom, e.g. {@code 0.1.0-SNAPSHOT}
  * @param time of every file in it, so that the same sources give the same packages
- * @param machine what it runs on: it brings a runtime image
+ * @param machine what its runtime image runs on
  */
 public record Release(String projectVersion, Instant time, Machine machine) {
 

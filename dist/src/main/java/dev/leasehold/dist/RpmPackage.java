@@ -18,21 +18,35 @@ import org.eclipse.packager.rpm.build.FileInformation;
 import org.eclipse.packager.rpm.build.RpmBuilder;
 import org.eclipse.packager.rpm.coding.PayloadCoding;
 import org.eclipse.packager.rpm.deps.RpmDependencyFlags;
+import org.eclipse.packager.rpm.header.Header;
 
 /** The .rpm, made by Eclipse Packager from the stage. */
-public record RpmPackage(Path sources, Stage stage, Release release) {
+record RpmPackage(Path sources, Stage stage, Release release, Control control) {
   /** Directories of the product itself; all others belong to the system. */
   private static final List<String> OWN =
-      List.of(Product.HOME, "/usr/share/doc/leasehold", "/usr/share/leasehold", "/etc/leasehold");
+      List.of(
+          Product.HOME,
+          "/usr/share/doc/leasehold",
+          "/usr/share/doc/leasehold-runtime",
+          "/usr/share/leasehold",
+          "/etc/leasehold");
 
   /** What only Debian reads. */
   private static final List<String> LEFT_OUT =
-      List.of("/usr/share/lintian", "/usr/share/doc/leasehold/changelog.gz", Product.DEBIANS_ZSH);
+      List.of(
+          "/usr/share/lintian",
+          "/usr/share/doc/leasehold/changelog.gz",
+          "/usr/share/doc/leasehold-runtime/changelog.gz",
+          Product.DEBIANS_ZSH);
+
+  /** The distribution's. */
+  private static final String JAVA = "java-25-openjdk-headless";
 
   /** Writes it into a directory; the file. */
-  public Path write(Path directory) throws IOException {
+  Path write(Path directory) throws IOException {
     RpmVersion version = new RpmVersion(release.version(), "1");
-    Path file = directory.resolve("leasehold-" + version + "." + release.machine().rpm() + ".rpm");
+    String machine = control == Control.PROGRAM ? "noarch" : release.machine().rpm();
+    Path file = directory.resolve(control.packageName + "-" + version + "." + machine + ".rpm");
     Files.deleteIfExists(file);
     BuilderOptions options = new BuilderOptions();
     options.setPayloadCoding(PayloadCoding.GZIP);
@@ -40,10 +54,15 @@ public record RpmPackage(Path sources, Stage stage, Release release) {
     options.setOpenOptions(
         new java.nio.file.OpenOption[] {StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE});
     try (RpmBuilder builder =
-        new RpmBuilder(Control.NAME, version, release.machine().rpm(), file, options)) {
+        new RpmBuilder(control.packageName, version, machine, file, options)) {
       describe(builder);
-      depend(builder);
-      scripts(builder);
+      builder.addProvides(control.packageName, fullVersion(builder), RpmDependencyFlags.EQUAL);
+      if (control == Control.PROGRAM) {
+        depend(builder);
+        scripts(builder);
+      } else {
+        builder.addRequirement("libc.so.6(GLIBC_2.17)(64bit)", "");
+      }
       builder.setHeaderCustomizer(
           header -> {
             int time = (int) release.time().getEpochSecond();
@@ -52,6 +71,9 @@ public record RpmPackage(Path sources, Stage stage, Release release) {
             header.putStringArray(
                 RpmTag.CHANGELOG_AUTHOR, Control.MAINTAINER + " - " + release.version() + "-1");
             header.putStringArray(RpmTag.CHANGELOG_TEXT, "- See CHANGELOG.md in the sources.");
+            if (control == Control.PROGRAM) {
+              triggers(header);
+            }
           });
       files(builder.newContext());
       builder.build();
@@ -59,12 +81,12 @@ public record RpmPackage(Path sources, Stage stage, Release release) {
     return file;
   }
 
-  private static void describe(RpmBuilder builder) {
+  private void describe(RpmBuilder builder) {
     RpmBuilder.PackageInformation information = builder.getInformation();
-    String summary = Control.SUMMARY;
+    String summary = control.summary;
     information.setSummary(Character.toUpperCase(summary.charAt(0)) + summary.substring(1));
-    information.setDescription(Control.DESCRIPTION.strip().replace("\n.\n", "\n\n"));
-    information.setLicense(Control.LICENCE);
+    information.setDescription(control.description.strip().replace("\n.\n", "\n\n"));
+    information.setLicense(control.licence);
     information.setGroup("System Environment/Daemons");
     information.setVendor("Leasehold");
     information.setPackager(Control.MAINTAINER);
@@ -73,11 +95,17 @@ public record RpmPackage(Path sources, Stage stage, Release release) {
   }
 
   private void depend(RpmBuilder builder) {
-    builder.addRequirement("libc.so.6(GLIBC_2.17)(64bit)", "");
+    builder.addRequirement("(" + JAVA + " or leasehold-runtime >= " + release.version() + ")", "");
+    builder.addRequirement(
+        "rpmlib(RichDependencies)",
+        "4.12.0-1",
+        RpmDependencyFlags.RPMLIB,
+        RpmDependencyFlags.LESS,
+        RpmDependencyFlags.EQUAL);
+    builder.addSuggests(JAVA, ""); // which of the two dnf takes
     builder.addRequirement("/bin/sh", "", RpmDependencyFlags.INTERPRETER);
     builder.addRequirement("config(leasehold)", fullVersion(builder), RpmDependencyFlags.EQUAL);
     builder.addProvides("config(leasehold)", fullVersion(builder), RpmDependencyFlags.EQUAL);
-    builder.addProvides("leasehold", fullVersion(builder), RpmDependencyFlags.EQUAL);
     // libvirt's plugin, VDSM and lvmlockd ask for it. The original may stay beside this one: wdmd
     // comes with it, and that the two daemons do not run together is seen to by units and lock.
     builder.addProvides("sanlock", "3.8.5", RpmDependencyFlags.EQUAL);
@@ -93,12 +121,26 @@ public record RpmPackage(Path sources, Stage stage, Release release) {
     builder.setPostRemoveScript(read("postun"));
   }
 
+  /** Whenever a Java that it may run on is installed, updated or removed. */
+  private static void triggers(Header<RpmTag> header) {
+    int in = RpmDependencyFlags.encode(EnumSet.of(RpmDependencyFlags.TRIGGER_IN));
+    int gone = RpmDependencyFlags.encode(EnumSet.of(RpmDependencyFlags.TRIGGER_POSTUN));
+    String runtime = Control.RUNTIME.packageName;
+    String script = Product.HOME + "/make-cache restart";
+    header.putStringArray(RpmTag.TRIGGER_NAME, JAVA, JAVA, runtime, runtime);
+    header.putStringArray(RpmTag.TRIGGER_VERSION, "", "", "", "");
+    header.putInt(RpmTag.TRIGGER_FLAGS, in, gone, in, gone);
+    header.putInt(RpmTag.TRIGGER_INDEX, 0, 1, 0, 1);
+    header.putStringArray(RpmTag.TRIGGER_SCRIPTS, script, script);
+    header.putStringArray(RpmTag.TRIGGERSCRIPT_PROG, "/bin/sh", "/bin/sh");
+  }
+
   private String read(String script) throws IOException {
     return Files.readString(sources.resolve("dist/src/main/packaging/rpm").resolve(script));
   }
 
   private void files(BuilderContext context) throws IOException {
-    for (Stage.Entry entry : stage.entries()) {
+    for (Stage.Entry entry : stage.entries(control)) {
       String path = entry.path();
       if (Product.SHARED_NAMES.contains(path)
           || LEFT_OUT.stream().anyMatch(out -> path.equals(out) || path.startsWith(out + "/"))) {

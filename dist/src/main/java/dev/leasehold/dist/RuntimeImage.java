@@ -7,11 +7,10 @@ import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.spi.ToolProvider;
 
-/** The Java runtime that is installed with the product: only the modules it uses, stripped. */
+/** The Java of the package leasehold-runtime: only the modules that the product uses, stripped. */
 final class RuntimeImage {
   /**
    * What the product needs, each with its reason. A test runs the product on it, and jdeps over the
@@ -100,7 +99,7 @@ final class RuntimeImage {
     }
     Path settings = image.resolve("conf/security/java.security");
     Files.writeString(settings, withoutTls(Files.readString(settings)));
-    Product.run(List.of("sh", "-c", STRIP, image.toString()), Map.of());
+    Product.run(List.of("sh", "-c", STRIP, image.toString()));
   }
 
   /**

@@ -18,8 +18,8 @@ import java.util.stream.Stream;
 import java.util.zip.GZIPOutputStream;
 
 /**
- * The installed files as a tree: both packages are made from it, so they cannot differ. Owner and
- * group are root for all of them.
+ * The installed files as a tree: the packages of both formats are made from it, so they cannot
+ * differ. Owner and group are root for all of them.
  *
  * @param root where it is now
  * @param time of all files
@@ -117,10 +117,20 @@ public record Stage(Path root, Instant time) {
     return entries;
   }
 
-  /** Bytes of all files. */
-  public long bytes() throws IOException {
+  /** What a package has of it, with the directories above that. */
+  List<Entry> entries(Control control) throws IOException {
+    List<Entry> all = entries();
+    List<Path> own =
+        all.stream().filter(one -> Control.of(one.path()) == control).map(Entry::file).toList();
+    return all.stream()
+        .filter(one -> own.stream().anyMatch(file -> file.startsWith(one.file())))
+        .toList();
+  }
+
+  /** Bytes of all files of a package. */
+  long bytes(Control control) throws IOException {
     long sum = 0;
-    for (Entry entry : entries()) {
+    for (Entry entry : entries(control)) {
       if (entry.link().isEmpty() && !entry.isDirectory()) {
         sum += Files.size(entry.file());
       }

@@ -13,7 +13,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -21,44 +20,20 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 
 /**
- * The life of the .deb on a Debian 12 that has nothing but its base system: no Java, no libvirt. In
- * order, since each step is what an administrator does after the one before.
+ * The life of both .deb on a Debian 12 that has nothing but its base system: no Java, no libvirt.
+ * In order, since each step is what an administrator does after the one before.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class CleanRootTest {
   private static final Path ROOT = Tool.TARGET.resolve("debian-12");
 
-  /** Kept until the next clean, so that only the first run fetches the base system. */
-  private static final Path BASE = Tool.TARGET.resolve("debian-12.tar");
-
   @BeforeAll
   static void makeRoot() throws Exception {
-    Tool.need("debootstrap", "chroot", "unshare", "dpkg-deb");
-    Assumptions.assumeTrue("root".equals(System.getProperty("user.name")), "needs to be root");
+    Tool.need("chroot", "dpkg-deb");
+    Path base = DebianHost.base("bookworm");
     remove();
     Files.createDirectories(ROOT);
-    if (!Files.exists(BASE)) {
-      Tool.Result made = debootstrap();
-      for (int tries = 1; tries < 3 && made.code() != 0; tries++) { // the archive may be busy
-        remove();
-        Files.createDirectories(ROOT);
-        made = debootstrap();
-      }
-      assertThat(made.code()).as("debootstrap:\n%s", made.out()).isZero();
-      assertThat(Tool.run("tar", "-C", ROOT.toString(), "-cf", BASE.toString(), ".").code())
-          .isZero();
-    } else {
-      assertThat(Tool.run("tar", "-C", ROOT.toString(), "-xf", BASE.toString()).code()).isZero();
-    }
-  }
-
-  private static Tool.Result debootstrap() throws Exception {
-    return Tool.run(
-        "debootstrap",
-        "--variant=minbase",
-        "--exclude=e2fsprogs,tzdata,logsave",
-        "bookworm",
-        ROOT.toString());
+    Tool.ok("tar", "-C", ROOT.toString(), "-xf", base.toString());
   }
 
   @AfterAll
@@ -111,9 +86,12 @@ class CleanRootTest {
   void installsWithoutJavaAndQuestions() throws Exception {
     assertThat(sh("command -v java").code()).isNotZero();
     installOriginal();
-    put(Tool.deb(), "leasehold.deb");
-    ok("dpkg -i /leasehold.deb");
-    assertThat(ok("leasehold --version")).isEqualTo("leasehold 0.1.0-SNAPSHOT\n");
+    put(Tool.deb(Control.PROGRAM), "leasehold.deb");
+    put(Tool.deb(Control.RUNTIME), "runtime.deb");
+    ok("dpkg -i /leasehold.deb /runtime.deb");
+    assertThat(ok(FreshDebianTest.USES_THE_CACHE))
+        .startsWith(Tool.VERSION)
+        .endsWith(" in /usr/lib/leasehold/jre\n");
     assertThat(ok("/usr/sbin/sanlock.distrib")).isEqualTo("original\n");
     assertThat(ok("readlink -f /etc/systemd/system/virtlockd.socket.d/leasehold.conf"))
         .isEqualTo("/usr/lib/leasehold/virtlockd.socket.conf\n");
@@ -145,8 +123,8 @@ class CleanRootTest {
     try {
       var out = run.inputReader(StandardCharsets.UTF_8);
       assertThat(out.readLine()).isEqualTo("up");
-      upgrade("0.1.1");
-      assertThat(ok("dpkg-query -W -f '${Version}' leasehold")).isEqualTo("0.1.1");
+      upgrade("99.1");
+      assertThat(ok("dpkg-query -W -f '${Version}' leasehold")).isEqualTo("99.1");
       assertThat(run.isAlive()).isTrue();
       assertThat(sh("leasehold who /disk").out()).contains("disk /disk is in use by");
       Tool.Result second = sh("leasehold run --quiet --disk /disk -- true");
@@ -166,9 +144,11 @@ class CleanRootTest {
     Release next = new Release(version, time, Release.Machine.current());
     Stage stage = new Stage(Tool.TARGET.resolve("root"), time);
     Path directory = Files.createTempDirectory(Tool.TARGET, "next-");
-    put(new DebPackage(Tool.SOURCES, stage, next).write(directory), "next.deb");
+    for (Control control : Control.values()) {
+      put(new DebPackage(Tool.SOURCES, stage, next, control).write(directory), "next-" + control);
+    }
     Tool.run("rm", "-rf", directory.toString());
-    ok("dpkg -i /next.deb");
+    ok("dpkg -i /next-*");
   }
 
   /** What systemd would run, with the rights that it would have, by the unit that was installed. */
@@ -241,7 +221,7 @@ class CleanRootTest {
       guest = start("sanlock client command -r L:R:/res:0 -c /bin/sleep 600", guestOut);
       until("held", guestOut, () -> ok("sanlock client status").contains("r L:R:/res:0:1"));
 
-      upgrade("0.1.2");
+      upgrade("99.2");
 
       // On the runtime that is installed, from classes that may not have been loaded before.
       assertThat(get(ROOT.resolve("run/m.sock"), "/metrics"))
@@ -301,7 +281,7 @@ class CleanRootTest {
   @Test
   @Order(6)
   void removalGivesBackWhatWasSetAsideAndLeavesLeases() throws Exception {
-    ok("dpkg -r leasehold");
+    ok("dpkg -r leasehold leasehold-runtime");
     assertThat(ok("sanlock")).isEqualTo("original\n");
     ok("test -e /etc/leasehold/leasehold.conf && test -d /var/lib/leasehold");
     ok("test ! -e /usr/lib/leasehold && test ! -e /etc/systemd/system/sanlock.service");

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Assumptions;
 
 /**
  * A Debian with its own systemd, libvirt and QEMU, as {@code lab/debian.sh} boots it. The hosts of
- * a test see one directory as {@code /mnt/share}, where the package lies too.
+ * a test see one directory as {@code /mnt/share}, where the packages lie too.
  */
 final class DebianHost implements AutoCloseable {
   private static final String LAB = Tool.SOURCES.resolve("lab/debian.sh").toString();
@@ -34,18 +34,24 @@ final class DebianHost implements AutoCloseable {
    * @param test its directory, as {@link #directory} has made it
    */
   static DebianHost boot(Path test, String name, String release) throws Exception {
-    Tool.need("debootstrap", "unshare", "nsenter", "pgrep");
-    Assumptions.assumeTrue("root".equals(System.getProperty("user.name")), "needs to be root");
-    Tool.Result tree = lab(test, "tree", release);
-    Assumptions.assumeTrue(tree.code() != UNAVAILABLE, "needs the archive of Debian");
-    assertThat(tree.code()).as(tree.out()).isZero();
+    base(release);
     Tool.Result booted = lab(test, "boot", name, release);
     assertThat(booted.code()).as(booted.out()).isZero();
     return new DebianHost(test, name);
   }
 
+  /** The base system of a release, without libvirt, as a tar file. */
+  static Path base(String release) throws Exception {
+    Tool.need("debootstrap", "unshare", "nsenter", "pgrep");
+    Assumptions.assumeTrue("root".equals(System.getProperty("user.name")), "needs to be root");
+    Tool.Result tree = Tool.run(LAB, "tree", release);
+    Assumptions.assumeTrue(tree.code() != UNAVAILABLE, "needs the archive of Debian");
+    assertThat(tree.code()).as(tree.out()).isZero();
+    return Path.of(tree.out().lines().toList().getLast(), "base.tar");
+  }
+
   /**
-   * A directory for the hosts of a test. They share a part of it, which has the package and a
+   * A directory for the hosts of a test. They share a part of it, which has the packages and a
    * guest.
    *
    * @param guest the definition of a guest, {@code /mnt/share/web1.xml}
@@ -55,7 +61,9 @@ final class DebianHost implements AutoCloseable {
     Path share = directory.resolve("share");
     Tool.run("rm", "-rf", "--one-file-system", share.toString());
     Files.createDirectories(share);
-    Files.copy(Tool.deb(), share.resolve(Tool.deb().getFileName()));
+    for (Control control : Control.values()) {
+      Files.copy(Tool.deb(control), share.resolve(Tool.deb(control).getFileName()));
+    }
     Files.writeString(share.resolve("web1.xml"), guest);
     return directory;
   }

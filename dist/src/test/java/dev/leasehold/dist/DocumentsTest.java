@@ -42,7 +42,18 @@ class DocumentsTest {
 
   /** Programs of the system that documents use. */
   private static final Set<String> OTHERS =
-      Set.of("dpkg", "rpm", "mkdir", "touch", "sed", "systemctl", "man", "echo", "kill");
+      Set.of(
+          "apt-get",
+          "dnf",
+          "cp",
+          "printf",
+          "mkdir",
+          "touch",
+          "sed",
+          "systemctl",
+          "man",
+          "echo",
+          "kill");
 
   private static final Pattern INLINE =
       Pattern.compile("`((?:\\./)?leasehold|sanlock|systemctl|virt-sanlock-cleanup) ([^`]+)`");
@@ -126,7 +137,7 @@ class DocumentsTest {
       case "systemctl" -> units(where, rest);
       case "virt-sanlock-cleanup" -> assertThat(rest).as(where).isSubsetOf("-q", "[-q]");
       default -> {
-        if (program.startsWith("./")) {
+        if (program.startsWith("./") || program.startsWith("build/")) {
           assertThat(Tool.SOURCES.resolve(program)).as(where).isExecutable();
         } else {
           assertThat(OTHERS).as(where + ": " + line).contains(program);
@@ -253,7 +264,7 @@ class DocumentsTest {
             .filter(block -> block.mark().equals("not run, it changes the host"))
             .flatMap(DocumentsTest::commands)
             .toList();
-    assertThat(readme).hasSize(2);
+    assertThat(readme).hasSize(4);
     assertThat(blocks("docs/tutorial.md").stream().flatMap(DocumentsTest::commands))
         .containsAll(readme);
   }

@@ -26,7 +26,7 @@ class FirstStartTest {
     refusedUnbuilt(dir, 64, "there is no command \"statsu\"", "statsu");
     refusedUnbuilt(
         dir, 66, "disk none.img does not exist", "run", "--disk", "none.img", "--", "true");
-    assertThat(ok(dir, "tree/leasehold", "--version")).endsWith("leasehold 0.1.0-SNAPSHOT\n");
+    assertThat(ok(dir, "tree/leasehold", "--version")).contains(Tool.VERSION);
     Files.createFile(dir.resolve("disk"));
     assertThat(ok(dir, "tree/leasehold", "run", "--disk", "disk", "--", "echo", "it runs"))
         .endsWith("it runs\n")

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 @Execution(ExecutionMode.CONCURRENT)
 class FreshDebianTest {
-  private static final String GUEST =
+  static final String GUEST =
       """
       <domain type='qemu'><name>web1</name><memory unit='MiB'>64</memory>
       <os><type>hvm</type></os><devices><disk type='file' device='disk'>
@@ -28,13 +28,42 @@ class FreshDebianTest {
       </disk></devices></domain>
       """;
 
-  private static final String INSTALL = "apt-get install -qq -y /mnt/share/leasehold_*.deb";
+  /** With this option the JVM ends with an error when it cannot use the cache. */
+  static final String USES_THE_CACHE =
+      "ls /usr/lib/leasehold/start-*.aot >/dev/null && LEASEHOLD_JAVA_OPTS=-XX:AOTMode=on leasehold"
+          + " --version";
+
   private static final String AGAIN = "dpkg -i /mnt/share/leasehold_*.deb";
-  private static final String SETUP = "leasehold setup --yes --accept shared /srv/leases";
-  private static final String START = "virsh create /mnt/share/web1.xml";
+  static final String SETUP = "leasehold setup --yes --accept shared /srv/leases";
+  static final String START = "virsh create /mnt/share/web1.xml";
 
   static Stream<String> releases() {
     return Arrays.stream(System.getProperty("leasehold.debian", "bookworm,trixie").split(","));
+  }
+
+  /** Debian 12 has no Java 25; later ones get none from us. */
+  static String install(String release) {
+    return "apt-get install -qq -y /mnt/share/leasehold"
+        + (release.equals("bookworm") ? "*.deb" : "_*.deb");
+  }
+
+  /** After this command there is another daemon, and the same guest has its lease. */
+  static void underTheGuest(DebianHost host, String command) throws Exception {
+    assertProtected(host);
+    String guest = host.ok("pidof qemu-system-x86_64");
+    String daemon = host.ok("cat /run/sanlock/sanlock.pid");
+    host.ok("timeout 900 sh -c '" + command + "'");
+    assertThat(host.ok("cat /run/sanlock/sanlock.pid")).isNotEqualTo(daemon);
+    assertThat(host.ok("pidof qemu-system-x86_64")).isEqualTo(guest);
+    assertProtected(host);
+  }
+
+  /** The second time the daemon that is to end has lost its Java, as after each update. */
+  private static void javaIsReplaced(DebianHost host) throws Exception {
+    underTheGuest(host, "dpkg -i /mnt/share/leasehold-runtime_*.deb");
+    underTheGuest(host, "dpkg -r leasehold-runtime");
+    assertThat(host.ok(USES_THE_CACHE)).contains(" in /usr/lib/jvm/");
+    host.ok("grep -q /start-.*aot /proc/$(cat /run/sanlock/sanlock.pid)/maps");
   }
 
   /** The guest runs, and has its lease of our daemon. */
@@ -50,13 +79,19 @@ class FreshDebianTest {
     Path test = DebianHost.directory("fresh-" + release, GUEST);
     try (DebianHost host = DebianHost.boot(test, "fresh", release)) {
       host.ok("truncate -s 10M /srv/a.img");
-      assertThat(host.ok(INSTALL)).doesNotContain("IN CHARGE");
+      assertThat(host.ok(install(release))).doesNotContain("IN CHARGE");
+      boolean hasJava = !release.equals("bookworm");
+      assertThat(host.ok(USES_THE_CACHE))
+          .contains(hasJava ? " in /usr/lib/jvm/" : " in /usr/lib/leasehold/jre");
       setUpAndBack(host);
       host.ok(SETUP);
       host.ok(START);
       assertProtected(host);
       assertThat(host.ok("leasehold check --accept shared --accept watchdog"))
           .contains("Nothing unsafe was found");
+      if (hasJava) {
+        javaIsReplaced(host);
+      }
       othersRestartWhatTheyTakeForSanlock(host);
       somebodyRestartsLibvirtsLockSocket(host);
       host.ok("virsh destroy web1");

@@ -64,7 +64,7 @@ class MigrationTest {
     host.ok("systemctl stop sanlock.service");
     host.ok("wdmd"); // has no device, ends, and leaves its socket
     host.until("test -S /run/wdmd/wdmd.sock && ! pgrep -x wdmd");
-    host.ok("apt-get install -qq -y /mnt/share/leasehold_*.deb");
+    host.ok("apt-get install -qq -y /mnt/share/leasehold*.deb");
     host.ok("mkdir /mnt/share/leases; cd /mnt/share; chgrp sanlock leases; chmod 770 leases");
     host.ok(
         "printf '%s\\n' 'group = \"sanlock\"' 'disk_lease_dir = \"/mnt/share/leases\"'"

@@ -7,25 +7,20 @@ import dev.leasehold.cli.Main;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** What is in the packages, by the tools of the systems they are for. */
 class PackagesTest {
   private static final Path ROOT = Tool.TARGET.resolve("root");
 
-  /**
-   * The goal is 60 MB, which is missed (docs/performance.md). The JVM's library is 24 MiB of this,
-   * the start-up cache 25, the JDK's classes 11; the rest is for new code and documents.
-   */
-  private static final long MOST_BYTES = 65L << 20;
-
-  /** In both packages; that nothing else is missing is seen by comparing with the tree. */
+  /** In both formats; that nothing else is missing is seen by comparing with the tree. */
   private static final List<String> MUST_HAVE =
       List.of(
           "/usr/bin/leasehold",
@@ -33,9 +28,9 @@ class PackagesTest {
           "/usr/lib/leasehold/sbin/virt-sanlock-cleanup",
           "/usr/lib/leasehold/share/man/man8/sanlock.8.gz",
           "/usr/lib/leasehold/share/man/man8/virt-sanlock-cleanup.8.gz",
-          "/usr/lib/leasehold/jre/bin/java",
           "/usr/lib/leasehold/leasehold.jar",
-          "/usr/lib/leasehold/leasehold.aot",
+          "/usr/lib/leasehold/leasehold.cdx.json",
+          "/usr/lib/leasehold/make-cache",
           "/usr/lib/leasehold/take-over",
           "/usr/lib/leasehold/give-socket",
           "/usr/lib/leasehold/restart",
@@ -75,6 +70,8 @@ class PackagesTest {
       Set.of(
           "/usr/share/lintian/overrides/leasehold",
           "/usr/share/doc/leasehold/changelog.gz",
+          "/usr/share/lintian/overrides/leasehold-runtime",
+          "/usr/share/doc/leasehold-runtime/changelog.gz",
           "/usr/share/zsh/vendor-completions/_leasehold",
           "/usr/sbin/sanlock",
           "/usr/sbin/virt-sanlock-cleanup",
@@ -83,14 +80,23 @@ class PackagesTest {
 
   @Test
   void isNotLargerThanItHasToBe() throws Exception {
-    try (Stream<Path> files = Files.walk(ROOT)) {
-      long bytes =
-          files
-              .filter(file -> Files.isRegularFile(file) && !Files.isSymbolicLink(file))
-              .mapToLong(PackagesTest::size)
-              .sum();
-      assertThat(bytes).isLessThan(MOST_BYTES);
-    }
+    assertThat(Files.size(Tool.deb(Control.PROGRAM))).isLessThan(4_000_000);
+    // The JVM's library is 24 MiB of this, the JDK's classes 11.
+    assertThat(new Stage(ROOT, Instant.EPOCH).bytes(Control.RUNTIME)).isLessThan(42L << 20);
+  }
+
+  @Test
+  void theSbomsNameEachLibraryAndTheRuntime() throws Exception {
+    Path home = ROOT.resolve("usr/lib/leasehold");
+    String program = Files.readString(home.resolve("leasehold.cdx.json"));
+    String pom = Files.readString(Tool.SOURCES.resolve("pom.xml"));
+    String version = pom.split("</?prometheus.version>")[1];
+    assertThat(program)
+        .contains("\"pkg:maven/io.prometheus/prometheus-metrics-core@" + version + "\"")
+        .doesNotContain("cpe:", "pkg:maven/dev.leasehold");
+    String java = Files.readString(home.resolve("jre/release")).split("\"")[1];
+    assertThat(Files.readString(home.resolve("jre/leasehold-runtime.cdx.json")))
+        .contains("\"cpe:2.3:a:oracle:openjdk:" + java + ":");
   }
 
   /** TLS is not in the runtime; a provider that is named and missing would fail anywhere. */
@@ -108,28 +114,18 @@ class PackagesTest {
     }
   }
 
-  private static long size(Path file) {
-    try {
-      return Files.size(file);
-    } catch (IOException e) {
-      throw new java.io.UncheckedIOException(e);
-    }
-  }
-
   @Test
   void debHasEverythingOwnedByRoot() throws Exception {
     Tool.need("dpkg-deb");
-    Tool.Result content = Tool.run("dpkg-deb", "-c", Tool.deb().toString());
+    Tool.Result content = Tool.run("dpkg-deb", "-c", Tool.deb(Control.PROGRAM).toString());
     for (String path : MUST_HAVE) {
       assertThat(content.out()).contains(" ." + path + "\n");
     }
-    for (String path : ONLY_ON_DEBIAN) {
-      assertThat(content.out()).containsPattern(" \\." + Pattern.quote(path) + "( -> .+)?\n");
-    }
+    assertThat(content.out()).doesNotContain("/jre/");
     assertThat(content.out().lines()).allMatch(line -> line.contains(" root/root "));
     assertThat(content.out().lines().map(line -> line.substring(0, 10)))
         .containsOnly("drwxr-xr-x", "-rw-r--r--", "-rwxr-xr-x", "lrwxrwxrwx");
-    assertThat(Tool.run("dpkg-deb", "-I", Tool.deb().toString(), "conffiles").out())
+    assertThat(Tool.run("dpkg-deb", "-I", Tool.deb(Control.PROGRAM).toString(), "conffiles").out())
         .isEqualTo("/etc/leasehold/leasehold.conf\n");
   }
 
@@ -137,7 +133,13 @@ class PackagesTest {
   void lintianFindsNoError() throws Exception {
     Tool.need("lintian");
     Tool.Result result =
-        Tool.run("lintian", "--fail-on", "error", "--no-cfg", Tool.deb().toString());
+        Tool.run(
+            "lintian",
+            "--fail-on",
+            "error",
+            "--no-cfg",
+            Tool.deb(Control.PROGRAM).toString(),
+            Tool.deb(Control.RUNTIME).toString());
     assertThat(result.out().lines().filter(line -> line.startsWith("E:"))).isEmpty();
     assertThat(result.code()).as(result.out()).isZero();
   }
@@ -145,7 +147,7 @@ class PackagesTest {
   @Test
   void rpmIsWhole() throws Exception {
     Tool.need("rpm");
-    String rpm = Tool.rpm().toString();
+    String rpm = Tool.rpm(Control.PROGRAM).toString();
     Tool.Result digests = Tool.run("rpm", "-Kv", rpm);
     assertThat(digests.code()).as(digests.out()).isZero();
     Tool.Result list = Tool.run("rpm", "-qp", "--dump", rpm);
@@ -167,24 +169,22 @@ class PackagesTest {
   }
 
   @Test
-  void rpmUnpacksToTheSameFiles() throws Exception {
+  void rpmUnpacksToTheSameFiles(@TempDir Path to) throws Exception {
     Tool.need("rpm2cpio", "cpio");
-    Path to = Files.createTempDirectory(Tool.TARGET, "rpm-");
-    String unpack = "cd " + to + " && rpm2cpio " + Tool.rpm() + " | cpio -idm --quiet";
-    assertThat(Tool.run("sh", "-c", unpack).out()).isEmpty();
+    for (Control control : Control.values()) {
+      String unpack = "cd " + to + " && rpm2cpio " + Tool.rpm(control) + " | cpio -idm --quiet";
+      assertThat(Tool.ok("sh", "-c", unpack)).isEmpty();
+    }
     assertSameFiles(to, ONLY_ON_DEBIAN);
-    assertThat(Tool.run(to.resolve("usr/bin/leasehold").toString(), "--version").out())
-        .isEqualTo("leasehold 0.1.0-SNAPSHOT\n");
-    Tool.run("rm", "-rf", to.toString());
   }
 
   @Test
-  void debUnpacksToTheSameFiles() throws Exception {
+  void debUnpacksToTheSameFiles(@TempDir Path to) throws Exception {
     Tool.need("dpkg-deb");
-    Path to = Files.createTempDirectory(Tool.TARGET, "deb-");
-    assertThat(Tool.run("dpkg-deb", "-x", Tool.deb().toString(), to.toString()).out()).isEmpty();
+    for (Control control : Control.values()) {
+      assertThat(Tool.ok("dpkg-deb", "-x", Tool.deb(control).toString(), to.toString())).isEmpty();
+    }
     assertSameFiles(to, Set.of());
-    Tool.run("rm", "-rf", to.toString());
   }
 
   /** What was unpacked is the tree that the packages were made from, without what is named. */
@@ -217,7 +217,13 @@ class PackagesTest {
   void rpmlintFindsNoError() throws Exception {
     Tool.need("rpmlint");
     Path settings = Tool.SOURCES.resolve("dist/src/main/packaging/rpm/rpmlint.toml");
-    Tool.Result result = Tool.run("rpmlint", "-c", settings.toString(), Tool.rpm().toString());
+    Tool.Result result =
+        Tool.run(
+            "rpmlint",
+            "-c",
+            settings.toString(),
+            Tool.rpm(Control.PROGRAM).toString(),
+            Tool.rpm(Control.RUNTIME).toString());
     assertThat(result.out().lines().filter(line -> line.contains(": E: "))).isEmpty();
     assertThat(result.out()).contains(" 0 errors");
   }
@@ -238,6 +244,7 @@ class PackagesTest {
             "bin/take-over",
             "bin/give-socket",
             "bin/restart",
+            "bin/make-cache",
             "bin/before-removal")) {
       Path path = Tool.SOURCES.resolve("dist/src/main/packaging/" + file);
       assertThat(Tool.run("sh", "-n", path.toString()).code()).as(file).isZero();
@@ -327,9 +334,7 @@ class PackagesTest {
     String bash = Files.readString(ROOT.resolve("usr/share/bash-completion/completions/leasehold"));
     String zsh = Files.readString(ROOT.resolve("usr/share/zsh/site-functions/_leasehold"));
     var pages =
-        new ManPages(
-                Tool.SOURCES,
-                new Release("0.1.0-SNAPSHOT", java.time.Instant.EPOCH, Release.Machine.current()))
+        new ManPages(Tool.SOURCES, new Release("1", Instant.EPOCH, Release.Machine.current()))
             .all();
     for (var spec : Main.specs()) {
       String page =
@@ -377,16 +382,11 @@ class PackagesTest {
         .anyMatch(directory -> Files.exists(ROOT.resolve(directory.substring(1) + "/_leasehold")));
   }
 
+  /** So it is between an update of Java and the new cache: scripts read what commands print. */
   @Test
-  void startUsesTheCacheMadeInTheBuild() throws Exception {
-    Tool.Result result =
-        Tool.run(
-            "env",
-            "LEASEHOLD_JAVA_OPTS=-XX:AOTMode=on",
-            ROOT.resolve("usr/bin/leasehold").toString(),
-            "--version");
-    // With AOTMode=on the JVM ends with an error when it cannot use the cache.
-    assertThat(result.out()).isEqualTo("leasehold 0.1.0-SNAPSHOT\n");
-    assertThat(result.code()).isZero();
+  void aCacheThatDoesNotFitIsLeftAsideSilently() throws Exception {
+    String option = "LEASEHOLD_JAVA_OPTS=-XX:AOTCache=" + ROOT + "/usr/lib/leasehold/leasehold.jar";
+    String said = Tool.ok("env", option, ROOT + "/usr/bin/leasehold", "--version");
+    assertThat(said).startsWith(Tool.VERSION).hasLineCount(2);
   }
 }

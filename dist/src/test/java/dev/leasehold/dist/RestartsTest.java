@@ -36,11 +36,11 @@ class RestartsTest {
           "systemctl restart leasehold.service",
           "systemctl kill --signal=SEGV leasehold.service",
           "systemctl stop --no-block leasehold.service && systemctl start leasehold.service",
-          "dpkg -i /mnt/share/leasehold_*.deb");
+          "dpkg -i /mnt/share/leasehold*.deb");
 
   private static void setUp(DebianHost host) throws Exception {
     host.ok("truncate -s 10M /srv/a.img");
-    host.ok("apt-get install -qq -y /mnt/share/leasehold_*.deb");
+    host.ok("apt-get install -qq -y /mnt/share/leasehold*.deb");
     host.ok("echo 'lock_manager = \"lockd\"' >>/etc/libvirt/qemu.conf");
     host.ok(
         "printf '%s\\n' 'disk_lease_dir = \"/mnt/share/leases\"' 'io_timeout = 5'"

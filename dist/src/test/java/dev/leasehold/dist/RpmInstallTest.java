@@ -8,7 +8,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
@@ -21,7 +20,7 @@ import org.junit.jupiter.api.Test;
 class RpmInstallTest {
   /** What the scripts call. */
   private static final List<String> PROGRAMS =
-      List.of("sh", "ln", "mkdir", "rm", "rmdir", "readlink", "cat", "grep");
+      List.of("sh", "ln", "mkdir", "rm", "rmdir", "readlink", "cat", "grep", "tail");
 
   private Path work = Tool.TARGET;
   private Path root = Tool.TARGET;
@@ -62,9 +61,11 @@ class RpmInstallTest {
   }
 
   /** A package that owns these files, as the original of this name does. */
-  private Path original(String name, Set<String> files) throws Exception {
+  static Path standIn(Path work, String name, int version, String tags, List<String> files)
+      throws Exception {
     StringBuilder spec = new StringBuilder("%global __os_install_post %{nil}\n");
-    spec.append("Name: ").append(name).append("\nVersion: 9\nRelease: 1\nLicense: X\n");
+    spec.append("Name: ").append(name).append("\nVersion: ").append(version);
+    spec.append("\nRelease: 1\nLicense: X\n").append(tags);
     spec.append("Summary: stands for the original\nBuildArch: noarch\nAutoReqProv: no\n");
     spec.append("%description\nNothing.\n%install\n");
     for (String file : files) {
@@ -76,17 +77,21 @@ class RpmInstallTest {
     String top = "_topdir " + work.resolve("build");
     Tool.Result built = Tool.run("rpmbuild", "--quiet", "--define", top, "-bb", file.toString());
     assertThat(built.code()).as(built.out()).isZero();
-    return work.resolve("build/RPMS/noarch/" + name + "-9-1.noarch.rpm");
+    return work.resolve("build/RPMS/noarch/" + name + "-" + version + "-1.noarch.rpm");
   }
 
   private Path sanlock() throws Exception {
-    return original("sanlock", Set.of("/usr/sbin/sanlock", "/usr/share/man/man8/sanlock.8.gz"));
+    return standIn(
+        work, "sanlock", 9, "", List.of("/usr/sbin/sanlock", "/usr/share/man/man8/sanlock.8.gz"));
   }
 
   private Path plugin() throws Exception {
-    return original(
+    return standIn(
+        work,
         "libvirt-daemon-plugin-sanlock",
-        Set.of("/usr/sbin/virt-sanlock-cleanup", "/usr/share/man/man8/virt-sanlock-cleanup.8.gz"));
+        9,
+        "",
+        List.of("/usr/sbin/virt-sanlock-cleanup", "/usr/share/man/man8/virt-sanlock-cleanup.8.gz"));
   }
 
   /** Dependencies are left out: the root has no package of a C library. Conflicts are not. */
@@ -125,7 +130,7 @@ class RpmInstallTest {
   @Test
   void standsBesideTheOriginalsWhoseNamesItLeavesAlone() throws Exception {
     install(sanlock(), plugin());
-    install(Tool.rpm());
+    install(Tool.rpm(Control.PROGRAM));
     assertOriginal(NAMES);
     rpm("-V", "--nodeps", "sanlock", "libvirt-daemon-plugin-sanlock");
     rpm("-e", "leasehold");
@@ -134,7 +139,7 @@ class RpmInstallTest {
 
   @Test
   void takesNamesThatAreFreeAndGivesThemBack() throws Exception {
-    install(Tool.rpm());
+    install(Tool.rpm(Control.PROGRAM));
     for (String name : NAMES) {
       assertThat(isOurs(name)).as(name).isTrue();
     }
@@ -158,23 +163,42 @@ class RpmInstallTest {
     Path dropIn = root.resolve("etc/systemd/system/virtlockd.socket.d/leasehold.conf");
     Path conf = Files.createDirectories(root.resolve("etc/libvirt")).resolve("qemu.conf");
     Files.writeString(conf, "#lock_manager = \"nop\"\nlock_manager = \"lockd\"\n");
-    install(Tool.rpm());
+    install(Tool.rpm(Control.PROGRAM));
     assertThat(Files.isSymbolicLink(dropIn)).isFalse();
     rpm("-e", "leasehold");
     Files.writeString(conf, "#lock_manager = \"lockd\"\n");
-    install(Tool.rpm());
+    install(Tool.rpm(Control.PROGRAM));
     assertThat(Files.isSymbolicLink(dropIn)).isTrue();
     Files.writeString(conf, "lock_manager = \"lockd\"\n");
     rpm("-e", "leasehold");
-    install(Tool.rpm());
+    install(Tool.rpm(Control.PROGRAM));
     assertThat(Files.isSymbolicLink(dropIn)).as("ours before and again").isTrue();
+  }
+
+  @Test
+  void isToldOfEachChangeOfJava() throws Exception {
+    install(Tool.rpm(Control.PROGRAM));
+    Path told = root.resolve("tmp/told");
+    Files.writeString(
+        root.resolve("usr/lib/leasehold/make-cache"), "#!/bin/sh\necho $1 >/tmp/told\n");
+    for (String java : List.of("java-25-openjdk-headless", "leasehold-runtime")) {
+      for (int version = 1; version <= 2; version++) {
+        install(standIn(work, java, version, "", List.of()));
+        assertThat(told).hasContent("restart");
+        Files.delete(told);
+      }
+      rpm("-e", "--nodeps", java);
+      assertThat(told).hasContent("restart");
+      Files.delete(told);
+    }
   }
 
   /** Without the original, whoever needs the daemon gets ours. */
   @Test
   void declaresNoConflictAndProvidesTheDaemon() throws Exception {
-    assertThat(Tool.run("rpm", "-qp", "--conflicts", Tool.rpm().toString()).out()).isEmpty();
-    assertThat(Tool.run("rpm", "-qp", "--provides", Tool.rpm().toString()).out())
+    assertThat(Tool.run("rpm", "-qp", "--conflicts", Tool.rpm(Control.PROGRAM).toString()).out())
+        .isEmpty();
+    assertThat(Tool.run("rpm", "-qp", "--provides", Tool.rpm(Control.PROGRAM).toString()).out())
         .contains("sanlock = 3.8.5");
   }
 }

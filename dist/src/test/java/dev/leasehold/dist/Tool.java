@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.dist;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cli.Version;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -15,6 +19,9 @@ import org.junit.jupiter.api.Assumptions;
 final class Tool {
   static final Path SOURCES = Path.of(System.getProperty("leasehold.root"));
   static final Path TARGET = SOURCES.resolve("dist/target");
+
+  /** How {@code leasehold --version} begins. */
+  static final String VERSION = "leasehold " + Version.TEXT + "\nJava 25";
 
   record Result(int code, String out) {}
 
@@ -37,6 +44,13 @@ final class Tool {
     return new Result(process.waitFor(), out);
   }
 
+  /** The same, which must succeed; what it prints. */
+  static String ok(String... line) throws IOException, InterruptedException {
+    Result result = run(line);
+    assertThat(result.code()).as("%s\n%s", String.join(" ", line), result.out()).isZero();
+    return result.out();
+  }
+
   /** Skips the test, by name, where a program is missing. */
   static void need(String... programs) {
     for (String program : programs) {
@@ -47,22 +61,20 @@ final class Tool {
     }
   }
 
-  static Path deb() throws IOException {
-    return only(".deb");
+  static Path deb(Control control) throws IOException {
+    return only(control.packageName + "_*.deb");
   }
 
-  static Path rpm() throws IOException {
-    return only(".rpm");
+  static Path rpm(Control control) throws IOException {
+    return only(control.packageName + "-[0-9]*.rpm");
   }
 
-  private static Path only(String end) throws IOException {
-    try (Stream<Path> files = Files.list(TARGET)) {
-      List<Path> found =
-          new ArrayList<>(files.filter(file -> file.toString().endsWith(end)).toList());
-      if (found.size() != 1) {
-        throw new AssertionError("expected one package " + end + " in " + TARGET + ": " + found);
-      }
-      return found.getFirst();
+  private static Path only(String pattern) throws IOException {
+    List<Path> found = new ArrayList<>();
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(TARGET, pattern)) {
+      files.forEach(found::add);
     }
+    assertThat(found).as("%s in %s", pattern, TARGET).hasSize(1);
+    return found.getFirst();
   }
 }

@@ -50,19 +50,24 @@ class TutorialTest {
   @Test
   void worksOnDebian12And13() throws Exception {
     Path test = DebianHost.directory("tutorial", GUEST);
+    ReleaseKey.release(Tool.SOURCES, "PACKAGES=" + Tool.TARGET, test.resolve("share/leasehold"));
     try (DebianHost kvm1 = DebianHost.boot(test, "kvm1", "bookworm");
         DebianHost kvm2 = DebianHost.boot(test, "kvm2", "trixie")) {
       List<DebianHost> both = List.of(kvm1, kvm2);
-      List<String> readme = readme();
-      assertThat(commands("run, not dpkg")).startsWith(readme.getFirst());
+      String install = commands("not run, it changes the host");
       for (DebianHost host : both) {
-        host.ok("cd /mnt/share\n" + readme.getFirst());
-        assertThat(host.ok("leasehold --version")).isEqualTo("leasehold 0.1.0-SNAPSHOT\n");
+        // Nobody answers here, and there is no network.
+        host.ok(
+            "echo 'APT::Get::Assume-Yes 1; Acquire::Retries 0; quiet 2;' >/etc/apt/apt.conf.d/lab");
+        host.ok("set -e\n" + install);
       }
+      assertThat(kvm1.ok("leasehold --version"))
+          .contains(Tool.VERSION, " in /usr/lib/leasehold/jre");
+      assertThat(kvm2.ok("leasehold --version")).contains(Tool.VERSION, " in /usr/lib/jvm/");
       verifyStorage(kvm1, kvm2);
-      assertThat(commands("not run, it changes the host")).isEqualTo(readme.getLast());
+      String setup = commands("not run, it changes the host");
       for (DebianHost host : both) {
-        setUp(host, readme.getLast());
+        setUp(host, setup);
       }
       String check = commands("not run, it looks at the host");
       for (DebianHost host : both) {
@@ -75,18 +80,6 @@ class TutorialTest {
       kvm1.ok("set -e\n" + watch);
     }
     assertThat(next).isEqualTo(blocks.size());
-  }
-
-  /** The two commands that protect a host. */
-  private static List<String> readme() throws Exception {
-    return DocumentsTest.blocks("README.md").stream()
-        .map(Block::lines)
-        .filter(lines -> lines.getLast().startsWith("leasehold setup"))
-        .findFirst()
-        .orElseThrow()
-        .stream()
-        .map(line -> line.replaceFirst("\\s+#.*", ""))
-        .toList();
   }
 
   /** As somebody does who answers at a terminal, wrongly at first. */

@@ -16,7 +16,8 @@ import java.util.Optional;
  */
 public final class ConfigFiles {
   /** Ours. */
-  public static final Path LEASEHOLD = Path.of("/etc/leasehold/leasehold.conf");
+  public static final Path LEASEHOLD =
+      Path.of(System.getenv().getOrDefault("LEASEHOLD_CONF", "/etc/leasehold/leasehold.conf"));
 
   /** Where libvirt has its configuration and its guests; tests have another one. */
   public static final Path LIBVIRT =

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.dist;
+
+import dev.leasehold.console.json.Json;
+import dev.leasehold.console.json.JsonWriter;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/** What is in a package, for scanners: CycloneDX 1.6. */
+record Sbom(Release release) {
+  /**
+   * Of the program.
+   *
+   * @param libraries the jars of others in it, by their paths in a Maven repository
+   */
+  String program(List<Path> libraries) {
+    List<Json> parts = new ArrayList<>();
+    for (Path jar : libraries) {
+      int depth = jar.getNameCount();
+      String group = jar.subpath(0, depth - 3).toString().replace('/', '.');
+      String name = jar.getName(depth - 3).toString();
+      String version = jar.getName(depth - 2).toString();
+      parts.add(component("library", "maven/" + group, name, version).put("group", group));
+    }
+    // Without a version: a scanner learns that from the package that has it.
+    parts.add(
+        new Json.Members()
+            .put("type", "platform")
+            .put("name", "openjdk")
+            .put("description", "Not in here: the distribution's Java 25, or leasehold-runtime."));
+    return document(Control.PROGRAM, parts);
+  }
+
+  /** Of the runtime, which is a part of the JDK that runs this. */
+  String runtime() {
+    String version = System.getProperty("java.version", "");
+    return document(
+        Control.RUNTIME,
+        List.of(
+            component("platform", "generic/oracle", "openjdk", version)
+                // The name under which its vulnerabilities are listed, whoever has built it.
+                .put("cpe", "cpe:2.3:a:oracle:openjdk:" + version + ":*:*:*:*:*:*:*")
+                .put("publisher", System.getProperty("java.vendor", ""))
+                .put(
+                    "description",
+                    "Build "
+                        + Runtime.version()
+                        + ": "
+                        + String.join(", ", RuntimeImage.MODULES))));
+  }
+
+  private String document(Control control, List<Json> parts) {
+    Json licence = new Json.Members().put("expression", control.licence);
+    Json subject =
+        component("application", "generic", control.packageName, release.projectVersion())
+            .put("licenses", new Json.Array(List.of(licence)));
+    return JsonWriter.render(
+        new Json.Members()
+            .put("bomFormat", "CycloneDX")
+            .put("specVersion", "1.6")
+            .put("version", 1)
+            .put(
+                "metadata",
+                new Json.Members()
+                    .put("timestamp", release.time().toString())
+                    .put("component", subject))
+            .put("components", new Json.Array(parts)));
+  }
+
+  private static Json.Members component(String type, String space, String name, String version) {
+    return new Json.Members()
+        .put("type", type)
+        .put("name", name)
+        .put("version", version)
+        .put("purl", "pkg:" + space + "/" + name + "@" + version);
+  }
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.dist;
+
+import dev.leasehold.cli.Version;
+import java.nio.file.Path;
+
+/** {@code build/release} with a key that is made for it, and thrown away. */
+final class ReleaseKey {
+  private static final String SCRIPT =
+      """
+      export GNUPGHOME=$(mktemp -d) KEY=test@leasehold.invalid
+      trap 'gpgconf --kill all; rm -rf "$GNUPGHOME"' EXIT
+      gpg --quiet --batch --passphrase '' --quick-generate-key $KEY rsa3072 sign && env "$@"
+      """;
+
+  private ReleaseKey() {}
+
+  /** Makes the repositories in a folder; the setting is a variable and its value. */
+  static void release(Path sources, String setting, Path folder) throws Exception {
+    Tool.need("gpg", "apt-ftparchive", "rpmsign", "createrepo_c");
+    Tool.ok(
+        "sh",
+        "-c",
+        SCRIPT,
+        "sh",
+        setting,
+        sources + "/build/release",
+        Version.TEXT,
+        folder.toString());
+  }
+}
