@@ -150,7 +150,7 @@ class PackagesTest {
     String rpm = Tool.rpm(Control.PROGRAM).toString();
     Tool.Result digests = Tool.run("rpm", "-Kv", rpm);
     assertThat(digests.code()).as(digests.out()).isZero();
-    Tool.Result list = Tool.run("rpm", "-qp", "--dump", rpm);
+    Tool.Result list = Tool.run("rpm", "-qp", "--dump", rpm, Tool.rpm(Control.RUNTIME).toString());
     for (String path : MUST_HAVE) {
       assertThat(list.out().lines()).anyMatch(line -> line.startsWith(path + " "));
     }
