@@ -71,16 +71,27 @@ class ReleaseRuns {
       assertThat(host.ok("leasehold --version")).startsWith(Tool.VERSION);
       if (!release.equals("bookworm")) {
         // As an update of Java leaves it: without a cache that fits.
+        host.ok("rm /usr/lib/leasehold/start-*.aot");
         FreshDebianTest.underTheGuest(
-            host,
-            "truncate -s 1M /usr/lib/leasehold/start-*.aot && dpkg -i"
-                + " /var/cache/apt/archives/openjdk-25-*.deb");
+            host, "apt-get install -qq -y --reinstall openjdk-25-jre-headless");
+      } else {
+        noRestartWhileTheLeasesAreMissing(host);
       }
       host.ok(FreshDebianTest.USES_THE_CACHE);
       FreshDebianTest.underTheGuest(host, back);
       assertThat(host.ok("leasehold --version")).isEqualTo(version);
       assertThat(host.ok("ls /usr/lib/leasehold/*.aot").lines()).hasSize(1);
     }
+  }
+
+  private static void noRestartWhileTheLeasesAreMissing(DebianHost host) throws Exception {
+    String daemon = host.ok("cat /run/sanlock/sanlock.pid");
+    host.ok("mv /srv/leases /srv/gone && rm /usr/lib/leasehold/start-*.aot");
+    host.until("sanlock client status -D | grep file_missing");
+    assertThat(host.ok("/usr/lib/leasehold/make-cache restart")).contains("THE OLD ONE RUNS ON");
+    assertThat(host.ok("cat /run/sanlock/sanlock.pid")).isEqualTo(daemon);
+    host.ok("mv /srv/gone /srv/leases");
+    host.until("! sanlock client status -D | grep file_missing");
   }
 
   /** The README's lines, in a Debian that is told that it has what the packages need. */
@@ -130,6 +141,7 @@ class ReleaseRuns {
         .doesNotContain("Installing       : leasehold-runtime");
     dnf(root, "--allowerasing install " + earlier() + "/*.rpm");
     assertThat(inRoot(root, "chroot $0 leasehold --version")).isEqualTo(version);
+    Tool.ok("rm", "-rf", "--one-file-system", root.toString()); // JUnit would warn of each link
   }
 
   private static String dnf(Path root, String words) throws Exception {
