@@ -10,7 +10,7 @@
 #   killed   the daemon is killed again and again: no host may lose its leases, or be reset by its watchdog
 # Exit code 0: no late write and no lease lost without need; 1: there was; 2: the scene could not be played.
 # ROUNDS=3 plays each so often. HOSTS="run4 dev3" takes only these: what ends the guests, and the version of NFS.
-# LAB is a folder for 4 GB (default lab/target), PACKAGE another .deb than that of dist/target.
+# LAB is a folder for 4 GB (default lab/target), PACKAGE another .deb than that of dist/target, with its leasehold-runtime beside it.
 # Needs root, an amd64 Debian or Ubuntu, 9 GB of memory.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
