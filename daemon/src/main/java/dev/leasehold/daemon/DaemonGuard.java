@@ -26,7 +26,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -169,7 +168,7 @@ final class DaemonGuard implements LeaseListener {
     variables.keySet().removeAll(List.of("NOTIFY_SOCKET", "LISTEN_FDS", "LISTEN_PID", "ENV"));
     variables.put(SUBSTITUTE, "1");
     try {
-      process = Optional.of(new GuardProcess(line, variables, OptionalInt.empty(), this::changed));
+      process = Optional.of(new GuardProcess(line, variables, List.of(), this::changed));
     } catch (IOException e) {
       warning.accept("nobody looks after the guests if this daemon is killed: " + WhyNot.words(e));
     }

@@ -58,7 +58,6 @@ public record DebPackage(Path sources, Stage stage, Release release) {
         Maintainer: %s
         Installed-Size: %d
         Depends: libc6 (>= 2.28), zlib1g
-        Recommends: iproute2
         Suggests: libvirt-daemon-system
         Description: %s
         %s

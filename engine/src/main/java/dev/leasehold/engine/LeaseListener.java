@@ -88,9 +88,9 @@ public interface LeaseListener {
   default void holderStuck(Name lockspace, int pid) {}
 
   /**
-   * The leases of this lockspace are lost and a holder has ended, but what it wrote may still land,
-   * perhaps when another host has the lease already. The host stays under its watchdog until it is
-   * proven that nothing can land; {@link #note} tells when that is so.
+   * The leases of this lockspace are lost and a holder was stopped, but what it wrote may still
+   * land, perhaps when another host has the lease already. The host stays under its watchdog until
+   * it is proven that nothing can land; {@link #note} tells when that is so.
    *
    * @param writer who, and where
    * @param untilReset when the watchdog resets this host, unless that is proven before; empty if

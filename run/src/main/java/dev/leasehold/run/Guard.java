@@ -6,6 +6,7 @@ import dev.leasehold.console.Failure;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.process.GuardProcess;
+import dev.leasehold.linux.writes.KeptFiles;
 import dev.leasehold.run.local.RunProcesses;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -20,6 +21,9 @@ import java.util.Map;
  * or cannot renew the leases in time (guard.sh).
  */
 final class Guard {
+  private static final long NEW_DISK_MILLIS = 1000;
+
+  private final KeptFiles files;
   private final GuardProcess process;
   private final Uptime uptime;
 
@@ -50,11 +54,38 @@ final class Guard {
     environment.remove("ENV");
     try {
       this.uptime = new Uptime(Path.of("/proc/uptime"), clock);
-      this.process = new GuardProcess(line, environment, kept.descriptor(), onLoss);
+      this.files = new KeptFiles();
+      List<Integer> inherited =
+          kept.descriptor().isPresent()
+              ? List.of(kept.descriptor().getAsInt(), files.descriptor())
+              : List.of();
+      this.process = new GuardProcess(line, environment, inherited, onLoss);
     } catch (IOException e) {
       throw new Failure(
           ExitCode.CANNOT_EXECUTE, "the guard process cannot be started: " + Reason.of(e), e);
     }
+  }
+
+  /** Has it keep these disks open from now on, each as soon as it exists. Returns at once. */
+  void keep(List<String> disks) {
+    List<String> missing = new ArrayList<>(disks);
+    Runnable keep =
+        () -> {
+          while (!missing.isEmpty()) {
+            missing.removeIf(files::keep);
+            Waits.millis(NEW_DISK_MILLIS);
+          }
+        };
+    Thread.ofPlatform().daemon().name("disks").start(keep);
+  }
+
+  /**
+   * Tells it when the leases are lost unless they are renewed.
+   *
+   * @param bootNanos CLOCK_BOOTTIME
+   */
+  void good(long bootNanos) {
+    process.tell("good", Long.toString(bootNanos));
   }
 
   /** Tells it which process is the command. */
@@ -74,10 +105,12 @@ final class Guard {
   /** Lets it do what is left to do once this process has ended. */
   void leaving() {
     process.leaving();
+    files.close();
   }
 
   /** Ends it: nothing is left to guard. */
   void done() {
+    files.close(); // first: whoever is the last to have them may hang
     process.done();
   }
 }

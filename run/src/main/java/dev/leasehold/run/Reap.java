@@ -8,6 +8,10 @@ import dev.leasehold.console.Program;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonReader;
+import dev.leasehold.console.hostdaemon.DaemonSocket;
+import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
 import dev.leasehold.lease.Timing;
@@ -15,14 +19,17 @@ import dev.leasehold.linux.process.ChildProgram;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.Wdmd;
-import dev.leasehold.run.local.DiskBarrier;
+import dev.leasehold.linux.writes.LateWrites;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.Reaper;
 import dev.leasehold.run.local.RunProcesses;
+import dev.leasehold.sanlock.client.SanlockException;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 
 /**
  * A program of its own, which only the guard of a killed run starts: it waits until nothing of the
@@ -30,12 +37,18 @@ import java.util.Optional;
  * only when the next run starts on this machine.
  *
  * <p>Its arguments are the lease directory, what {@link ChildProgram#INHERITED} is a copy of, and
- * the disks that the run could write to.
+ * the disks that the run could write to. The descriptor after that one is the socket of {@link
+ * dev.leasehold.linux.writes.KeptFiles}.
  */
 public final class Reap {
   private static final String WDMD = "wdmd";
   private static final String DAEMON = "daemon";
   private static final String NOTHING = "nothing";
+
+  /** From the guard: the command's pid and start, and until when the leases were good at last. */
+  private static final String TOLD = "LEASEHOLD_GUARD_TOLD";
+
+  private static final Duration DAEMON_LIMIT = Duration.ofSeconds(3);
   private static final long POLL_MILLIS = 200;
   private static final int MOST_ATTEMPTS = 20;
 
@@ -67,13 +80,23 @@ public final class Reap {
 
   private static int run(List<String> args, Terminal terminal) throws Failure {
     String kept = args.get(1);
-    if (!kept.equals(NOTHING)) {
-      awaitQuiet(RunProcesses.guarded().orElseThrow(), args.subList(2, args.size()));
-    }
-    if (kept.equals(WDMD)) {
-      disarm(terminal); // before anything that may hang: the test has not much time left
-    }
     LeaseDirectory directory = new LeaseDirectory(args.getFirst(), false);
+    List<String> disks = args.subList(2, args.size());
+    String[] told = Optional.ofNullable(System.getenv(TOLD)).orElse("0 0 0").split(" ", -1);
+    ProcessId command = new ProcessId(Integer.parseInt(told[0]), Long.parseLong(told[1]));
+    long goodUntil = Long.parseLong(told[2]);
+    try (Announcer announcer = new Announcer(terminal)) {
+      if (kept.equals(DAEMON)) {
+        DaemonReader daemon = new DaemonReader(DaemonSocket.of(System.getenv()), DAEMON_LIMIT);
+        awaitQuiet(command, disks, () -> hasLost(daemon, directory), announcer);
+        return ExitCode.OK.number(); // the guard closes the connection: that gives the leases back
+      }
+      if (kept.equals(WDMD)) {
+        BooleanSupplier isLost = () -> goodUntil > 0 && HostPorts.clock().bootNanos() > goodUntil;
+        awaitQuiet(command, disks, isLost, announcer);
+        disarm(terminal); // before anything that may hang: the test has not much time left
+      }
+    }
     new Reaper(LocalRuns.HERE, directory, HostPorts.processes()).reap().forEach(terminal::say);
     return ExitCode.OK.number();
   }
@@ -82,20 +105,31 @@ public final class Reap {
    * Waits until no process of the run lives and nothing that they wrote can land. Until then the
    * watchdog's test runs on, and if it expires this host is reset, as it must be.
    */
-  private static void awaitQuiet(String mark, List<String> disks) {
-    while (lives(mark)) {
-      Waits.millis(POLL_MILLIS);
-    }
-    DiskBarrier barrier = new DiskBarrier(disks);
-    while (!barrier.passed()) {
-      Waits.millis(POLL_MILLIS);
+  private static void awaitQuiet(
+      ProcessId command, List<String> disks, BooleanSupplier isLost, Announcer announcer) {
+    String mark = RunProcesses.guarded().orElseThrow();
+    LateWrites writes = new LateWrites();
+    writes.tellCuts(announcer::say);
+    new Leftovers(disks, alive -> writes.kept(ChildProgram.INHERITED + 1, alive))
+        .await(() -> lives(mark, command), isLost);
+  }
+
+  private static boolean lives(String mark, ProcessId command) {
+    RunProcesses marked = new RunProcesses(HostPorts.processes());
+    try (RunProcesses.Found found = marked.find(mark, Optional.of(command))) {
+      return !found.nobody();
     }
   }
 
-  private static boolean lives(String mark) {
-    RunProcesses marked = new RunProcesses(HostPorts.processes());
-    try (RunProcesses.Found found = marked.find(mark, Optional.empty())) {
-      return !found.nobody();
+  /** As long as the daemon may renew the leases, nobody is cut off. */
+  private static boolean hasLost(DaemonReader daemon, LeaseDirectory directory) {
+    try {
+      return daemon
+          .space(directory)
+          .map(space -> space.health() == Health.LOST || space.health() == Health.LEAVING)
+          .orElse(true);
+    } catch (IOException | SanlockException e) {
+      return false;
     }
   }
 

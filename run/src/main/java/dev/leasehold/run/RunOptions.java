@@ -105,9 +105,11 @@ record RunOptions(
   /**
    * The other half of the watchdog's time is for what was written: storage that does not answer has
    * to be cut off before the reset.
+   *
+   * @param byDaemon that kills this process at half of the time, which is to have finished by then
    */
-  int graceWhenLost() {
-    return Math.min(grace, watchdogFire / 2);
+  int graceWhenLost(boolean byDaemon) {
+    return Math.min(grace, watchdogFire / (byDaemon ? 3 : 2));
   }
 
   /** The command as it was typed, more or less. */

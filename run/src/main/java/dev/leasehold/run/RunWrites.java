@@ -38,6 +38,11 @@ final class RunWrites {
     this.disks = List.copyOf(disks);
   }
 
+  /** Those that other hosts may write to when the leases are given back. */
+  List<String> disks() {
+    return disks;
+  }
+
   /** Whether there is anything to be watched for. */
   boolean matter() {
     return !disks.isEmpty();

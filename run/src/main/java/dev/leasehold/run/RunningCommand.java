@@ -115,6 +115,7 @@ final class RunningCommand implements AutoCloseable {
   void leasesGoodUntil(long bootNanos) {
     if (!ending) {
       goodUntil = bootNanos;
+      guard.good(bootNanos);
       guardUntil(bootNanos);
     }
   }
@@ -138,6 +139,9 @@ final class RunningCommand implements AutoCloseable {
           ExitCode.CANNOT_EXECUTE, "the command's process was killed before it was started");
     }
     gate.open();
+    if (kept.descriptor().isPresent()) {
+      guard.keep(writes.disks());
+    }
     if (writes.matter()) {
       Thread.ofPlatform().daemon().name("writers").start(this::noteWriters);
     }

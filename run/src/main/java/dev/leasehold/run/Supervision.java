@@ -42,6 +42,7 @@ final class Supervision {
       Announcer announcer,
       RunEntry entry,
       RunningCommand command,
+      boolean byDaemon,
       RunLeases.Keeper keeper) {
     this.options = options;
     this.announcer = announcer;
@@ -52,7 +53,7 @@ final class Supervision {
             announcer,
             standstill,
             this::tellGuard,
-            () -> command.endForLoss(Duration.ofSeconds(options.graceWhenLost())));
+            () -> command.endForLoss(Duration.ofSeconds(options.graceWhenLost(byDaemon))));
     this.leases =
         keeper.of(
             new RunLeases.Needs(
@@ -99,10 +100,12 @@ final class Supervision {
                 announcer,
                 HostPorts.clock(),
                 HostPorts.processes())) {
+      HostPorts.processes().tellCuts(announcer::say);
       boolean byDaemon = kept.isForCommand();
       boolean watchdog = !byDaemon && kept.descriptor().isPresent();
       entry.change(run -> run.running(command.id(), watchdog, byDaemon));
-      return new Supervision(options, terminal, announcer, entry, command, keeper).supervise();
+      return new Supervision(options, terminal, announcer, entry, command, byDaemon, keeper)
+          .supervise();
     }
   }
 

@@ -3,13 +3,14 @@
 # $LEASEHOLD_GUARDED is the line that all of them have in their environment; nobody else may know it,
 # so it must not stand on a command line. KEPT is "kept" if descriptor 3 is a copy of a connection of
 # the run that must not end before its processes have: to wdmd, or to the daemon that holds the
-# leases. Else it is empty.
+# leases. Else it is empty. With it comes descriptor 4, in which the disks wait for COMMAND.
 #
 # The supervisor (the JVM that renews the leases) says on standard input:
 #   child PID START   the command's process: /proc/PID/stat field 22 tells it from a later one
 #   until TIME        the command may live until TIME: hundredths of a second of /proc/uptime,
 #                     which counts suspended time as CLOCK_BOOTTIME does, in an LXC container from
 #                     the container's start
+#   good NANOS        when the leases are lost unless they are renewed, for COMMAND
 #   done              the leases are given back; the guard ends
 #   leaving           the supervisor ends with something left to do: COMMAND is to do it
 # End of file without "done": the supervisor has died. TIME over without a later one: it is frozen,
@@ -17,8 +18,11 @@
 # COMMAND is run then: it gives back the leases.
 # wdmd lets this host be reset if the last copy of the connection is closed while its test is armed,
 # however well all else ends; a daemon gives the leases to others then. So with KEPT, COMMAND is run
-# in both cases: it waits until nothing can land, and has the test cleared.
+# in both cases: it waits until nothing can land, cuts a silent server off if the leases are lost,
+# and has the test cleared.
 trap '' HUP INT QUIT TERM PIPE USR1 USR2 TSTP TTIN TTOU
+# The last close of a disk may hang, and must keep nothing else open.
+trap 'exec 2>&- 3<&-' EXIT
 cd / && exec >/dev/null
 kept=$1
 shift
@@ -30,7 +34,7 @@ if [ -n "$kept" ]; then
     [ -w $tree/cgroup.procs ] && echo $$ 2>/dev/null >$tree/cgroup.procs
   done
 fi
-pid='' start='' until='' leaving=''
+pid='' start='' until='' good='' leaving=''
 
 # Sets now, in hundredths of a second.
 read_clock() {
@@ -74,28 +78,43 @@ marked() {
   done
 }
 
+# With KEPT it is COMMAND that waits for the end of a process: one that hangs on a silent server
+# ends only when that is cut off.
+kill_one() {
+  case $killed in *" $1 "*) ;; *) clear=0 ;; esac
+  if kill -KILL "$1" 2>/dev/null && [ -n "$kept" ]; then killed="$killed$1 "; fi
+}
+
 # Kills until nothing is found twice in a row: a process that is just being made may be missed once.
 kill_all() {
-  clear=0 rounds=0
+  clear=0 rounds=0 killed=' '
   while [ $clear -lt 2 ]; do
     clear=$((clear + 1))
-    if child_lives; then
-      clear=0
-      kill -KILL "$pid" 2>/dev/null
-    fi
+    child_lives && kill_one "$pid"
     for environ in $(marked); do
       victim=${environ#/proc/}
-      clear=0
-      kill -KILL "${victim%/environ}" 2>/dev/null
+      kill_one "${victim%/environ}"
     done
     rounds=$((rounds + 1))
     if [ $rounds -lt 50 ]; then sleep 0.05 2>/dev/null || sleep 1; else sleep 1; fi
   done
 }
 
+# By the flag PF_EXITING. There is no end of file while a thread of it hangs in the kernel.
+supervisor_ends() {
+  { IFS= read -r stat <"/proc/$PPID/stat"; } 2>/dev/null || return 1
+  # shellcheck disable=SC2086 # the fields after the name in parentheses
+  set -- ${stat##*) }
+  [ $(($7 & 4)) -ne 0 ]
+}
+
 # Does what a line says that comes within $1 hundredths of a second: 0 one came, 1 end of file, 2 none.
 hear() {
-  next_line "$1" || return $?
+  next_line "$1"
+  case $? in
+    1) return 1 ;;
+    2) if supervisor_ends; then return 1; else return 2; fi ;;
+  esac
   case $line in
     'child '*)
       line=${line#child }
@@ -103,6 +122,7 @@ hear() {
       start=${line#* }
       ;;
     'until '*) until=${line#until } ;;
+    'good '*) good=${line#good } ;;
     leaving) leaving=yes ;;
     done) exit 0 ;;
   esac
@@ -147,6 +167,7 @@ if [ $why = died ] && [ -z "$leaving" ]; then
   echo 'leasehold: the supervisor of this command was killed, so the command was killed too' >&2
 fi
 if [ -n "$kept" ]; then
+  export LEASEHOLD_GUARD_TOLD="${pid:-0} ${start:-0} ${good:-0}"
   # Again if it was killed: this shell still has the connection.
   while "$@"; [ $? -gt 128 ]; do sleep 1; done
 elif [ $why = died ]; then

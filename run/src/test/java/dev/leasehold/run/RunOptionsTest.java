@@ -33,6 +33,13 @@ class RunOptionsTest {
         .isInstanceOf(UsageException.class);
   }
 
+  /** A daemon kills the run after 30 s. */
+  @Test
+  void aRunKillsItsCommandBeforeItIsKilledItself() throws Exception {
+    assertThat(options(60, Map.of()).graceWhenLost(false)).isEqualTo(30);
+    assertThat(options(60, Map.of()).graceWhenLost(true)).isEqualTo(20);
+  }
+
   @Test
   void timesMayHaveAUnit() throws Exception {
     assertThat(options(60, Map.of("wait", List.of("300"))).patience())

@@ -108,7 +108,8 @@ class OutletsTest {
       Waiting.until("its open file", Cli.PATIENCE, () -> Files.exists(ready));
       assertThat(host.start("web1", guest, box.disk("a.img"))).isEmpty();
       loseLeases(box, guest);
-      String words = "(guest web1) has ended, but what it wrote may still reach none (binfmt_misc)";
+      String words =
+          "(guest web1) was stopped, but what it wrote may still reach none (binfmt_misc)";
       assertThat(all.say(words, 2, false, "why web1", "who web1", "check", "events"))
           .startsWith("NOT PROTECTED: process " + guest.pid())
           .endsWith("Switch it off before its guests are started elsewhere");

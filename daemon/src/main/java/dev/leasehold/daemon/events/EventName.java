@@ -32,7 +32,7 @@ public enum EventName {
   HOLDER_KILLED(System.Logger.Level.WARNING, false),
   /** A process does not stop. */
   HOLDER_STUCK(System.Logger.Level.ERROR, false),
-  /** A process without a lease has ended, but what it wrote may still reach a disk. */
+  /** A process without a lease was stopped, but what it wrote may still reach a disk. */
   WRITES_MAY_LAND(System.Logger.Level.ERROR, false),
   /** Nothing resets this host if it must be reset, though nobody has said that it is to be so. */
   NO_WATCHDOG(System.Logger.Level.WARNING, false),

@@ -82,7 +82,7 @@ final class Facts {
   static String words(LateWriter writer, Optional<String> reset) {
     String storage = writer.where().isEmpty() ? "a disk" : writer.where();
     return writer.who()
-        + " has ended, but what it wrote may still reach "
+        + " was stopped, but what it wrote may still reach "
         + storage
         + reset
             .map(

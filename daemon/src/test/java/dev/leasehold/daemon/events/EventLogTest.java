@@ -325,10 +325,10 @@ class EventLogTest {
     events.writesMayLand(LS, new LateWriter(4243, "process 4243", ""), Optional.empty());
     String event = "ERROR event=writes_may_land lockspace=\"LS\" pid=424";
     assertThat(lines.getFirst())
-        .startsWith(event + "2 storage=\"nas:/images (nfs4)\" msg=\"process 4242 (guest web1) has")
+        .startsWith(event + "2 storage=\"nas:/images (nfs4)\" msg=\"process 4242 (guest web1) was")
         .containsPattern("reset at [0-9]{2}:[0-9]{2}:[0-9]{2} unless");
     assertThat(lines.getLast())
-        .startsWith(event + "3 msg=\"process 4243 has ended")
+        .startsWith(event + "3 msg=\"process 4243 was stopped")
         .contains("there is no watchdog", "Switch it off");
   }
 

@@ -138,6 +138,26 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
     process.filter(handle -> killed || handle.ending()).ifPresent(Processes.Handle::cutOff);
   }
 
+  /**
+   * What a holder may still write that keeps its leases although it was killed for good or is on
+   * its way out: it hangs on storage, or has ended and left its connection to another process.
+   */
+  public Optional<PendingWrites> lingering(HolderId id) {
+    Optional<Holder> holder;
+    boolean killed;
+    Optional<PendingWrites> left;
+    synchronized (table.lock()) {
+      holder = table.find(id);
+      killed = holder.filter(found -> found.killedForGood).isPresent();
+      left = holder.map(Holder::pendingWrites);
+    }
+    return holder
+        .map(found -> found.process)
+        .filter(process -> killed || process.ending())
+        .filter(process -> !process.alive() || !process.mayLandOn().isEmpty())
+        .flatMap(_ -> left);
+  }
+
   /** A holder that has given up all its leases is no longer to be stopped (4.6). */
   public void cancelStop(HolderId id) {
     synchronized (table.lock()) {

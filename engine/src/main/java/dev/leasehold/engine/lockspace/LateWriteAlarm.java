@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Tells the listeners of one lost lockspace that a holder has ended, but that what it wrote may
+ * Tells the listeners of one lost lockspace that a holder was stopped, but that what it wrote may
  * still land, and when this host is reset for that. Usually it has landed within milliseconds, and
  * nothing is told. Not thread-safe.
  */
@@ -48,8 +48,9 @@ final class LateWriteAlarm {
 
   /** Our record is still renewed: nobody takes the leases, and no reset comes. */
   private String words(LateWriter writer) {
-    return ("%s is lost, and cannot be joined again yet: %s has ended, but what it wrote may still"
-            + " reach %s. See that this storage answers; if it is gone for good, restart this host")
+    return ("%s is lost, and cannot be joined again yet: %s was stopped, but what it wrote may"
+            + " still reach %s. See that this storage answers; if it is gone for good, restart"
+            + " this host")
         .formatted(
             membership.name(), writer.who(), writer.where().isEmpty() ? "a disk" : writer.where());
   }

@@ -10,6 +10,7 @@ import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.engine.spi.MemberLockspace;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /** What recovery asks and orders (docs/spec/algorithms.md 4.3, 4.6). Thread-safe. */
 record LeaseSupervision(
@@ -51,7 +52,11 @@ record LeaseSupervision(
 
   @Override
   public List<LateWriter> lateWriters(MemberLockspace lockspace) {
-    return lateWrites.of(context.table().in(lockspace)).stream()
+    return Stream.concat(
+            context.table().holdersIn(lockspace).stream()
+                .flatMap(id -> stopper.lingering(id).stream()),
+            lateWrites.of(context.table().in(lockspace)).stream())
+        .distinct()
         .map(left -> new LateWriter(left.pid(), left.who(), left.mayLandOn()))
         .toList();
   }

@@ -45,7 +45,7 @@ public interface HolderSupervision {
    */
   void cutOff(MemberLockspace lockspace);
 
-  /** Holders that have ended, and whose writes may still land. */
+  /** Holders that have ended or were killed, and whose writes may still land. */
   List<LateWriter> lateWriters(MemberLockspace lockspace);
 
   /**

@@ -2,7 +2,7 @@
 package dev.leasehold.engine.spi;
 
 /**
- * A holder that has ended, and whose writes may still land.
+ * A holder that has ended or was killed, and whose writes may still land.
  *
  * @param pid its process id
  * @param who in words, e.g. {@code process 4242 (guest web1)}

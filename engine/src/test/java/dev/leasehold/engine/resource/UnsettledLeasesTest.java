@@ -12,6 +12,7 @@ import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.resource.AcquireOptions.Choice;
 import dev.leasehold.engine.resource.fake.FakeProcesses.FakeProcess;
 import dev.leasehold.engine.spi.KillPhase;
+import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
@@ -217,6 +218,31 @@ class UnsettledLeasesTest {
           host.supervision().killStep(host.lockspace, KillPhase.KILL);
           host.supervision().cutOff(host.lockspace);
           assertThat(process.wasCutOff()).isTrue();
+        });
+  }
+
+  /** One hangs on its storage; the connection of the other is kept by the guard of its run. */
+  @Test
+  void whoKeepsItsLeaseAlthoughItWasKilledIsNamed() throws Exception {
+    World.run(
+        world -> {
+          world.format("a", "b");
+          FakeHost host = world.host(1);
+          host.processes.spawn(10).makeImmune();
+          host.granted(register(host, Lifetime.PROCESS), exclusive("a"));
+          FakeProcess run = host.processes.spawn(11).makeImmune();
+          host.granted(
+              host.engine.register(11, Lifetime.CONNECTION, HolderLabel.NONE), exclusive("b"));
+          host.lockspace.kill();
+          host.supervision().lockspaceDead(host.lockspace);
+          host.supervision().killStep(host.lockspace, KillPhase.GRACEFUL);
+          assertThat(host.supervision().lateWriters(host.lockspace)).isEmpty();
+          run.die();
+          assertThat(host.supervision().lateWriters(host.lockspace))
+              .containsExactly(new LateWriter(11, "process 11", ""));
+          host.supervision().killStep(host.lockspace, KillPhase.KILL);
+          assertThat(host.supervision().lateWriters(host.lockspace))
+              .contains(new LateWriter(10, "process 10", "nfs1:/images"));
         });
   }
 }

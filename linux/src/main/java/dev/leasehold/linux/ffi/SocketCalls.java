@@ -30,6 +30,7 @@ public final class SocketCalls {
   private static final int CLOSE_ON_EXEC = 0x80000;
   private static final int MSG_DONTWAIT = 0x40;
   private static final int MSG_NOSIGNAL = 0x4000;
+  private static final int MSG_CMSG_CLOEXEC = 0x4000_0000;
   private static final int SHUT_WR = 1;
 
   private static final int SOL_SOCKET = 1;
@@ -186,29 +187,52 @@ public final class SocketCalls {
       if (path.startsWith("@")) {
         address.set(JAVA_BYTE, 2, (byte) 0);
       }
-      MemorySegment body = arena.allocateFrom(text, StandardCharsets.UTF_8);
-      MemorySegment part = arena.allocate(IOVEC, Long.BYTES);
-      part.set(JAVA_LONG, 0, body.address());
-      part.set(JAVA_LONG, Long.BYTES, body.byteSize() - 1);
-      // struct msghdr: address and its length, parts and their number, control data and its length
-      MemorySegment message = arena.allocate(MSGHDR, Long.BYTES);
+      MemorySegment message = message(arena, text, rights(arena, descriptors));
       message.set(JAVA_LONG, 0, address.address());
       message.set(JAVA_INT, 8, (int) address.byteSize() - 1); // a NUL would count in that space
-      message.set(JAVA_LONG, 16, part.address());
-      message.set(JAVA_LONG, 24, 1);
-      if (descriptors.length > 0) {
-        MemorySegment rights = rights(arena, descriptors);
-        message.set(JAVA_LONG, 32, rights.address());
-        message.set(JAVA_LONG, 40, rights.byteSize());
-      }
       return callInt("sendmsg", fd, message.address(), MSG_NOSIGNAL | MSG_DONTWAIT);
     } finally {
       FileSystemCalls.close(fd);
     }
   }
 
+  /** Sends one byte with a copy of a descriptor; EAGAIN if there is no room. */
+  public static int sendDescriptor(int socket, int descriptor) {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment message = message(arena, ".", rights(arena, descriptor));
+      return callInt("sendmsg", socket, message.address(), MSG_NOSIGNAL | MSG_DONTWAIT);
+    }
+  }
+
+  /** The next one that {@link #sendDescriptor} has sent, closed on exec; negative if none is. */
+  public static int receiveDescriptor(int socket) {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment rights = rights(arena, -Errno.EAGAIN);
+      long message = message(arena, ".", rights).address();
+      int result = callInt("recvmsg", socket, message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+      return result < 0 ? result : rights.get(JAVA_INT, CMSGHDR);
+    }
+  }
+
+  /** struct msghdr: address and its length, parts and their number, control data and its length. */
+  private static MemorySegment message(Arena arena, String text, MemorySegment control) {
+    MemorySegment body = arena.allocateFrom(text, StandardCharsets.UTF_8);
+    MemorySegment part = arena.allocate(IOVEC, Long.BYTES);
+    part.set(JAVA_LONG, 0, body.address());
+    part.set(JAVA_LONG, Long.BYTES, body.byteSize() - 1);
+    MemorySegment message = arena.allocate(MSGHDR, Long.BYTES);
+    message.set(JAVA_LONG, 16, part.address());
+    message.set(JAVA_LONG, 24, 1);
+    message.set(JAVA_LONG, 32, control.address());
+    message.set(JAVA_LONG, 40, control.byteSize());
+    return message;
+  }
+
   /** struct cmsghdr and the descriptors, as CMSG_SPACE(3) has it. */
   private static MemorySegment rights(Arena arena, int... descriptors) {
+    if (descriptors.length == 0) {
+      return MemorySegment.NULL;
+    }
     long length = CMSGHDR + (long) descriptors.length * Integer.BYTES;
     long space = (length + Long.BYTES - 1) / Long.BYTES * Long.BYTES;
     MemorySegment control = arena.allocate(space, Long.BYTES);

@@ -17,7 +17,6 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -50,16 +49,17 @@ public final class ChildProgram {
    * this process go.
    *
    * @param argv path of the program, and its arguments
-   * @param inherited a descriptor of this process that it is to have as {@link #INHERITED}
+   * @param inherited descriptors of this process that it is to have, from {@link #INHERITED} on
    * @throws IOException if it cannot be started
    */
   public static ChildProgram start(
-      List<String> argv, Map<String, String> environment, OptionalInt inherited)
+      List<String> argv, Map<String, String> environment, List<Integer> inherited)
       throws IOException {
     List<byte[]> lines =
         environment.entrySet().stream().map(e -> bytes(e.getKey() + "=" + e.getValue())).toList();
-    return start(
-        argv, lines, 0, inherited.isPresent() ? Map.of(INHERITED, inherited.getAsInt()) : Map.of());
+    Map<Integer, Integer> numbers = new TreeMap<>();
+    inherited.forEach(descriptor -> numbers.put(INHERITED + numbers.size(), descriptor));
+    return start(argv, lines, 0, numbers);
   }
 
   /**

@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalInt;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -19,7 +18,7 @@ public final class GuardProcess {
 
   private final List<String> argv;
   private final Map<String, String> environment;
-  private final OptionalInt inherited;
+  private final List<Integer> inherited;
   private final Runnable onLoss;
   private final Map<String, String> told = new LinkedHashMap<>();
   private ChildProgram process;
@@ -34,11 +33,11 @@ public final class GuardProcess {
    * @throws IOException if it cannot be started
    */
   public GuardProcess(
-      List<String> argv, Map<String, String> environment, OptionalInt inherited, Runnable onLoss)
+      List<String> argv, Map<String, String> environment, List<Integer> inherited, Runnable onLoss)
       throws IOException {
     this.argv = List.copyOf(argv);
     this.environment = Map.copyOf(environment);
-    this.inherited = inherited;
+    this.inherited = List.copyOf(inherited);
     this.onLoss = onLoss;
     synchronized (this) { // it may end before it is known here
       this.process = ChildProgram.start(argv, environment, inherited);

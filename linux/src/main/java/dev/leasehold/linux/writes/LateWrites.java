@@ -5,7 +5,7 @@ import static java.util.stream.Collectors.toSet;
 
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.Mounts.Mount;
-import dev.leasehold.linux.SystemProgram;
+import dev.leasehold.linux.ffi.SocketCalls;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +13,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 
 /**
  * Finds out whether something that a process wrote may still land after its end, and cuts file
@@ -30,18 +31,14 @@ public final class LateWrites {
 
   private static final int TICKS_BETWEEN_LOOKS = 10;
 
-  private final SystemProgram programs;
   private final Map<Writer, Integer> watched = new ConcurrentHashMap<>();
   private final Map<String, ServerMount> mounts = new HashMap<>();
   private boolean looking;
+  private volatile Consumer<String> log = _ -> {};
 
-  /** Of this host. */
-  public LateWrites() {
-    this(SystemProgram.REAL);
-  }
-
-  LateWrites(SystemProgram programs) {
-    this.programs = programs;
+  /** Has it said there, from now on, which server was cut off, or why not; must not wait. */
+  public void tellCuts(Consumer<String> to) {
+    log = to;
   }
 
   /**
@@ -72,6 +69,29 @@ public final class LateWrites {
     }
     keepLooking();
     return writer;
+  }
+
+  /**
+   * Watches the files that another process has kept for this one. Needs no answer of their server.
+   *
+   * @param socket the inherited one of {@link KeptFiles}
+   * @param alive whether anybody may still live who writes to them; must not wait
+   * @return by the path that each has now
+   */
+  public Map<String, KeptFiles.Watch> kept(int socket, BooleanSupplier alive) {
+    Map<String, KeptFiles.Watch> writers = new HashMap<>();
+    int descriptor;
+    while ((descriptor = SocketCalls.receiveDescriptor(socket)) >= 0) {
+      Optional<OpenFile> file = OpenFiles.own(descriptor);
+      if (file.isPresent()) {
+        Writer writer = new Writer(this, 0, alive, false);
+        writer.inherit(file.get(), descriptor);
+        watched.put(writer, 0);
+        pin(file.get());
+        writers.put(file.get().path(), writer);
+      }
+    }
+    return writers;
   }
 
   private synchronized void keepLooking() {
@@ -132,8 +152,7 @@ public final class LateWrites {
     if (mount(file).isEmpty()) {
       Optional<Mount> found = Mounts.own().ofDevice(file.device());
       synchronized (this) {
-        found.ifPresent(
-            mount -> mounts.putIfAbsent(file.device(), new ServerMount(mount, programs)));
+        found.ifPresent(mount -> mounts.putIfAbsent(file.device(), new ServerMount(mount, log)));
       }
     }
     mount(file).ifPresent(ServerMount::pin);

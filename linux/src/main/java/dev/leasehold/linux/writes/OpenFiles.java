@@ -126,6 +126,27 @@ record OpenFiles(
         .map(mount -> new OpenFile(real, Optional.of(mount), mount.device(), false));
   }
 
+  /** The file on a server that this process has open by that number. Touches no storage. */
+  static Optional<OpenFile> own(int number) {
+    Path proc = Path.of("/proc/self");
+    try {
+      String path = Files.readSymbolicLink(proc.resolve("fd/" + number)).toString();
+      return mount(info(proc, number), Mounts.own())
+          .map(mount -> new OpenFile(path, Optional.of(mount), mount.device(), false));
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static List<String> info(Path proc, int number) throws IOException {
+    byte[] head = head(proc.resolve("fdinfo/" + number), INFO_BYTES);
+    return new String(head, StandardCharsets.US_ASCII).lines().toList();
+  }
+
+  private static Optional<Mount> mount(List<String> info, Mounts mounts) {
+    return mounts.get(Integer.parseInt(value(info, "mnt_id:").orElse("-1")));
+  }
+
   private static byte[] head(Path file, int most) throws IOException {
     try (InputStream in = Files.newInputStream(file)) {
       return in.readNBytes(most);
@@ -134,15 +155,13 @@ record OpenFiles(
 
   private static Optional<OpenFile> look(Path proc, int number, String path, Mounts mounts)
       throws IOException {
-    byte[] head = head(proc.resolve("fdinfo/" + number), INFO_BYTES);
-    List<String> info = new String(head, StandardCharsets.US_ASCII).lines().toList();
+    List<String> info = info(proc, number);
     int flags = Integer.parseInt(value(info, "flags:").orElse("0"), 8);
     if ((flags & ACCESS_MODE) == 0) {
       return Optional.empty();
     }
     boolean direct = (flags & DIRECT) != 0;
-    int mountId = Integer.parseInt(value(info, "mnt_id:").orElse("-1"));
-    Optional<Mount> mount = mounts.get(mountId);
+    Optional<Mount> mount = mount(info, mounts);
     if (mount.isPresent() && !LOCAL.contains(mount.get().type())) {
       return Optional.of(new OpenFile(path, mount, mount.get().device(), direct));
     }

@@ -1,92 +1,82 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.writes;
 
-import dev.leasehold.linux.SystemProgram;
+import dev.leasehold.linux.ffi.ConnectionCalls;
+import dev.leasehold.linux.ffi.Errno;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.ByteBuffer;
+import java.util.Collections;
 import java.util.HashSet;
-import java.util.List;
-import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
 
 /**
  * The TCP connections to a file server. The data that was given to one is sent, by and by, even
  * when the request that it belongs to has ended here; only a connection that is destroyed sends
  * nothing more. An ordinary close delivers all of it.
  *
- * @param address of the server, in digits
+ * <p>No program is started for this: its start may hang on that very server
+ * (docs/spec/late-writes.md 7).
  */
-record ServerConnections(SystemProgram programs, String address, String port) {
-  /** In these a connection has nothing to send: it was not made yet, or has sent everything. */
-  private static final Set<String> EMPTY = Set.of("SYN-SENT", "TIME-WAIT");
+record ServerConnections(Kernel kernel) {
+  /** All but SYN-SENT and TIME-WAIT: such a one was not made yet, or has sent everything. */
+  private static final int WITH_DATA = ConnectionCalls.ALL_STATES & ~(1 << 2 | 1 << 6);
 
-  private static final int ATTEMPTS = 10;
-
-  /** Whether there is any, in whatever state. */
-  boolean exist() {
-    return run("-Hante").map(lines -> lines.stream().anyMatch(l -> !l.isBlank())).orElse(false);
+  /** {@link ConnectionCalls#find} for one server. */
+  @FunctionalInterface
+  interface Kernel {
+    int find(int states, boolean destroy, Set<Long> found);
   }
 
   /**
-   * Destroys all that there are; the client connects again by itself.
-   *
-   * @return whether it is proven: nothing that was given to them is sent any more
+   * @param address of the server, in digits
    */
-  boolean destroy() {
-    Optional<Set<String>> before = withData();
-    Optional<Set<String>> left = before;
-    for (int i = 0; i < ATTEMPTS && left.isPresent() && !left.get().isEmpty(); i++) {
-      run("-K");
-      left = withData();
-      // The client may have connected again.
-      left.ifPresent(now -> now.retainAll(before.orElseThrow()));
+  static ServerConnections to(String address, int port) {
+    byte[] bytes = InetAddress.ofLiteral(address.split("%", -1)[0]).getAddress();
+    if (bytes.length > 4) {
+      return new ServerConnections(
+          (states, destroy, found) -> ConnectionCalls.find(bytes, port, states, destroy, found));
     }
-    return left.isPresent() && left.get().isEmpty();
-  }
-
-  /** Those that may have something to send. */
-  private Optional<Set<String>> withData() {
-    return run("-Hante").map(ServerConnections::withData);
-  }
-
-  /** By the kernel's own number of each: a new connection may have the port of an old one. */
-  static Set<String> withData(List<String> lines) {
-    Set<String> sockets = new HashSet<>();
-    for (String line : lines) {
-      // ESTAB 0 4312 192.0.2.5:871 192.0.2.7:2049 ino:0 sk:4f cgroup:unreachable:1 <->
-      String[] words = line.strip().split("\\s+", -1);
-      if (!line.isBlank() && !EMPTY.contains(words[0])) {
-        sockets.add(
-            Stream.of(words).filter(word -> word.startsWith("sk:")).findFirst().orElse(line));
-      }
-    }
-    return sockets;
-  }
-
-  private Optional<List<String>> run(String options) {
-    String host = address.contains(":") ? "[" + address + "]" : address;
-    return programs.run("ss", options, "dst", host, "dport", "=", ":" + port);
+    // A socket of IPv6 can lead there, too: to ::ffff:a.b.c.d.
+    byte[] mapped = ByteBuffer.allocate(16).putInt(8, 0xFFFF).put(12, bytes).array();
+    return new ServerConnections(
+        (states, destroy, found) ->
+            Math.min(
+                ConnectionCalls.find(bytes, port, states, destroy, found),
+                ConnectionCalls.find(mapped, port, states, destroy, found)));
   }
 
   /**
-   * Forgets the hardware address of the next hop: a packet may be waiting for it below TCP.
+   * Whether there is any, in whatever state.
    *
-   * @return whether that is proven
+   * @throws IOException if that is not known
    */
-  boolean forgetNeighbour() {
-    Optional<String> route =
-        programs.run("ip", "-o", "route", "get", address).flatMap(l -> l.stream().findFirst());
-    if (route.isEmpty()) {
-      return false;
-    }
-    List<String> words = List.of(route.get().strip().split("\\s+", -1));
-    String hop = after(words, "via").orElse(address);
-    return after(words, "dev")
-        .flatMap(device -> programs.run("ip", "neigh", "del", hop, "dev", device))
-        .isPresent();
+  boolean exist() throws IOException {
+    return !list(ConnectionCalls.ALL_STATES).isEmpty();
   }
 
-  private static Optional<String> after(List<String> words, String key) {
-    int at = words.indexOf(key);
-    return at < 0 || at + 1 == words.size() ? Optional.empty() : Optional.of(words.get(at + 1));
+  /**
+   * Destroys all that may have something to send; the client connects again by itself.
+   *
+   * @throws IOException unless it is proven that nothing that was given to them is sent any more
+   */
+  void destroy() throws IOException {
+    Set<Long> before = list(WITH_DATA);
+    int result = kernel.find(WITH_DATA, true, before);
+    if (!Collections.disjoint(before, list(WITH_DATA))) {
+      throw new IOException(
+          "a connection to it stays"
+              + (result < 0 ? " (" + Errno.describe(-result) + ")" : "")
+              + "; to destroy it takes root, and a kernel with the option INET_DIAG_DESTROY");
+    }
+  }
+
+  private Set<Long> list(int states) throws IOException {
+    Set<Long> found = new HashSet<>();
+    int result = kernel.find(states, false, found);
+    if (result < 0) {
+      throw new IOException("the kernel lists no connections (" + Errno.describe(-result) + ")");
+    }
+    return found;
   }
 }

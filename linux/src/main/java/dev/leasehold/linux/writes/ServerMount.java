@@ -4,13 +4,15 @@ package dev.leasehold.linux.writes;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.ProcFile;
-import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 
 /**
  * One file system of a file server, and the way to cut it off: every request that waits is ended,
@@ -20,22 +22,25 @@ import java.util.function.BooleanSupplier;
  */
 final class ServerMount {
   private static final int LEAST_ROUNDS = 5;
-  private static final int MOST_FAILURES = 3;
   private static final long ROUND_MILLIS = 100;
-  private static final long NEIGHBOUR_MILLIS = 5_000;
   private static final long PATIENCE_NANOS = 8_000_000_000L;
+
+  /** So long a packet may wait below TCP for the hardware address of the next hop. */
+  private static final long NEIGHBOUR_MILLIS = 5_000;
 
   /** A server that does not answer a question for so long is cut off. */
   private static final long ANSWER_NANOS = 2_000_000_000L;
 
   private final Mount mount;
-  private final SystemProgram programs;
+  private final Consumer<String> log;
+
+  /** Why it could not be cut off: it is tried again and again, but each reason is told once. */
+  private final Set<String> told = new HashSet<>();
 
   /** Keeps the mount from being really unmounted; negative if there is none. */
   private int pin = -1;
 
   private boolean cutting;
-  private int hopeless;
 
   /** Since when it is asked something; 0 if it is not. */
   private long askedSince;
@@ -45,10 +50,11 @@ final class ServerMount {
 
   /**
    * @param mount as this process sees it
+   * @param log is told how cuts end
    */
-  ServerMount(Mount mount, SystemProgram programs) {
+  ServerMount(Mount mount, Consumer<String> log) {
     this.mount = mount;
-    this.programs = programs;
+    this.log = log;
   }
 
   /** To be called while the server answers; may hang. */
@@ -154,7 +160,7 @@ final class ServerMount {
 
   /** Whether a cut is to begin now: {@link #cut} must follow. */
   synchronized boolean beginCut() {
-    if (cutting || pin < 0 || hopeless >= MOST_FAILURES) {
+    if (cutting || pin < 0) {
       return false;
     }
     cutting = true;
@@ -170,19 +176,19 @@ final class ServerMount {
    */
   void cut(BooleanSupplier drained) {
     try {
-      if (canBeCut() && !connections().exist()) {
-        // Made anew at this moment; or in another network namespace, where they cannot be ended.
-        return;
-      }
-      if (!canBeCut() || !connections().destroy()) {
-        synchronized (this) {
-          hopeless++;
-        }
-        return;
-      }
-      boolean proven = endRequests(drained) && destroyConnections();
-      synchronized (this) {
-        unclear = !proven;
+      cutOrFail(drained);
+      told.clear();
+      log.accept(
+          mount.source()
+              + " did not answer and was cut off: all requests that waited for it have failed, also"
+              + " those of other programs");
+    } catch (IOException e) {
+      String why = String.valueOf(e.getMessage());
+      if (told.add(why)) {
+        log.accept(
+            ("%s cannot be cut off so far: %s. See that it answers; else only a reset of this host"
+                    + " may keep old writes from landing")
+                .formatted(mount.source(), why));
       }
     } finally {
       synchronized (this) {
@@ -191,23 +197,43 @@ final class ServerMount {
     }
   }
 
-  private boolean endRequests(BooleanSupplier drained) {
+  private void cutOrFail(BooleanSupplier drained) throws IOException {
+    if (!canBeCut()) {
+      throw new IOException("that takes NFS over TCP, without pNFS and session trunking");
+    }
+    ServerConnections connections = connections();
+    if (!connections.exist()) {
+      throw new IOException(
+          "no connection to it is seen; it is just being made, or in another network namespace");
+    }
+    connections.destroy();
     synchronized (this) {
       unclear = true;
     }
+    endRequests(drained);
+    connections.destroy();
+    sleep(NEIGHBOUR_MILLIS);
+    synchronized (this) {
+      unclear = false;
+    }
+  }
+
+  private void endRequests(BooleanSupplier drained) throws IOException {
     long end = System.nanoTime() + PATIENCE_NANOS;
     int rounds = 0;
     boolean empty = false;
     while (!(empty && rounds >= LEAST_ROUNDS)) {
-      if (System.nanoTime() - end > 0 || isCovered()) {
-        return false;
+      if (System.nanoTime() - end > 0) {
+        throw new IOException("the kernel still has requests for it");
+      }
+      if (isCovered()) {
+        throw new IOException("it is not mounted at " + mount.point() + " any more");
       }
       int _ = FileSystemCalls.forceUnmount(mount.point());
       rounds++;
       sleep(ROUND_MILLIS);
       empty = drained.getAsBoolean();
     }
-    return true;
   }
 
   /** Whether its mount point leads to another mount now, which must not be touched. */
@@ -218,22 +244,10 @@ final class ServerMount {
         .isEmpty();
   }
 
-  private boolean destroyConnections() {
-    ServerConnections connections = connections();
-    if (!connections.destroy()) {
-      return false;
-    }
-    if (!connections.forgetNeighbour()) {
-      sleep(NEIGHBOUR_MILLIS);
-    }
-    return true;
-  }
-
   private ServerConnections connections() {
-    return new ServerConnections(
-        programs,
+    return ServerConnections.to(
         mount.option("addr").orElseThrow(),
-        mount.option("port").filter(port -> !port.equals("0")).orElse("2049"));
+        mount.option("port").map(Integer::parseInt).filter(port -> port != 0).orElse(2049));
   }
 
   private static void sleep(long millis) {

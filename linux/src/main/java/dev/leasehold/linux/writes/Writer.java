@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>One lock guards all writers, that of {@link LateWrites}. Whoever has it never touches storage.
  */
-public final class Writer implements AutoCloseable {
+public final class Writer implements KeptFiles.Watch, AutoCloseable {
   /**
    * How long a file server that answers may take to write what it was sent, before it is cut off.
    */
@@ -78,6 +78,10 @@ public final class Writer implements AutoCloseable {
   private long endedAt;
   private long flushedAt;
   private boolean toCut;
+  private boolean forced;
+
+  /** Another process has watched before, and may have been killed in the middle of a cut. */
+  private volatile boolean inherited;
 
   /** The file that is waited for, and since when. */
   private @Nullable OpenFile current;
@@ -136,6 +140,15 @@ public final class Writer implements AutoCloseable {
     }
   }
 
+  /** It stands for whoever writes to this file, which is open here already. */
+  void inherit(OpenFile file, int descriptor) {
+    synchronized (owner) {
+      seen = true;
+      inherited = true;
+      files.computeIfAbsent(file, _ -> new Watched()).descriptor = descriptor;
+    }
+  }
+
   /** It writes there now. */
   void note(OpenFiles found) {
     List<OpenFile> now = found.distinct();
@@ -180,6 +193,7 @@ public final class Writer implements AutoCloseable {
    * Whether it has ended and nothing that it wrote can reach a disk any more. Cheap; never waits.
    * Begins what finds that out.
    */
+  @Override
   public boolean settled() {
     synchronized (owner) {
       if (settled || toBeNamed || alive.getAsBoolean()) {
@@ -208,6 +222,7 @@ public final class Writer implements AutoCloseable {
   }
 
   /** Its leases are lost: see to it that nothing lands. Returns at once; may be repeated. */
+  @Override
   public void cutOff() {
     synchronized (owner) {
       if (!settled) {
@@ -215,6 +230,13 @@ public final class Writer implements AutoCloseable {
         work();
         cutIfSilent();
       }
+    }
+  }
+
+  @Override
+  public boolean wasCutOff() {
+    synchronized (owner) {
+      return forced;
     }
   }
 
@@ -364,7 +386,7 @@ public final class Writer implements AutoCloseable {
    * Opens a name only if it leads to a file of that file system: a process may have names of its
    * own, and somebody may have put a link, or a device that does not like to be opened, there.
    */
-  private static int open(String name, OpenFile file) {
+  static int open(String name, OpenFile file) {
     int follow = name.startsWith("/proc/") ? 0 : OpenFlags.NO_FOLLOW;
     int found = FileSystemCalls.open(name, OpenFlags.PATH | OpenFlags.CLOSE_ON_EXEC | follow, 0);
     if (found < 0) {
@@ -425,6 +447,11 @@ public final class Writer implements AutoCloseable {
     int flushed = FileSystemCalls.fsync(descriptor);
     try (Arena arena = Arena.ofConfined()) {
       long read = FileSystemCalls.pread(descriptor, arena.allocate(1), 0);
+      if (inherited && read >= 0) {
+        // Requests that were ended by force are not waited for, though their data may still be in
+        // a connection. This question is never answered from a cache, and is sent behind that.
+        read = FileSystemCalls.fileSystemType(descriptor);
+      }
       if (flushed >= 0 && read >= 0) {
         return true;
       }
@@ -433,7 +460,9 @@ public final class Writer implements AutoCloseable {
       synchronized (owner) {
         state.refused |= gone;
         // Ended by force: what the process had is gone from here, with an error.
-        return (toCut && !clear(file)) || (gone && mayTrustTime());
+        boolean byForce = toCut && !clear(file);
+        forced |= byForce;
+        return byForce || (gone && mayTrustTime());
       }
     }
   }

@@ -13,7 +13,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -65,7 +64,7 @@ class ChildProgramTest {
     assertThat(program.isAlive()).isFalse();
   }
 
-  private ChildProgram start(String script, OptionalInt inherited) throws IOException {
+  private ChildProgram start(String script, List<Integer> inherited) throws IOException {
     Path said = dir.resolve("said");
     return ChildProgram.start(
         List.of("/bin/sh", "-c", script), Map.of("SAID", said.toString()), inherited);
@@ -81,7 +80,7 @@ class ChildProgramTest {
     ChildProgram program =
         start(
             "while read -r line && [ \"$line\" != end ]; do echo \"$line\" >>$SAID; done",
-            OptionalInt.empty());
+            List.of());
     program.tell("one");
     program.tell("two 2");
     program.tell("end");
@@ -100,7 +99,7 @@ class ChildProgramTest {
           start(
               "printf hello >&3; for fd in /proc/$$/fd/*; do [ -e $fd ] && echo ${fd##*/}; done"
                   + " >$SAID",
-              OptionalInt.of(pair.getFirst().descriptor()));
+              List.of(pair.getFirst().descriptor()));
       pair.getFirst().close();
       byte[] heard = new byte[100];
       int count = pair.getLast().read(heard, 0, heard.length);
@@ -114,7 +113,7 @@ class ChildProgramTest {
 
   @Test
   void whatIsNotThereIsNotStarted() {
-    assertThatThrownBy(() -> ChildProgram.start(List.of("/no/such"), Map.of(), OptionalInt.empty()))
+    assertThatThrownBy(() -> ChildProgram.start(List.of("/no/such"), Map.of(), List.of()))
         .isInstanceOf(IOException.class);
   }
 }

@@ -8,7 +8,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalInt;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -21,7 +20,7 @@ class GuardProcessTest {
   @TempDir Path dir;
   private final CountDownLatch lost = new CountDownLatch(1);
 
-  private GuardProcess start(String script, OptionalInt inherited) throws IOException {
+  private GuardProcess start(String script, List<Integer> inherited) throws IOException {
     return new GuardProcess(
         List.of("/bin/sh", "-c", script),
         Map.of("SAID", dir.resolve("said").toString()),
@@ -43,7 +42,7 @@ class GuardProcessTest {
     GuardProcess guard =
         start(
             "[ -e $SAID ] || { " + listensOnce + "; echo killed >$SAID; kill -9 $$; }; " + LISTENS,
-            OptionalInt.empty());
+            List.of());
     guard.tell("one", "1");
     guard.tell("two", "2");
     guard.tell("one", "3");
@@ -55,8 +54,7 @@ class GuardProcessTest {
   @Test
   void oneThatEndsAsSoonAsItIsStartedIsReplaced() throws Exception {
     GuardProcess guard =
-        start(
-            "[ -e $SAID ] || { echo killed >$SAID; kill -9 $$; }; " + LISTENS, OptionalInt.empty());
+        start("[ -e $SAID ] || { echo killed >$SAID; kill -9 $$; }; " + LISTENS, List.of());
     lost.await();
     guard.tell("one", "1");
     awaitSaid("killed", "one 1");

@@ -5,12 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.Target.Device;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -39,15 +43,13 @@ class LateWritesTest {
   @Test
   void whoAsksAndWhoLooksDoNotWaitForEachOther() throws Exception {
     Path disk = Files.writeString(directory.resolve("disk"), "x");
-    String device = Device.of((long) Files.getAttribute(disk, "unix:dev")).toString();
-    Mount nfs = new Mount(1, device, "/nowhere", "nfs4", "nas:/images", "rw");
-    OpenFile file = new OpenFile(disk.toString(), Optional.of(nfs), device, true);
+    OpenFile file = onServer(disk, "rw");
     LateWrites lateWrites = new LateWrites();
     Runnable ask =
         () -> {
           for (int i = 0; i < 500; i++) {
             try (Writer writer = lateWrites.watch(Integer.MAX_VALUE, () -> false)) {
-              writer.note(new OpenFiles(Map.of(5, file), Set.of(device), false, true));
+              writer.note(new OpenFiles(Map.of(5, file), Set.of(file.device()), false, true));
               while (!writer.settled()) {
                 Thread.yield();
               }
@@ -66,6 +68,55 @@ class LateWritesTest {
                 });
     assertThat(asking.join(Duration.ofMinutes(5))).isTrue(); // seconds, if the machine is quiet
     looking.join();
+  }
+
+  /** Whoever takes it over opens nothing: here it has not even a name in the end. */
+  @Test
+  void aFileThatWasKeptIsWatchedUntilItsWritersHaveEnded() throws Exception {
+    Path disk = Files.writeString(directory.toRealPath().resolve("disk"), "x");
+    AtomicBoolean alive = new AtomicBoolean(true);
+    try (KeptFiles files = new KeptFiles()) {
+      assertThat(files.keep(disk + ".new")).isFalse();
+      assertThat(files.keep("" + disk)).isTrue();
+      assertThat(new LateWrites().kept(files.descriptor(), alive::get)).as("not on NFS").isEmpty();
+
+      files.keep(onServer(disk, "rw"));
+      Path moved = Files.move(disk, disk.resolveSibling("moved"));
+      Map<String, KeptFiles.Watch> kept = new LateWrites().kept(files.descriptor(), alive::get);
+      assertThat(kept).containsOnlyKeys("" + moved);
+      Files.delete(moved);
+      try (Writer writer = (Writer) kept.values().iterator().next()) {
+        writer.cutOff();
+        assertThat(writer.settled()).isFalse();
+        alive.set(false);
+        while (!writer.settled()) {
+          Thread.sleep(1);
+        }
+        assertThat(writer.wasCutOff()).isFalse();
+      }
+    }
+  }
+
+  private static OpenFile onServer(Path disk, String options) throws IOException {
+    String device = Device.of((long) Files.getAttribute(disk, "unix:dev")).toString();
+    Mount nfs = new Mount(1, device, "/nowhere", "nfs4", "nas:/images", options);
+    return new OpenFile(disk.toString(), Optional.of(nfs), device, true);
+  }
+
+  /** Else a host is reset, and nobody knows why. */
+  @Test
+  void whyAServerIsNotCutOffIsSaidOnce() throws Exception {
+    List<String> said = new ArrayList<>();
+    for (String options : List.of("proto=rdma,addr=192.0.2.7", "proto=tcp,addr=192.0.2.7")) {
+      ServerMount mount =
+          new ServerMount(onServer(directory, options).mount().orElseThrow(), said::add);
+      mount.cut(() -> true);
+      mount.cut(() -> true);
+      assertThat(mount.clear()).as("nothing was ended by force").isTrue();
+    }
+    assertThat(said).hasSize(2).allMatch(words -> words.startsWith("nas:/images cannot be cut"));
+    assertThat(said.getFirst()).contains("NFS over TCP");
+    assertThat(said.getLast()).contains("no connection");
   }
 
   /** Nobody knows what it wrote, so its lost leases must not be taken for free. */

@@ -2,100 +2,100 @@
 package dev.leasehold.linux.writes;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.leasehold.linux.SystemProgram;
-import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.Deque;
-import java.util.List;
-import java.util.Optional;
+import dev.leasehold.linux.ffi.Errno;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.StandardProtocolFamily;
+import java.nio.channels.SocketChannel;
+import java.util.HashSet;
+import java.util.Set;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Nothing counts as proven that the kernel did not show. */
 class ServerConnectionsTest {
-  private static final List<String> OLD =
-      List.of(
-          "ESTAB      0 4312 192.0.2.5:871 192.0.2.7:2049 ino:0 sk:a",
-          "FIN-WAIT-1 0 4312 192.0.2.5:872 192.0.2.7:2049 ino:0 sk:b");
-  private static final List<String> NEW =
-      List.of(
-          "ESTAB     0 0 192.0.2.5:871 192.0.2.7:2049 ino:0 sk:c",
-          "TIME-WAIT 0 0 192.0.2.5:872 192.0.2.7:2049 ino:0 sk:0",
-          "SYN-SENT  0 1 192.0.2.5:873 192.0.2.7:2049 ino:0 sk:d");
+  private static ServerSocket listen(String address, int port) {
+    try {
+      return new ServerSocket(port, 1, InetAddress.ofLiteral(address));
+    } catch (IOException e) {
+      return Assumptions.abort("needs the address " + address + ": " + e.getMessage());
+    }
+  }
 
-  private final List<String> run = new ArrayList<>();
-  private final Deque<Optional<List<String>>> answers = new ArrayDeque<>();
-  private final ServerConnections connections =
-      new ServerConnections(
-          argv -> {
-            run.add(String.join(" ", argv));
-            return answers.remove();
-          },
-          "192.0.2.7",
-          "2049");
+  private static Socket open(StandardProtocolFamily family) throws IOException {
+    try {
+      return SocketChannel.open(family).socket();
+    } catch (UnsupportedOperationException e) {
+      return Assumptions.abort("needs " + family);
+    }
+  }
 
-  private boolean destroy(List<List<String>> said) {
-    said.forEach(lines -> answers.add(Optional.of(lines)));
-    return connections.destroy();
+  @ParameterizedTest
+  @CsvSource({"127.0.0.1,INET", "127.0.0.1,INET6", "::1,INET6"})
+  void onlyThoseToThatServerAreDestroyed(String address, StandardProtocolFamily family)
+      throws Exception {
+    try (ServerSocket server = listen(address, 0);
+        ServerSocket otherPort = listen(address, 0);
+        ServerSocket otherHost = listen("127.0.0.2", server.getLocalPort());
+        Socket toPort = new Socket(otherPort.getInetAddress(), otherPort.getLocalPort());
+        Socket toHost = new Socket(otherHost.getInetAddress(), otherHost.getLocalPort());
+        Socket client = open(family)) {
+      ServerConnections connections = ServerConnections.to(address, server.getLocalPort());
+      client.connect(server.getLocalSocketAddress());
+      assertThat(connections.exist()).isTrue();
+      try {
+        connections.destroy();
+      } catch (IOException e) {
+        // Anything else is a fault of ours.
+        assertThat(e.getMessage())
+            .containsAnyOf(Errno.describe(Errno.EPERM), Errno.describe(Errno.EOPNOTSUPP));
+        Assumptions.abort("needs root, and a kernel with INET_DIAG_DESTROY");
+      }
+      assertThatThrownBy(() -> client.getOutputStream().write(1)).isInstanceOf(IOException.class);
+      toPort.getOutputStream().write(1);
+      toHost.getOutputStream().write(1);
+    }
   }
 
   @Test
-  void theClientMayHaveConnectedAgain() {
-    assertThat(destroy(List.of(OLD, List.of(), NEW))).isTrue();
-    assertThat(run)
-        .containsExactly(
-            "ss -Hante dst 192.0.2.7 dport = :2049",
-            "ss -K dst 192.0.2.7 dport = :2049",
-            "ss -Hante dst 192.0.2.7 dport = :2049");
+  void theClientMayHaveConnectedAgain() throws Exception {
+    Set<Long> there = new HashSet<>(Set.of(1L));
+    ServerConnections connections =
+        new ServerConnections(
+            (_, destroy, found) -> {
+              found.addAll(there);
+              if (destroy) {
+                there.clear();
+                there.add(2L);
+              }
+              return 0;
+            });
+    connections.destroy();
+    assertThat(there).containsExactly(2L);
   }
 
-  /** The kernel was built without that option: ss says nothing, and nothing happens. */
+  /** Whatever the kernel has answered. */
   @Test
   void aConnectionThatStaysProvesNothing() {
-    List<List<String>> said = new ArrayList<>(List.of(OLD));
-    for (int i = 0; i < 10; i++) {
-      said.addAll(List.of(List.of(), OLD));
-    }
-    assertThat(destroy(said)).isFalse();
-  }
-
-  /** The first attempt left one that was being closed. */
-  @Test
-  void itIsRepeatedUntilNoneIsLeft() {
-    List<String> closing = List.of(OLD.getLast());
-    assertThat(destroy(List.of(OLD, List.of(), closing, List.of(), List.of()))).isTrue();
-  }
-
-  /** They are in another network namespace, or go to another address of the server. */
-  @Test
-  void whereNoneIsSeenNothingIsKnown() {
-    answers.add(Optional.of(List.of()));
-    assertThat(connections.exist()).isFalse();
-    answers.add(Optional.of(NEW));
-    assertThat(connections.exist()).isTrue();
+    ServerConnections connections =
+        new ServerConnections(
+            (_, _, found) -> {
+              found.add(1L);
+              return 0;
+            });
+    assertThatThrownBy(connections::destroy).hasMessageContaining("INET_DIAG_DESTROY");
   }
 
   @Test
-  void aProgramThatHangsIsEnded() {
-    assertThat(SystemProgram.REAL.run("sh", "-c", "echo x; exec sleep 1000")).isEmpty();
-    Optional<List<String>> said = Optional.empty();
-    for (int i = 0; i < 10 && said.isEmpty(); i++) { // a busy machine may take too long for it
-      said = SystemProgram.REAL.run("echo", "x");
-    }
-    assertThat(said).contains(List.of("x"));
-  }
-
-  @Test
-  void withoutTheProgramNothingIsProven() {
-    answers.add(Optional.empty());
-    assertThat(connections.destroy()).isFalse();
-  }
-
-  @Test
-  void theNextHopIsForgotten() {
-    answers.add(Optional.of(List.of("192.0.2.7 via 198.51.100.1 dev eth0 src 198.51.100.5 uid 0")));
-    answers.add(Optional.of(List.of()));
-    assertThat(connections.forgetNeighbour()).isTrue();
-    assertThat(run.getLast()).isEqualTo("ip neigh del 198.51.100.1 dev eth0");
+  void noAnswerIsNotTakenForNoConnection() {
+    ServerConnections connections = new ServerConnections((_, _, _) -> -Errno.EACCES);
+    assertThatThrownBy(connections::exist).hasMessageContaining("lists no connections");
+    assertThatThrownBy(connections::destroy).hasMessageContaining("lists no connections");
   }
 }

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.run;
+
+import dev.leasehold.linux.writes.KeptFiles.Watch;
+import dev.leasehold.run.local.DiskBarrier;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+
+/**
+ * What is left of a run whose supervisor is gone: processes that were killed, and what they wrote
+ * (docs/decisions/0071-whoever-is-left-cuts-a-server-off.md).
+ */
+final class Leftovers {
+  private static final long POLL_MILLIS = 200;
+
+  private final List<String> disks;
+  private final Map<String, Watch> kept;
+  private volatile boolean alive = true;
+
+  /**
+   * @param disks that the run could write to
+   * @param kept watches those that were kept open, by path; is told whether a process may live
+   */
+  Leftovers(List<String> disks, Function<BooleanSupplier, Map<String, Watch>> kept) {
+    this.disks = disks;
+    this.kept = kept.apply(() -> alive);
+  }
+
+  /**
+   * Waits until no process of the run lives and nothing that they wrote can land.
+   *
+   * @param lives whether one may live
+   * @param isLost whether the leases are: from then on a server that does not answer is cut off
+   */
+  void await(BooleanSupplier lives, BooleanSupplier isLost) {
+    boolean lost = false;
+    // Each is asked: that has it go on.
+    while (alive || kept.values().stream().filter(disk -> !disk.settled()).count() > 0) {
+      alive = alive && lives.getAsBoolean();
+      lost = lost || (!kept.isEmpty() && isLost.getAsBoolean());
+      if (lost) {
+        kept.values().forEach(Watch::cutOff);
+      }
+      Waits.millis(POLL_MILLIS);
+    }
+    DiskBarrier barrier = new DiskBarrier(disks.stream().filter(disk -> !isCutOff(disk)).toList());
+    while (!barrier.passed()) {
+      Waits.millis(POLL_MILLIS);
+    }
+  }
+
+  private boolean isCutOff(String disk) {
+    return Optional.ofNullable(kept.get(disk)).filter(Watch::wasCutOff).isPresent();
+  }
+}
