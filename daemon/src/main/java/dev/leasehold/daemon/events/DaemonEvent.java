@@ -38,8 +38,9 @@ public record DaemonEvent(
     return switch (name) {
       case HOST_SILENT, HOST_DEAD, HOST_FENCED, HOST_BACK, FENCE_FAILED ->
           host(lockspace, String.valueOf(facts.get("host_id")));
-      case HOLDER_KILLED, HOLDER_STUCK, WRITES_MAY_LAND ->
-          process(lockspace, String.valueOf(facts.get("pid")));
+      case HOLDER_KILLED, HOLDER_STUCK -> process(lockspace, String.valueOf(facts.get("pid")));
+      // Its process may be killed again and again meanwhile, which is no news.
+      case WRITES_MAY_LAND -> process(lockspace, facts.get("pid") + " writes");
       case LEASE_TAKEN_OVER, UNKNOWN_LEASE_FORMAT ->
           facts.containsKey("lease") ? lockspace + " lease " + facts.get("lease") : lockspace;
       case NO_WATCHDOG, WATCHDOG_FOUND -> WATCHDOG;

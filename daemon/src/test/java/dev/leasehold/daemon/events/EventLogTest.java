@@ -333,6 +333,14 @@ class EventLogTest {
   }
 
   @Test
+  void aKillIsNoNewsAfterThat() {
+    events.holderStopped(LS, holder(4242), "SIGKILL");
+    events.writesMayLand(LS, new LateWriter(4242, "process 4242", ""), Optional.empty());
+    events.holderStopped(LS, holder(4242), "SIGKILL");
+    assertThat(events.count(EventName.HOLDER_KILLED)).isEqualTo(1);
+  }
+
+  @Test
   void aTakeOver() {
     LostOwner dead = new LostOwner(leader(), Optional.of(Name.of("kvm2")), LostOwner.End.DEAD);
     LostOwner unnamed = new LostOwner(leader(), Optional.empty(), LostOwner.End.JOINED_ANEW);

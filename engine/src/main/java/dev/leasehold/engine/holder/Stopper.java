@@ -139,23 +139,18 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
   }
 
   /**
-   * What a holder may still write that keeps its leases although it was killed for good or is on
-   * its way out: it hangs on storage, or has ended and left its connection to another process.
+   * What may still land of a holder that keeps its leases although it was killed for good, or is on
+   * its way out: it hangs on storage, or has left its connection to another process.
    */
   public Optional<PendingWrites> lingering(HolderId id) {
-    Optional<Holder> holder;
-    boolean killed;
     Optional<PendingWrites> left;
+    boolean killed;
     synchronized (table.lock()) {
-      holder = table.find(id);
-      killed = holder.filter(found -> found.killedForGood).isPresent();
-      left = holder.map(Holder::pendingWrites);
+      left = table.find(id).map(Holder::pendingWrites);
+      killed = table.find(id).map(holder -> holder.killedForGood).orElse(false);
     }
-    return holder
-        .map(found -> found.process)
-        .filter(process -> killed || process.ending())
-        .filter(process -> !process.alive() || !process.mayLandOn().isEmpty())
-        .flatMap(_ -> left);
+    return left.filter(
+        writes -> killed || (!writes.mayLandOn().isEmpty() && writes.mustBeAwaited()));
   }
 
   /** A holder that has given up all its leases is no longer to be stopped (4.6). */

@@ -221,13 +221,16 @@ class UnsettledLeasesTest {
         });
   }
 
-  /** One hangs on its storage; the connection of the other is kept by the guard of its run. */
+  /** 10 and 12 hang on their storage; the connection of 11 is kept by the guard of its run. */
   @Test
   void whoKeepsItsLeaseAlthoughItWasKilledIsNamed() throws Exception {
     World.run(
         world -> {
-          world.format("a", "b");
+          world.format("a", "b", "c");
           FakeHost host = world.host(1);
+          FakeProcess guest = host.processes.spawn(12).makeImmune();
+          host.granted(
+              host.engine.register(12, Lifetime.CONNECTION, HolderLabel.NONE), exclusive("c"));
           host.processes.spawn(10).makeImmune();
           host.granted(register(host, Lifetime.PROCESS), exclusive("a"));
           FakeProcess run = host.processes.spawn(11).makeImmune();
@@ -238,11 +241,14 @@ class UnsettledLeasesTest {
           host.supervision().killStep(host.lockspace, KillPhase.GRACEFUL);
           assertThat(host.supervision().lateWriters(host.lockspace)).isEmpty();
           run.die();
+          guest.writing(true).die();
           assertThat(host.supervision().lateWriters(host.lockspace))
-              .containsExactly(new LateWriter(11, "process 11", ""));
+              .containsExactly(new LateWriter(12, "process 12", "nfs1:/images"));
           host.supervision().killStep(host.lockspace, KillPhase.KILL);
           assertThat(host.supervision().lateWriters(host.lockspace))
-              .contains(new LateWriter(10, "process 10", "nfs1:/images"));
+              .contains(
+                  new LateWriter(10, "process 10", "nfs1:/images"),
+                  new LateWriter(11, "process 11", ""));
         });
   }
 }
