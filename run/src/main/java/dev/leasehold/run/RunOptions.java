@@ -109,7 +109,7 @@ record RunOptions(
    * @param byDaemon that kills this process at half of the time, which is to have finished by then
    */
   int graceWhenLost(boolean byDaemon) {
-    return Math.min(grace, watchdogFire / (byDaemon ? 3 : 2));
+    return Math.min(grace, watchdogFire / (byDaemon ? 4 : 2));
   }
 
   /** The command as it was typed, more or less. */

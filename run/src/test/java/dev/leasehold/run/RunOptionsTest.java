@@ -37,7 +37,7 @@ class RunOptionsTest {
   @Test
   void aRunKillsItsCommandBeforeItIsKilledItself() throws Exception {
     assertThat(options(60, Map.of()).graceWhenLost(false)).isEqualTo(30);
-    assertThat(options(60, Map.of()).graceWhenLost(true)).isEqualTo(20);
+    assertThat(options(60, Map.of()).graceWhenLost(true)).isEqualTo(15);
   }
 
   @Test

@@ -224,7 +224,9 @@ final class ServerMount {
     boolean empty = false;
     while (!(empty && rounds >= LEAST_ROUNDS)) {
       if (System.nanoTime() - end > 0) {
-        throw new IOException("the kernel still has requests for it");
+        throw new IOException(
+            "the kernel still has requests for it, or a process waits to give a lock back, as QEMU"
+                + " does on NFS 3 without the mount option nolock");
       }
       if (isCovered()) {
         throw new IOException("it is not mounted at " + mount.point() + " any more");
