@@ -20,7 +20,7 @@ import java.util.Set;
  */
 record ServerConnections(Kernel kernel) {
   /** All but SYN-SENT and TIME-WAIT: such a one was not made yet, or has sent everything. */
-  private static final int WITH_DATA = ConnectionCalls.ALL_STATES & ~(1 << 2 | 1 << 6);
+  private static final int WITH_DATA = ConnectionCalls.ALL_STATES & ~((1 << 2) | (1 << 6));
 
   /** {@link ConnectionCalls#find} for one server. */
   @FunctionalInterface
