@@ -138,6 +138,21 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
     process.filter(handle -> killed || handle.ending()).ifPresent(Processes.Handle::cutOff);
   }
 
+  /**
+   * What may still land of a holder that keeps its leases although it was killed for good, or is on
+   * its way out: it hangs on storage, or has left its connection to another process.
+   */
+  public Optional<PendingWrites> lingering(HolderId id) {
+    Optional<PendingWrites> left;
+    boolean killed;
+    synchronized (table.lock()) {
+      left = table.find(id).map(Holder::pendingWrites);
+      killed = table.find(id).map(holder -> holder.killedForGood).orElse(false);
+    }
+    return left.filter(
+        writes -> killed || (!writes.mayLandOn().isEmpty() && writes.mustBeAwaited()));
+  }
+
   /** A holder that has given up all its leases is no longer to be stopped (4.6). */
   public void cancelStop(HolderId id) {
     synchronized (table.lock()) {
