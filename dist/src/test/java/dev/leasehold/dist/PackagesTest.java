@@ -238,6 +238,8 @@ class PackagesTest {
             "bin/take-over",
             "bin/give-socket",
             "bin/restart",
+            "bin/daemon",
+            "bin/selinux",
             "bin/before-removal")) {
       Path path = Tool.SOURCES.resolve("dist/src/main/packaging/" + file);
       assertThat(Tool.run("sh", "-n", path.toString()).code()).as(file).isZero();
@@ -274,7 +276,7 @@ class PackagesTest {
         // The programs are not installed on the machine that builds.
         String text =
             Files.readString(unit)
-                .replace("ExecStart=/usr/bin/leasehold", "ExecStart=" + ROOT + "/usr/bin/leasehold")
+                .replaceAll("ExecStart=(/usr/.../leasehold)", "ExecStart=" + ROOT + "$1")
                 .replaceAll("(?m)^Documentation=.*$", "");
         Files.writeString(copies.resolve(unit.getFileName()), text);
       }

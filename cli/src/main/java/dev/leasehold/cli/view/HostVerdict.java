@@ -79,9 +79,17 @@ final class HostVerdict {
         boolean elsewhere = standing.disks().isElsewhere() && !isDaemons;
         yield elsewhere && (standing.others().isEmpty() || standing.othersAreWell(now))
             ? WITHOUT_DAEMON
-            : standing.verdict(now);
+            : withDenial(standing.verdict(now));
       }
     };
+  }
+
+  /** The daemon does not know of guests that are kept from asking it. */
+  private static StatusVerdict withDenial(StatusVerdict verdict) {
+    return LockSocket.denied()
+        .map(denial -> StatusVerdict.critical(denial.words(), denial.remedy()))
+        .map(denial -> verdict.amid(List.of(denial)))
+        .orElse(verdict);
   }
 
   /** The same together with what the directory says of runs here and of other hosts. */

@@ -44,6 +44,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
       case "sanlock" -> sanlock();
       default -> found.add(unasked(manager));
     }
+    host.denial().get().ifPresent(found::add);
     for (String name : outdated(host)) {
       found.warning(
           Topic.LIBVIRT,

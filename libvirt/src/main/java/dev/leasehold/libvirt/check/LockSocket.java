@@ -4,11 +4,15 @@ package dev.leasehold.libvirt.check;
 import dev.leasehold.libvirt.conf.ConfException;
 import dev.leasehold.libvirt.conf.ConfFile;
 import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.linux.SeLinux;
+import dev.leasehold.linux.socket.UnixSockets;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -25,6 +29,13 @@ public final class LockSocket {
           + " /usr/lib/leasehold/take-over";
 
   private static final Path QEMU = ConfigFiles.LIBVIRT.resolve("qemu.conf");
+
+  /** Where libvirt asks, by its lock_manager. */
+  private static final Map<String, String> SOCKETS =
+      Map.of("lockd", "/run/libvirt/virtlockd-sock", "sanlock", "/run/sanlock/sanlock.sock");
+
+  /** SELinux' types for guests of type='kvm' and of type='qemu'. */
+  private static final List<String> GUESTS = List.of("svirt_t", "svirt_tcg_t");
 
   private LockSocket() {}
 
@@ -65,6 +76,39 @@ public final class LockSocket {
     return manager()
         .filter(name -> !name.equals("lockd") && !name.equals("sanlock"))
         .map(LibvirtCheck::unasked);
+  }
+
+  /**
+   * That SELinux keeps guests from the socket at which libvirt asks: it does so with their label.
+   * The daemon never hears of such a start, and libvirt says no more than "Permission denied".
+   */
+  public static Optional<Finding> denied() {
+    if (!SeLinux.enforces()) {
+      return Optional.empty();
+    }
+    try {
+      ConfFile qemu = ConfFile.read(QEMU).orElse(ConfFile.empty(QEMU.toString()));
+      String socket = SOCKETS.get(qemu.text("lock_manager").orElse(""));
+      if (socket == null
+          || qemu.text("security_driver").filter(name -> !name.equals("selinux")).isPresent()
+          || qemu.number("security_default_confined").equals(Optional.of(0L))) {
+        return Optional.empty();
+      }
+      String label = UnixSockets.labelOfListener(Path.of(socket), Duration.ofSeconds(1));
+      for (String guest : GUESTS) {
+        if (SeLinux.refusesConnection("system_u:system_r:" + guest + ":s0", label)) {
+          return Optional.of(
+              Finding.unsafe(
+                  Finding.Topic.LIBVIRT,
+                  "SELinux keeps guests (%s) from %s, whose label is %s: they cannot be started"
+                      .formatted(guest, socket, label),
+                  "run /usr/lib/leasehold/selinux (guests run on)"));
+        }
+      }
+    } catch (ConfException | IOException e) {
+      // Nobody listens, or this user may not look: "check" says both.
+    }
+    return Optional.empty();
   }
 
   /** Whom libvirt asks; empty if it is not here, or this user may not read that. */

@@ -12,6 +12,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * The host that is looked at.
@@ -23,6 +24,7 @@ import java.util.function.LongSupplier;
  * @param programs what runs as root
  * @param hostName of this host
  * @param lockService the unit that libvirt's lock socket starts; empty: not known
+ * @param denial whether SELinux keeps guests from asking
  * @param hostId which one this host's daemon has in the lease directory now; 0: none
  */
 public record Surroundings(
@@ -32,6 +34,7 @@ public record Surroundings(
     List<Program> programs,
     String hostName,
     Optional<String> lockService,
+    Supplier<Optional<Finding>> denial,
     LongSupplier hostId) {
   /**
    * A process.
@@ -63,7 +66,14 @@ public record Surroundings(
                                     process.info().startInstant())))
             .toList();
     return new Surroundings(
-        Path.of("/"), state, storage, programs, hostName, LockSocket.service(), hostId);
+        Path.of("/"),
+        state,
+        storage,
+        programs,
+        hostName,
+        LockSocket.service(),
+        LockSocket::denied,
+        hostId);
   }
 
   /** A file of the host by its absolute path. */

@@ -124,6 +124,7 @@ class DoctorTest {
         programs,
         "kvm9",
         lockService,
+        Optional::empty,
         () -> hostId);
   }
 

@@ -35,6 +35,7 @@ public final class SocketCalls {
   private static final int SOL_SOCKET = 1;
   private static final int SO_TYPE = 3;
   private static final int SO_PEERCRED = 17;
+  private static final int SO_PEERSEC = 31;
   private static final int SO_ACCEPTCONN = 30;
   private static final int SO_DOMAIN = 39;
   private static final int SO_PEERGROUPS = 59;
@@ -229,6 +230,22 @@ public final class SocketCalls {
     int result = option(socket, SO_PEERCRED, 3, ids);
     int _ = result < 0 ? result : option(socket, SO_PEERGROUPS, USUAL_GROUPS, ids);
     return result;
+  }
+
+  /**
+   * getsockopt(2) SO_PEERSEC: the security label of the other end.
+   *
+   * @param label gets it, with zeros behind it
+   */
+  public static int peerLabel(int socket, byte[] label) {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment value = arena.allocate(label.length);
+      MemorySegment length = arena.allocateFrom(JAVA_INT, label.length);
+      int result =
+          callInt("getsockopt", socket, SOL_SOCKET, SO_PEERSEC, value.address(), length.address());
+      MemorySegment.copy(value, JAVA_BYTE, 0, label, 0, label.length);
+      return result;
+    }
   }
 
   /**

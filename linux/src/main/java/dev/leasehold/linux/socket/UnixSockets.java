@@ -219,6 +219,19 @@ public final class UnixSockets implements AutoCloseable {
     }
   }
 
+  /**
+   * The security label of the socket that listens at a path, which is not that of its file.
+   *
+   * @throws IOException as {@link #connect(Path, Duration)}, and if the kernel has no labels
+   */
+  public static String labelOfListener(Path path, Duration limit) throws IOException {
+    try (StreamConnection connection = new UnixSockets().connect(path, limit)) {
+      byte[] label = new byte[256];
+      succeeded(connection.call(fd -> SocketCalls.peerLabel(fd, label)), path + " has no label");
+      return new String(label, StandardCharsets.UTF_8).split("\0", -1)[0];
+    }
+  }
+
   private static void connect(int fd, String path, long deadline) throws IOException {
     while (true) {
       int result = SocketCalls.connect(fd, path);
