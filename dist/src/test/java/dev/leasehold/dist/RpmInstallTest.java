@@ -152,6 +152,28 @@ class RpmInstallTest {
     assertThat(Files.isSymbolicLink(dropIn)).as("for the next installation").isTrue();
   }
 
+  /** The programs only note how they are called; the real ones are in lab/selinux.sh. */
+  @Test
+  void bringsItsModuleWhereThereIsSelinuxAndRemovesIt() throws Exception {
+    for (String program : List.of("semodule", "restorecon")) {
+      String script = "#!/bin/sh\necho \"${0##*/} $*\" >>/called; echo leasehold\n";
+      Path file = Files.writeString(root.resolve("bin/" + program), script);
+      assertThat(file.toFile().setExecutable(true)).isTrue();
+    }
+    install(Tool.rpm());
+    assertThat(root.resolve("called")).as("without a policy").doesNotExist();
+    Files.createFile(Files.createDirectory(root.resolve("etc/selinux")).resolve("config"));
+    rpm("-U", "--nodeps", "--force", Tool.rpm().toString());
+    assertThat(root.resolve("usr/lib/leasehold/leasehold.cil")).isRegularFile();
+    rpm("-e", "leasehold");
+    assertThat(Files.readAllLines(root.resolve("called")))
+        .containsExactly(
+            "semodule --priority 200 --install /usr/lib/leasehold/leasehold.cil",
+            "restorecon /usr/lib/leasehold/daemon /usr/lib/leasehold/give-socket",
+            "semodule --list-modules",
+            "semodule --priority 200 --remove leasehold");
+  }
+
   /** Other hosts are likely to use it as well. */
   @Test
   void leavesAVirtlockdThatIsInUseInCharge() throws Exception {
