@@ -18,5 +18,5 @@ trap '"$machine" stop' EXIT
 "$machine" in 'cat >scenes.sh' <"$here/selinux/scenes.sh"
 play install
 "$machine" stop; "$machine" boot
-play lockd denied loss virtqemud sanlock remove
+play lockd denied virtqemud sanlock loss remove
 echo "all went as they must, in $SECONDS s"

@@ -50,7 +50,7 @@ runs() { [ -e "$LAB/pid" ]; } # QEMU removes it
 boot() {
   qemu-system-x86_64 -machine q35 -accel tcg -cpu max -smp 2 -m 2G -display none -serial "file:$LAB/console" -no-reboot \
     -daemonize -pidfile "$LAB/pid" -kernel "$root"/boot/vmlinuz-* -initrd "$root"/boot/initrd.img-* \
-    -append 'root=/dev/vda rw console=ttyS0 mitigations=off audit=1 audit_backlog_limit=8192 security=selinux systemd.default_timeout_start_sec=900' \
+    -append 'root=/dev/vda rw console=ttyS0 mitigations=off audit=1 audit_backlog_limit=8192 security=selinux systemd.default_timeout_start_sec=900 systemd.default_device_timeout_sec=900' \
     -drive "file=$LAB/disk.img,format=raw,if=virtio,cache=unsafe" -drive "file=$LAB/share.img,format=raw,if=virtio,cache=unsafe" \
     -device i6300esb -netdev "user,id=n,restrict=on,hostfwd=tcp:127.0.0.1:$PORT-:22" -device virtio-net-pci,netdev=n
   while [ $SECONDS -lt 900 ] && runs; do
@@ -62,7 +62,7 @@ boot() {
 
 stop() {
   runs || return 0
-  run 'sync; systemctl --force poweroff' 2>/dev/null </dev/null || true
+  run 'sync; systemctl poweroff' 2>/dev/null </dev/null || true
   for _ in $(seq 120); do runs || return 0; sleep 1; done
   kill "$(cat "$LAB/pid")"; rm -f "$LAB/pid"
 }

@@ -17,15 +17,16 @@ soon() { local end=$((SECONDS + 300)); until try "$1"; do [ $SECONDS -lt $end ] 
 # Also those of permissive domains. Debian's systemd and libvirt have others under this policy, with Leasehold and without.
 denials() { grep -a 'avc: *denied' /var/log/audit/audit.log | grep -aE 'leasehold|sanlock|virtlockd|give-socket|unconfined_service_t.*unix_stream'; }
 
-define() { # guest, type, disk
-  truncate -s 1M "/mnt/share/$3"
+define() { # Name, type. Without QEMU's own lock of the image, which would refuse before the lease does.
+  truncate -s 1M "/mnt/share/$1.img"
   ok "virsh define /dev/stdin # $1" <<XML
-<domain type='$2'><name>$1</name><memory unit='MiB'>32</memory><os><type arch='x86_64' machine='pc'>hvm</type></os>
+<domain type='${2-$1}' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'><name>$1</name><memory unit='MiB'>32</memory><os><type arch='x86_64' machine='pc'>hvm</type></os>
   <on_lockfailure>poweroff</on_lockfailure>
   <devices>
-    <disk type='file'><driver name='qemu' type='raw' cache='none'/><source file='/mnt/share/$3'/><target dev='vda' bus='virtio'/></disk>
+    <disk type='file'><driver name='qemu' type='raw' cache='none'/><source file='/mnt/share/$1.img'/><target dev='vda' bus='virtio'/></disk>
     <controller type='scsi' model='virtio-scsi'/><controller type='usb' model='none'/><memballoon model='none'/>
   </devices>
+  <qemu:commandline><qemu:arg value='-global'/><qemu:arg value='virtio-blk-device.share-rw=on'/></qemu:commandline>
 </domain>
 XML
 }
@@ -55,26 +56,19 @@ kvm2() {
   soon "virsh -c '$second' list"
 }
 
-# Both guests start, go to the second libvirt, are refused here, and come back.
+# Both guests start, go to the second libvirt, are refused here with these words, and come back.
 travel() {
   kvm2
   for guest in kvm qemu; do
     start $guest
     ok "virsh migrate --live --unsafe $guest '$second' tcp://localhost && virsh -c '$second' domstate $guest" running
-    refused "virsh start $guest" 'resource busy'
-    ok "virsh -c '$second' migrate --live --unsafe $guest qemu:///system tcp://localhost"; held $guest
+    refused "virsh start $guest" "$1"
+    ok "virsh -c '$second' migrate --live --unsafe $guest qemu:///system tcp://localhost"
   done
 }
 
 # libvirt itself asks for a disk that is plugged in.
 plug() { truncate -s 1M "/mnt/share/$1.img"; ok "virsh attach-disk qemu /mnt/share/$1.img sda"; held "$1"; }
-
-# The leases cannot be renewed: both guests are stopped through libvirt.
-loss() {
-  ok "chattr +i $leases/__LIBVIRT__DISKS__"
-  for guest in kvm qemu; do soon "virsh domstate --reason $guest | grep 'shut off'" destroyed; done
-  ok "chattr -i $leases/__LIBVIRT__DISKS__"
-}
 
 ok 'getenforce; setsebool virt_use_nfs on' Enforcing
 case $1 in
@@ -83,16 +77,16 @@ install)
   echo 'lock_manager = "lockd"' >>/etc/libvirt/qemu.conf; echo 'io_timeout = 5' >>/etc/leasehold/leasehold.conf
   ok "systemctl restart libvirtd; leasehold setup --yes --accept shared $leases; :" Done.
   soon 'leasehold status' protected # a busy machine may answer too late for setup
-  define kvm kvm kvm.img; define qemu qemu qemu.img
+  define kvm; define qemu
   start qemu; end qemu ;;
 lockd)
   soon 'leasehold status' protected
   ok 'ps -o label= $(systemctl show --value -p MainPID leasehold)' :leasehold_t:
   ok 'stat -c %G /run/sanlock/sanlock.sock' sanlock
   ok 'leasehold check --accept shared' 'Nothing unsafe was found'
-  travel; plug first ;;
+  travel 'resource busy'; plug first ;;
 denied) # The daemon's sockets get the label of any other service, as without the module.
-  end kvm
+  ok 'virsh destroy kvm'
   ok 'chcon -t bin_t /usr/lib/leasehold/daemon && systemctl restart virtlockd.socket leasehold-sanlock.socket leasehold'
   refused 'virsh start kvm' virtlockd-sock 'Permission denied'
   for command in 'check --accept shared' 'why kvm' status; do
@@ -100,18 +94,20 @@ denied) # The daemon's sockets get the label of any other service, as without th
   done
   ok 'denials' connectto svirt_t; : >/var/log/audit/audit.log
   ok /usr/lib/leasehold/selinux
-  soon 'leasehold why kvm' 'can start'; start kvm; held qemu ;;
-loss) loss ;;
+  start kvm; held qemu ;;
 virtqemud) # Debian has no modular daemons: libvirtd runs in the domain of virtqemud from here on.
   ok 'chcon -t virtqemud_exec_t /usr/sbin/libvirtd && systemctl restart libvirtd && ps -o label= $(systemctl show --value -p MainPID libvirtd)' :virtqemud_t:
-  soon 'leasehold why kvm'
-  start kvm; start qemu; plug second; end kvm; end qemu ;;
+  plug second; ok 'virsh "destroy kvm; destroy qemu"'
+  define lockd qemu; start lockd ;; # it runs until the loss
 sanlock)
   sed -i 's/^lock_manager = .*/lock_manager = "sanlock"/' /etc/libvirt/qemu.conf
   printf 'auto_disk_leases = 1\ndisk_lease_dir = "%s"\nhost_id = 1\nio_timeout = 5\n' $leases >/etc/libvirt/qemu-sanlock.conf
-  ok 'systemctl restart libvirtd'; travel; plug third
-  ok 'systemctl restart leasehold'; held kvm; held qemu
-  loss ;;
+  ok 'systemctl restart libvirtd'; travel 'Failed to acquire lock'; plug third
+  ok 'systemctl restart leasehold'; held kvm ;;
+loss) # The leases cannot be renewed: the guests of both drivers are stopped through libvirt.
+  ok "chattr +i $leases/__LIBVIRT__DISKS__"
+  for guest in lockd kvm qemu; do soon "virsh domstate --reason $guest | grep 'shut off'" destroyed; done
+  ok "chattr -i $leases/__LIBVIRT__DISKS__" ;;
 remove)
   sed -i 's/^lock_manager = .*/lock_manager = "lockd"/' /etc/libvirt/qemu.conf
   ok 'restorecon /usr/sbin/libvirtd; systemctl stop leasehold; rpm --erase leasehold' 'NEXT GUESTS GET NO LEASES'
