@@ -4,7 +4,7 @@
 # as Fedora does. Of the modules for other programs only those that the machine has: else each semodule takes minutes there.
 set -eu
 cd /tmp/policy
-programs='virt qemu sanlock wdmd dbus rpm rpc rpcbind dnsmasq dmidecode policykit cron mta sendmail kerberos sssd nscd nis gnome apache'
+programs='virt virt_supplementary sanlock wdmd dbus rpm rpc rpcbind dnsmasq dmidecode policykit cron mta sendmail kerberos sssd nscd nis gnome apache'
 modules=$(basename -s .te policy/modules/{admin,apps,roles,services,system}/*.te; echo "$programs")
 awk -v wanted=" ${modules//$'\n'/ } " '$3 == "module" && !index(wanted, " " $1 " ") { $3 = "off" } 1' dist/targeted/modules.conf >modules.conf
 cp modules.conf dist/targeted/booleans.conf policy/

@@ -74,7 +74,7 @@ ok 'getenforce; setsebool virt_use_nfs on' Enforcing
 case $1 in
 install)
   ok 'rpm --install --nodeps /root/leasehold.rpm && semodule --list-modules' leasehold
-  echo 'lock_manager = "lockd"' >>/etc/libvirt/qemu.conf; echo 'io_timeout = 5' >>/etc/leasehold/leasehold.conf
+  echo 'lock_manager = "lockd"' >>/etc/libvirt/qemu.conf
   ok "systemctl restart libvirtd; leasehold setup --yes --accept shared $leases; :" Done.
   soon 'leasehold status' protected # a busy machine may answer too late for setup
   define kvm; define qemu
@@ -101,7 +101,7 @@ virtqemud) # Debian has no modular daemons: libvirtd runs in the domain of virtq
   define lockd qemu; start lockd ;; # it runs until the loss
 sanlock)
   sed -i 's/^lock_manager = .*/lock_manager = "sanlock"/' /etc/libvirt/qemu.conf
-  printf 'auto_disk_leases = 1\ndisk_lease_dir = "%s"\nhost_id = 1\nio_timeout = 5\n' $leases >/etc/libvirt/qemu-sanlock.conf
+  printf 'auto_disk_leases = 1\ndisk_lease_dir = "%s"\nhost_id = 1\n' $leases >/etc/libvirt/qemu-sanlock.conf
   ok 'systemctl restart libvirtd'; travel 'Failed to acquire lock'; plug third
   ok 'systemctl restart leasehold'; held kvm ;;
 loss) # The leases cannot be renewed: the guests of both drivers are stopped through libvirt.
