@@ -245,6 +245,8 @@ class PackagesTest {
             "bin/give-socket",
             "bin/restart",
             "bin/make-cache",
+            "bin/daemon",
+            "bin/selinux",
             "bin/before-removal")) {
       Path path = Tool.SOURCES.resolve("dist/src/main/packaging/" + file);
       assertThat(Tool.run("sh", "-n", path.toString()).code()).as(file).isZero();
@@ -281,7 +283,7 @@ class PackagesTest {
         // The programs are not installed on the machine that builds.
         String text =
             Files.readString(unit)
-                .replace("ExecStart=/usr/bin/leasehold", "ExecStart=" + ROOT + "/usr/bin/leasehold")
+                .replaceAll("ExecStart=(/usr/.../leasehold)", "ExecStart=" + ROOT + "$1")
                 .replaceAll("(?m)^Documentation=.*$", "");
         Files.writeString(copies.resolve(unit.getFileName()), text);
       }
