@@ -101,6 +101,7 @@ class GuestsRunAgainTest {
     lab.define("b", "blocks", common);
     virsh(lab, "b", "start saved; managedsave saved");
     lab.startSoon("a", "saved");
+    savedTooLate(lab);
     virsh(lab, "a", "start snap; autostart snap; start off; destroy off; start held");
     lab.leasehold("a", "guests", "held", "--pause", "1h").succeeded();
     assertThat(lab.leasehold("a", "check").output())
@@ -164,6 +165,18 @@ class GuestsRunAgainTest {
     lab.on("a", "sh", "-c", lab.leasehold() + " guests snap --xml | virsh define /dev/stdin")
         .succeeded();
     lab.startSoon("a", "snap");
+  }
+
+  /** Its file is newer than its run on the other host, but its memory is not. */
+  private static void savedTooLate(LibvirtLab lab) {
+    guest(lab, "late", "", "a", "b");
+    virsh(lab, "b", "start late; suspend late");
+    lab.startSoon("a", "late");
+    await(() -> lab.leasehold("b", "who", "late").output().contains("on host laba"));
+    lab.destroy("a", "late");
+    virsh(lab, "b", "managedsave late; start late");
+    assertThat(lab.virsh("b", "resume", "late").failed().output()).contains("older than the disk");
+    lab.destroy("b", "late");
   }
 
   private static void power(LibvirtLab lab) {
