@@ -6,7 +6,7 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 machine=$here/selinux/machine.sh
 [ $# -ge 1 ] || { sed -n '3,4s/^# //p' "$0"; exit 64; }
-rpm=${2:-$(echo "$here"/../dist/target/leasehold-*.rpm)}
+rpm=${2:-$(echo "$here"/../dist/target/leasehold-*.noarch.rpm)}
 [ -e "$rpm" ] || { echo "there is no $rpm: name a package, or build it: ./mvnw -pl dist -am -DskipTests package" >&2; exit 66; }
 
 play() { for scene; do echo "$scene, after $SECONDS s"; "$machine" in bash scenes.sh "$scene" </dev/null; done; }

@@ -165,10 +165,10 @@ class RpmInstallTest {
       Path file = Files.writeString(root.resolve("bin/" + program), script);
       assertThat(file.toFile().setExecutable(true)).isTrue();
     }
-    install(Tool.rpm());
+    install(Tool.rpm(Control.PROGRAM));
     assertThat(root.resolve("called")).as("without a policy").doesNotExist();
     Files.createFile(Files.createDirectory(root.resolve("etc/selinux")).resolve("config"));
-    rpm("-U", "--nodeps", "--force", Tool.rpm().toString());
+    rpm("-U", "--nodeps", "--force", Tool.rpm(Control.PROGRAM).toString());
     assertThat(root.resolve("usr/lib/leasehold/leasehold.cil")).isRegularFile();
     rpm("-e", "leasehold");
     assertThat(Files.readAllLines(root.resolve("called")))

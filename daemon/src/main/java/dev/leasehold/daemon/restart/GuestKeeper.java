@@ -92,7 +92,10 @@ final class GuestKeeper implements DiskLeases.Witness {
           "what guest %s ran with last cannot be read in %s: %s; look at the storage"
               .formatted(guest.name(), config.diskLeaseDir(), Reason.of(e)));
     }
-    if (last.isEmpty() || isOf(last.get(), guest.pid())) {
+    // After a boot a new process may have the pid of the last one.
+    if (last.isEmpty()
+        || (isOf(last.get(), guest.pid())
+            && member().equals(Optional.of(last.get().run().member())))) {
       return;
     }
     Optional<String> older = last.get().refusal(guest.name(), files.orElseThrow().disks());

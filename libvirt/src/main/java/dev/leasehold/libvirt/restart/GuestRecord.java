@@ -145,17 +145,19 @@ public record GuestRecord(
    * @param disks that the definition writes to
    */
   public Optional<String> refusal(String name, List<String> disks) {
+    List<String> leased = leases.stream().map(Held::disk).toList();
     List<String> coming =
-        leases.stream()
-            .map(Held::disk)
-            .filter(disk -> !guest.disks().contains(disk) && !guest.former().contains(disk))
+        leased.stream()
+            .filter(disk -> leased.containsAll(guest.disks()) && !guest.disks().contains(disk))
             .filter(disk -> !Files.notExists(Path.of(disk)))
             .toList();
-    if (!coming.isEmpty() && disks.stream().noneMatch(coming::contains)) {
+    // A definition that has the overlay of a snapshot knows of it; a block job may be unfinished.
+    if (!coming.isEmpty()
+        && (!guest.unfit().isEmpty() || disks.stream().noneMatch(coming::contains))) {
       return Optional.of(
           ("guest %s ended on host %s while it was getting %s, by a snapshot, a block job or as a"
-               + " new disk; if that has its newest data, put it into the definition (virsh edit);"
-               + " if not: leasehold guests %s --forget")
+                  + " new disk; see that its definition here has the images with its newest data"
+                  + " (virsh edit), then: leasehold guests %s --forget")
               .formatted(name, run.host(), String.join(", ", coming), ShellWord.of(guest.name())));
     }
     List<String> newer =

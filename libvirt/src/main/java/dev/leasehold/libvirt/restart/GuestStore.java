@@ -24,6 +24,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.SecureDirectoryStream;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -75,8 +76,8 @@ public final class GuestStore {
     Untrusted(Path directory) {
       super(
           directory
-              + " is not for root alone: it must belong to root and have mode 700 (on NFS:"
-              + " no_root_squash). Remove it if others have written there");
+              + " is not for root alone: it must be a directory, belong to root and have mode 700"
+              + " (on NFS: no_root_squash). Remove it if others have written there");
     }
   }
 
@@ -421,6 +422,11 @@ public final class GuestStore {
 
   /** Files are reached by this handle: who may write to the lease directory can change names. */
   private SecureDirectoryStream<Path> open() throws IOException {
+    if (!Files.readAttributes(
+            leases.resolve(NAME), BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS)
+        .isDirectory()) {
+      throw new Untrusted(leases.resolve(NAME));
+    }
     try (DirectoryStream<Path> above = Files.newDirectoryStream(leases)) {
       SecureDirectoryStream<Path> directory =
           ((SecureDirectoryStream<Path>) above).newDirectoryStream(NAME, LinkOption.NOFOLLOW_LINKS);

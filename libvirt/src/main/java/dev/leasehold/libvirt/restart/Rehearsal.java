@@ -78,7 +78,7 @@ public final class Rehearsal {
           Finding.warning(
               Topic.RESTARTS,
               "no other host would start the guests of this one",
-              "set restart_guests in leasehold.conf on all hosts, and restart their daemons"));
+              "see that they run, have restart_guests in leasehold.conf, and have no pause"));
     }
     List<Finding> findings = new ArrayList<>();
     Comparator<GuestFiles> order = Comparator.comparingInt(it -> config.restarts().rank(it.name()));
@@ -121,6 +121,10 @@ public final class Rehearsal {
     }
     if (!record.get().guest().bound().isEmpty()) {
       return stays(guest, "it has " + record.get().guest().bound(), "");
+    }
+    if (record.get().restarts().stream().filter(now.minusSeconds(3600)::isBefore).count()
+        >= Restarter.MOST_RESTARTS) {
+      return stays(guest, "it has had its restarts for this hour", "");
     }
     if (!record.get().run().watchdog() && config.fenceCommand().isEmpty()) {
       return stays(

@@ -199,6 +199,10 @@ public final class Restarter {
   private volatile Optional<Cluster> cluster = Optional.empty();
   private List<GuestRecord> records = List.of();
   private volatile boolean isOutdated;
+
+  /** In this look a guest waits to see how much room the starts before it leave. */
+  private boolean isRoomOpen;
+
   private long readAt;
   private long askedAt;
   private long joinedAt;
@@ -236,6 +240,7 @@ public final class Restarter {
     List<GuestRecord> next = new ArrayList<>();
     Set<UUID> lost = new HashSet<>();
     Set<Member> wanted = new HashSet<>();
+    isRoomOpen = false;
     boolean asks = now - askedAt >= AGAIN.toNanos();
     askedAt = asks ? now : askedAt;
     for (GuestRecord record : records) {
@@ -267,7 +272,12 @@ public final class Restarter {
 
   /** Whether the guest would be started if its silent host were off. */
   private boolean isWaitedFor(GuestRecord record) throws IOException {
-    if (record.guest().bound().isEmpty() && site.pausedUntil(record).isEmpty()) {
+    if (record.guest().bound().isEmpty()
+        && record.guest().unfit().isEmpty()
+        && record.isWhole()
+        && record.guest().memory() <= Math.max(0, site.room())
+        && recent(record).size() < MOST_RESTARTS
+        && site.pausedUntil(record).isEmpty()) {
       for (Held lease : record.leases()) {
         if (site.leader(lease.name())
             .equals(Optional.of(new Leader(record.run().member(), lease.lver(), false)))) {
@@ -315,11 +325,14 @@ public final class Restarter {
       return true;
     }
     long room = site.room() - starting.stream().mapToLong(it -> it.first.guest().memory()).sum();
-    Optional<String> refusal = refusal(record, found, hosts).or(() -> noRoom(record, hosts, room));
-    if (refusal.isPresent()) {
-      guest.why = refusal.get();
+    Optional<String> refusal = refusal(record, found, hosts);
+    Optional<String> tooBig = noRoom(record, hosts, room);
+    if (refusal.isPresent() || (tooBig.isPresent() && starting.isEmpty())) {
+      guest.why = refusal.or(() -> tooBig).orElseThrow();
       guest.notBefore = now + AGAIN.toNanos();
-    } else if (starting.size() < AT_ONCE) {
+    } else if (tooBig.isPresent()) {
+      isRoomOpen = true; // later ones must not pass it
+    } else if (starting.size() < AT_ONCE && !isRoomOpen) {
       guest.starting = true;
       next.add(record);
     }

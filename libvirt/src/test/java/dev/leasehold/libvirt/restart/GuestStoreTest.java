@@ -67,7 +67,7 @@ class GuestStoreTest {
     assertThatThrownBy(() -> store.keep(WEB, DEFINITION)).isInstanceOf(GuestStore.Untrusted.class);
     Files.setPosixFilePermissions(guests, PosixFilePermissions.fromString("rwx------"));
     Files.createSymbolicLink(guests, Files.move(guests, leases.resolve("elsewhere")));
-    assertThatThrownBy(store::records).isInstanceOf(IOException.class);
+    assertThatThrownBy(store::records).isInstanceOf(GuestStore.Untrusted.class);
   }
 
   @Test
