@@ -45,6 +45,7 @@ kvm2() {
   chcon -R --reference /run/libvirt /srv/kvm2; chcon --reference /var/lib/libvirt /srv/kvm2/var/lib/libvirt
   mkdir -p /srv/kvm2/{run,var/lib,var/log}/libvirt/qemu
   for place in run var/lib var/log; do chcon --reference /$place/libvirt/qemu /srv/kvm2/$place/libvirt/qemu; done
+  cp /usr/sbin/libvirtd /srv/kvm2/; chcon -t virtd_exec_t /srv/kvm2/libvirtd # whatever label the first one has
   cp -a /etc/libvirt /srv/kvm2/etc; rm -rf /srv/kvm2/etc/qemu
   printf 'host_uuid = "%s"\nauth_unix_rw = "none"\n' "$(cat /proc/sys/kernel/random/uuid)" >>/srv/kvm2/etc/libvirtd.conf
   printf 'stdio_handler = "file"\ncgroup_controllers = []\n' >>/srv/kvm2/etc/qemu.conf
@@ -52,7 +53,7 @@ kvm2() {
     mount --bind /run/libvirt/virtlockd-sock run/libvirt/virtlockd-sock; mount --bind etc /etc/libvirt
     for place in run var/lib var/log; do mount --rbind $place/libvirt /$place/libvirt; done
     mount -t tmpfs tmpfs /run/dbus; mount -t tmpfs tmpfs /sys/fs/cgroup # the names of machines and their groups would be the same
-    runcon system_u:system_r:virtd_t:s0-s0:c0.c1023 libvirtd --daemon --pid-file /srv/kvm2/pid' </dev/null
+    runcon system_u:system_r:virtd_t:s0-s0:c0.c1023 ./libvirtd --daemon --pid-file /srv/kvm2/pid' </dev/null || exit 1
   soon "virsh -c '$second' list"
 }
 
