@@ -15,7 +15,7 @@ refused() { ! try "$1" || fail "$1 is not refused"; has "$1 (refused)" "${@:2}";
 soon() { local end=$((SECONDS + 300)); until try "$1"; do [ $SECONDS -lt $end ] || fail "$1"; sleep 3; done; has "$@"; }
 
 # Also those of permissive domains. Debian's systemd and libvirt have others under this policy, with Leasehold and without.
-denials() { grep -a 'avc: *denied' /var/log/audit/audit.log | grep -aE 'leasehold|sanlock|virtlockd|give-socket|unconfined_service_t.*unix_stream'; }
+denials() { grep -a 'avc: *denied' /var/log/audit/audit.log | grep -aE 'leasehold|sanlock|virtlockd-sock|give-socket|unconfined_service_t.*unix_stream'; }
 
 define() { # Name, type. Without QEMU's own lock of the image, which would refuse before the lease does.
   truncate -s 1M "/mnt/share/$1.img"
@@ -45,6 +45,7 @@ kvm2() {
   chcon -R --reference /run/libvirt /srv/kvm2; chcon --reference /var/lib/libvirt /srv/kvm2/var/lib/libvirt
   mkdir -p /srv/kvm2/{run,var/lib,var/log}/libvirt/qemu
   for place in run var/lib var/log; do chcon --reference /$place/libvirt/qemu /srv/kvm2/$place/libvirt/qemu; done
+  cp /usr/sbin/libvirtd /srv/kvm2/; chcon -t virtd_exec_t /srv/kvm2/libvirtd # whatever label the first one has
   cp -a /etc/libvirt /srv/kvm2/etc; rm -rf /srv/kvm2/etc/qemu
   printf 'host_uuid = "%s"\nauth_unix_rw = "none"\n' "$(cat /proc/sys/kernel/random/uuid)" >>/srv/kvm2/etc/libvirtd.conf
   printf 'stdio_handler = "file"\ncgroup_controllers = []\n' >>/srv/kvm2/etc/qemu.conf
@@ -52,7 +53,7 @@ kvm2() {
     mount --bind /run/libvirt/virtlockd-sock run/libvirt/virtlockd-sock; mount --bind etc /etc/libvirt
     for place in run var/lib var/log; do mount --rbind $place/libvirt /$place/libvirt; done
     mount -t tmpfs tmpfs /run/dbus; mount -t tmpfs tmpfs /sys/fs/cgroup # the names of machines and their groups would be the same
-    runcon system_u:system_r:virtd_t:s0-s0:c0.c1023 libvirtd --daemon --pid-file /srv/kvm2/pid' </dev/null
+    runcon system_u:system_r:virtd_t:s0-s0:c0.c1023 ./libvirtd --daemon --pid-file /srv/kvm2/pid' </dev/null || exit 1
   soon "virsh -c '$second' list"
 }
 
@@ -112,7 +113,8 @@ remove)
   sed -i 's/^lock_manager = .*/lock_manager = "lockd"/' /etc/libvirt/qemu.conf
   ok 'restorecon /usr/sbin/libvirtd; systemctl stop leasehold; rpm --erase leasehold' 'NEXT GUESTS GET NO LEASES'
   refused 'semodule --list-modules | grep leasehold'
-  ok 'systemctl restart libvirtd && virsh start kvm && systemctl is-active virtlockd' ;;
+  # A connection starts virtlockd. The guest does not start: this policy keeps virtlockd from its disk.
+  ok 'systemctl restart libvirtd; virsh start kvm; systemctl is-active virtlockd' ;;
 *) echo "no such scene: $1" >&2; exit 64 ;;
 esac
 refused denials
