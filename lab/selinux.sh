@@ -15,6 +15,7 @@ play() { for scene; do echo "$scene, after $SECONDS s"; "$machine" in bash scene
 trap '"$machine" stop' EXIT
 "$machine" boot
 "$machine" in 'cat >leasehold.rpm' <"$rpm"
+cat "$(dirname "$rpm")"/leasehold-runtime-*.rpm | "$machine" in 'cat >leasehold-runtime.rpm'
 "$machine" in 'cat >scenes.sh' <"$here/selinux/scenes.sh"
 play install
 "$machine" stop; "$machine" boot

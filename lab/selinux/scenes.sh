@@ -74,7 +74,7 @@ plug() { truncate -s 1M "/mnt/share/$1.img"; ok "virsh attach-disk qemu /mnt/sha
 ok 'getenforce; setsebool virt_use_nfs on' Enforcing
 case $1 in
 install)
-  ok 'rpm --install --nodeps /root/leasehold.rpm && semodule --list-modules' leasehold
+  ok 'rpm --install --nodeps /root/leasehold-runtime.rpm /root/leasehold.rpm && semodule --list-modules' leasehold
   echo 'lock_manager = "lockd"' >>/etc/libvirt/qemu.conf
   ok "systemctl restart libvirtd; leasehold setup --yes --accept shared $leases; :" Done.
   soon 'leasehold status' protected # a busy machine may answer too late for setup

@@ -37,7 +37,7 @@
 #   FILE_LOCKSPACE file_lockspace_dir in qemu-lockd.conf (default unset: direct);
 #                  /var/lib/libvirt/lockd is shared between the hosts
 #   EXTRA_LOCKD_CONF, EXTRA_SANLOCK_CONF  extra lines for the plugin config
-#   LEASEHOLD_CONF the lines of /etc/leasehold/leasehold.conf (default: no file)
+#   CONF_LINES     the lines of /etc/leasehold/leasehold.conf (default: no file)
 #   WDMD_FIRE      seconds: hosts have a watchdog that fires after so long (fakewdmd.py)
 #   LEASES_FS      a FUSE file system, called as PROGRAM BACKING MOUNTPOINT, through
 #                  which each host sees the lease directory (../faultfs)
@@ -90,7 +90,7 @@ mkhost() { # mkhost HOST MODE
     local h=$1 mode=$2 H=$LAB/$1 d
     for d in etc/leasehold etc/libvirt/qemu etc/sanlock var/lib/libvirt var/cache/libvirt var/log/libvirt; do mkdir -p "$H/$d"; done
     echo "$mode" > "$H/mode"
-    [ -z "${LEASEHOLD_CONF:-}" ] || echo "$LEASEHOLD_CONF" > "$H/etc/leasehold/leasehold.conf"
+    [ -z "${CONF_LINES:-}" ] || echo "$CONF_LINES" > "$H/etc/leasehold/leasehold.conf"
     # start from the packaged configuration, then replace what matters
     cp -a /etc/libvirt/. "$H/etc/libvirt/"
     rm -rf "$H/etc/libvirt/qemu" ; mkdir -p "$H/etc/libvirt/qemu"

@@ -115,6 +115,9 @@ final class HostVerdict {
       lease.holders().stream()
           .map(view::holding)
           .filter(Holding::holds)
+          .filter(
+              it ->
+                  it.host().map(host -> host.seen().isDownWith(it.holder().shared())).orElse(true))
           .forEach(
               holding ->
                   guests

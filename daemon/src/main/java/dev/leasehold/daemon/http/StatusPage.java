@@ -19,6 +19,7 @@ import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.time.Instant;
@@ -147,7 +148,8 @@ final class StatusPage {
       LeaseHolder holding = one.holding();
       if (one.lease().lockspace().sameName(lockspace)
           && holding.hostId() == host.hostId()
-          && holding.generation() == host.generation()) {
+          && holding.generation() == host.generation()
+          && host.isDownWith(holding.mode() == HoldMode.SHARED)) {
         guests.add(
             holding.pid().orElse(0),
             holding.who().map(HolderLabel::ofWords),

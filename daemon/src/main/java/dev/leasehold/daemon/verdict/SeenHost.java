@@ -253,6 +253,14 @@ public record SeenHost(
   }
 
   /**
+   * Whether a lease that it has shows that its holder is down. Nobody takes a shared one from a
+   * dead host: it stays when the guest runs elsewhere.
+   */
+  public boolean isDownWith(boolean shared) {
+    return !(shared && age.isDead());
+  }
+
+  /**
    * What is to be known of a silent host that had guests. Once its leases are lost they are down,
    * and whoever looks after them has nothing more urgent to do.
    */

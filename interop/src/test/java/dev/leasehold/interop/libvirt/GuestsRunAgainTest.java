@@ -84,7 +84,7 @@ class GuestsRunAgainTest {
 
   private static void play(Map<String, String> more, Story story) throws Exception {
     Map<String, String> settings = new HashMap<>(more);
-    settings.put("LEASEHOLD_CONF", CONF);
+    settings.put("CONF_LINES", CONF);
     try (LibvirtLab lab = LibvirtLab.up(settings)) {
       lab.explained(() -> story.tell(lab));
     }
@@ -138,6 +138,7 @@ class GuestsRunAgainTest {
             lab.leasehold("b", "why", "held").output().contains("cannot be started on this host"));
     lab.destroy("b", "blocks");
     awaitLog(lab, "b", "guest held runs again");
+    await(() -> !lab.leasehold("b", "status").output().contains("DOWN"));
 
     lab.destroy("b", "snap");
     lab.run("boot", "a").succeeded();
