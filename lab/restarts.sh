@@ -19,7 +19,7 @@ step() { # TEXT COMMAND...
   exit 1
 }
 boot() { "$L" start "$1" "1${1#kvm}" 1500M; }
-running() { on "$1" 'virsh list --name --state-running | sort | xargs'; }
+running() { on "$1" '{ virsh list --name --state-running || echo unknown; } | sort | xargs'; }
 runs() { # HOST GUESTS: waits until just these run there
   local end=$((SECONDS + 900))
   until [ "$(running "$1")" = "$2" ]; do
@@ -53,7 +53,7 @@ dies() {
     told kvm2 'guest web runs again' && down kvm2 web
 }
 comes_back() {
-  must kvm2 'virsh destroy db && sync' && boot kvm1 && must kvm1 'virsh list && leasehold status | grep "NOT READY"' &&
+  must kvm2 'virsh destroy db && sync' && boot kvm1 && must kvm1 'systemctl is-system-running --wait; virsh list && leasehold status | grep "NOT READY"' &&
     told kvm1 'guest web is marked' && told kvm1 'guest db is marked' && runs kvm1 '' && runs kvm2 web
 }
 all_off() {

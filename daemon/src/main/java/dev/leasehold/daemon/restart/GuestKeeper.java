@@ -98,7 +98,8 @@ final class GuestKeeper implements DiskLeases.Witness {
             && member().equals(Optional.of(last.get().run().member())))) {
       return;
     }
-    Optional<String> older = last.get().refusal(guest.name(), files.orElseThrow().disks());
+    Optional<String> older =
+        last.get().refusal(guest.name(), files.orElseThrow().disks(), files.orElseThrow().below());
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
     }

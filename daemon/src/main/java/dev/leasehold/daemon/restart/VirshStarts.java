@@ -150,12 +150,7 @@ record VirshStarts(
 
   private static boolean isEditedSince(GuestRecord record, List<String> disks) {
     GuestRecord.Traits last = record.guest();
-    return disks.stream()
-            .anyMatch(
-                it ->
-                    !last.disks().contains(it)
-                        && !last.former().contains(it)
-                        && !last.below().contains(it))
+    return disks.stream().anyMatch(it -> !last.disks().contains(it) && !last.below().contains(it))
         && GuestFiles.changed(GuestFiles.defined(record.guest().name()))
             .filter(record.run().noted()::isBefore)
             .isPresent();

@@ -143,8 +143,9 @@ public record GuestRecord(
    *
    * @param name of the guest here
    * @param disks that the definition writes to
+   * @param below the images that these are based on
    */
-  public Optional<String> refusal(String name, List<String> disks) {
+  public Optional<String> refusal(String name, List<String> disks, List<String> below) {
     List<String> leased = leases.stream().map(Held::disk).toList();
     List<String> coming =
         leased.stream()
@@ -163,6 +164,7 @@ public record GuestRecord(
     List<String> newer =
         newerThan(
                 disks.stream().filter(disk -> !coming.contains(disk)).toList(),
+                below,
                 GuestFiles.changed(GuestFiles.defined(name)).filter(_ -> isCalled(name)))
             .stream()
             .filter(disk -> !Files.notExists(Path.of(disk)))
@@ -183,10 +185,18 @@ public record GuestRecord(
    * @param edited when it was changed last, if that is known: a disk that the guest never had is
    *     meant if it was put in after this run began
    */
-  List<String> newerThan(List<String> disks, Optional<Instant> edited) {
+  List<String> newerThan(List<String> disks, List<String> below, Optional<Instant> edited) {
     List<String> others = disks.stream().filter(disk -> !guest.disks().contains(disk)).toList();
+    boolean hasAll =
+        Stream.concat(disks.stream(), below.stream()).toList().containsAll(guest.disks());
+    // A snapshot of an older definition makes it no newer.
+    boolean isOnOlder =
+        below.stream()
+            .filter(guest.former()::contains)
+            .anyMatch(image -> !hasAll || !guest.below().contains(image));
     boolean isOlder =
-        others.stream()
+        isOnOlder
+            || others.stream()
                 .anyMatch(disk -> guest.below().contains(disk) || guest.former().contains(disk))
             || (!others.isEmpty() && edited.filter(run.noted()::isAfter).isPresent());
     return guest.disks().stream().filter(disk -> isOlder && !disks.contains(disk)).toList();

@@ -74,9 +74,10 @@ class GuestStoreTest {
   void aGuestThatWasLostInASnapshotDoesNotStartOnTheImageBelow() throws IOException {
     String overlay = Files.createFile(leases.resolve("overlay")).toString();
     GuestRecord web = Records.of("web", 1, "", 0, "/web", overlay);
-    assertThat(web.refusal("web", List.of("/web")).orElseThrow()).contains("getting " + overlay);
-    assertThat(web.refusal("web", List.of(overlay))).isEmpty();
-    assertThat(web.forgotten().refusal("web", List.of("/web"))).isEmpty();
+    assertThat(web.refusal("web", List.of("/web"), List.of()).orElseThrow())
+        .contains("getting " + overlay);
+    assertThat(web.refusal("web", List.of(overlay), List.of())).isEmpty();
+    assertThat(web.forgotten().refusal("web", List.of("/web"), List.of())).isEmpty();
   }
 
   @Test

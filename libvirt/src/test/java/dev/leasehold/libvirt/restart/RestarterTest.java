@@ -141,12 +141,16 @@ class RestarterTest implements Restarter.Site {
     GuestRecord web = Records.of("web");
     Optional<Instant> before = Optional.of(Records.THEN.minusSeconds(1));
     Optional<Instant> after = Optional.of(Records.THEN.plusSeconds(1));
-    assertThat(web.newerThan(List.of("/base"), after)).containsExactly("/web");
-    assertThat(web.newerThan(List.of("/left"), after)).containsExactly("/web");
-    assertThat(web.newerThan(List.of("/left"), Optional.empty())).containsExactly("/web");
-    assertThat(web.newerThan(List.of("/new"), before)).containsExactly("/web");
-    assertThat(web.newerThan(List.of("/new"), after)).isEmpty();
-    assertThat(web.newerThan(List.of("/web", "/left"), before)).isEmpty();
+    assertThat(web.newerThan(List.of("/base"), List.of(), after)).containsExactly("/web");
+    assertThat(web.newerThan(List.of("/left"), List.of(), after)).containsExactly("/web");
+    assertThat(web.newerThan(List.of("/left"), List.of(), Optional.empty()))
+        .containsExactly("/web");
+    assertThat(web.newerThan(List.of("/new"), List.of(), before)).containsExactly("/web");
+    assertThat(web.newerThan(List.of("/new"), List.of(), after)).isEmpty();
+    assertThat(web.newerThan(List.of("/web", "/left"), List.of(), before)).isEmpty();
+    assertThat(web.newerThan(List.of("/new"), List.of("/left", "/web"), after))
+        .containsExactly("/web");
+    assertThat(web.newerThan(List.of("/new"), List.of("/web", "/base"), after)).isEmpty();
     assertThat(web.leftFor(List.of("/left"))).containsExactly("/web");
   }
 
