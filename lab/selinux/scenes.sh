@@ -69,7 +69,7 @@ travel() {
 }
 
 # libvirt itself asks for a disk that is plugged in.
-plug() { truncate -s 1M "/mnt/share/$1.img"; ok "virsh attach-disk qemu /mnt/share/$1.img sda"; held "$1"; }
+plug() { truncate -s 1M "/mnt/share/$1.img"; ok "virsh attach-disk qemu /mnt/share/$1.img $2"; held "$1"; }
 
 ok 'getenforce; setsebool virt_use_nfs on' Enforcing
 case $1 in
@@ -85,7 +85,7 @@ lockd)
   ok 'ps -o label= $(systemctl show --value -p MainPID leasehold)' :leasehold_t:
   ok 'stat -c %G /run/sanlock/sanlock.sock' sanlock
   ok 'leasehold check --accept shared' 'Nothing unsafe was found'
-  travel 'resource busy'; plug first ;;
+  travel 'resource busy'; plug first sda ;;
 denied) # The daemon's sockets get the label of any other service, as without the module.
   ok 'virsh destroy kvm'
   ok 'chcon -t bin_t /usr/lib/leasehold/daemon && systemctl stop virtlockd.socket leasehold-sanlock.socket && systemctl restart leasehold'
@@ -98,12 +98,12 @@ denied) # The daemon's sockets get the label of any other service, as without th
   start kvm; held qemu ;;
 virtqemud) # Debian has no modular daemons: libvirtd runs in the domain of virtqemud from here on.
   ok 'chcon -t virtqemud_exec_t /usr/sbin/libvirtd && systemctl restart libvirtd && ps -o label= $(systemctl show --value -p MainPID libvirtd)' :virtqemud_t:
-  plug second; ok 'virsh "destroy kvm; destroy qemu"'
+  plug second sdb; ok 'virsh "destroy kvm; destroy qemu"'
   define lockd qemu; start lockd ;; # it runs until the loss
 sanlock)
   sed -i 's/^lock_manager = .*/lock_manager = "sanlock"/' /etc/libvirt/qemu.conf
   printf 'auto_disk_leases = 1\ndisk_lease_dir = "%s"\nhost_id = 1\n' $leases >/etc/libvirt/qemu-sanlock.conf
-  ok 'systemctl restart libvirtd'; travel 'Failed to acquire lock'; plug third
+  ok 'systemctl restart libvirtd'; travel 'Failed to acquire lock'; plug third sdc
   ok 'systemctl restart leasehold'; held kvm ;;
 loss) # The leases cannot be renewed: the guests of both drivers are stopped through libvirt.
   ok "chattr +i $leases/__LIBVIRT__DISKS__"
