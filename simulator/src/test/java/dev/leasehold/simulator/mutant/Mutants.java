@@ -36,7 +36,7 @@ final class Mutants {
   static List<Mutant> all() {
     return List.of(
         Mutant.of("the second phase of a ballot is not looked at")
-            .from(5)
+            .from(2)
             .patch("lease", "Ballot", "if (accept.aborts())", "if (false)")
             .with(SLOW_IO)
             .causing("two-holders"),
@@ -199,7 +199,7 @@ final class Mutants {
             .with(DAEMON_KILL, JOURNAL_LOST)
             .causing("two-holders"),
         Mutant.of("holders of a lost lockspace are not killed")
-            .from(73)
+            .from(44)
             .patch("engine", "lockspace.LockspaceMonitor", "kill(loss);", "")
             .with(PATH_LOSS, STORAGE_LOSS)
             .within(150)
