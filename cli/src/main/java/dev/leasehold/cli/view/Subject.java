@@ -198,12 +198,14 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
 
   /** Why this host's daemon would refuse its definition, if it would. */
   Optional<String> olderThanLastRun() {
-    List<String> below =
-        KnownDisks.ofGuest(operand).orElse(List.of()).stream()
-            .flatMap(disk -> disk.below().stream())
-            .toList();
     return lastRun()
-        .flatMap(last -> last.refusal(operand, GuestFiles.definedDisks(operand), below));
+        .flatMap(last -> last.refusal(operand, GuestFiles.definedDisks(operand), below()));
+  }
+
+  private List<String> below() {
+    return KnownDisks.ofGuest(operand).orElse(List.of()).stream()
+        .flatMap(disk -> disk.below().stream())
+        .toList();
   }
 
   /** Whether a disk that is wanted has no lease yet. */

@@ -275,11 +275,7 @@ public final class RestartDoor implements Door {
       for (String name : List.copyOf(marked)) {
         local.look().forEach(guest -> ran.add(guest.name()));
         Optional<UUID> guest =
-            GuestFiles.uuidOf(name)
-                .filter(
-                    _ ->
-                        !ran.contains(name)
-                            && GuestFiles.names(GuestFiles.AUTOSTART).contains(name));
+            GuestFiles.uuidOf(name).filter(_ -> !ran.contains(name) && GuestFiles.isMarked(name));
         Restarter.AtBoot verdict =
             guest.isPresent() ? atBoot(name, guest.get()) : Restarter.AtBoot.LOST;
         if (verdict == Restarter.AtBoot.LATER || retired) {

@@ -104,10 +104,15 @@ public final class KnownDisks {
         .flatMap(
             disk ->
                 Stream.concat(
-                        Stream.of(MIRROR.matcher(disk).replaceAll("")),
+                        Stream.of(withoutMirrors(disk)),
                         MIRROR.matcher(disk).results().map(MatchResult::group))
                     .flatMap(part -> disk(part, disk.contains("<shareable"), directory).stream()))
         .toList();
+  }
+
+  /** libvirt's XML without the targets of block jobs. */
+  public static String withoutMirrors(String xml) {
+    return MIRROR.matcher(xml).replaceAll("");
   }
 
   /** The first source is the disk itself; what follows is below it. */

@@ -62,8 +62,6 @@ public record GuestFiles(
   private static final Pattern MEMORY = Pattern.compile("<memory [^>]*unit='KiB'>([0-9]{1,15})<");
   private static final Pattern UEFI =
       Pattern.compile("<nvram[^>]*>(?:\\s*<source file=')?(/[^<']*)");
-  private static final Pattern MIRROR =
-      Pattern.compile("<mirror[\\s>].*?</mirror>", Pattern.DOTALL);
   private static final Pattern NETWORK =
       Pattern.compile("<interface type='(network|bridge)'.*?<source \\1='([^']*)'", Pattern.DOTALL);
 
@@ -155,11 +153,16 @@ public record GuestFiles(
 
   /** Whether libvirt is to start it at boot. */
   public boolean autostart() {
+    return isMarked(name);
+  }
+
+  /** The same of the guest of a name, which need not run. */
+  public static boolean isMarked(String name) {
     return Files.exists(AUTOSTART.resolve(name + XML), LinkOption.NOFOLLOW_LINKS);
   }
 
   private static Stream<GuestDisk> own(String domain) {
-    return own(KnownDisks.disks(MIRROR.matcher(domain).replaceAll(""), DEFINITIONS));
+    return own(KnownDisks.disks(KnownDisks.withoutMirrors(domain), DEFINITIONS));
   }
 
   private static Stream<GuestDisk> own(List<GuestDisk> disks) {

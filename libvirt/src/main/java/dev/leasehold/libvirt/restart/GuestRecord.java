@@ -101,6 +101,11 @@ public record GuestRecord(
         .equals(Set.copyOf(guest.disks()));
   }
 
+  /** Its restarts in the hour before that moment, the oldest first. */
+  List<Instant> recentRestarts(Instant now) {
+    return restarts.stream().filter(now.minusSeconds(3600)::isBefore).toList();
+  }
+
   /** What {@code former} is to be in the next record of the guest, which has these disks. */
   public List<String> leftFor(List<String> disks) {
     return Stream.concat(guest.disks().stream(), guest.former().stream())

@@ -122,8 +122,7 @@ public final class Rehearsal {
     if (!record.get().guest().bound().isEmpty()) {
       return stays(guest, "it has " + record.get().guest().bound(), "");
     }
-    if (record.get().restarts().stream().filter(now.minusSeconds(3600)::isBefore).count()
-        >= Restarter.MOST_RESTARTS) {
+    if (record.get().recentRestarts(now).size() >= Restarter.MOST_RESTARTS) {
       return stays(guest, "it has had its restarts for this hour", "");
     }
     if (!record.get().run().watchdog() && config.fenceCommand().isEmpty()) {

@@ -276,7 +276,7 @@ public final class Restarter {
         && record.guest().unfit().isEmpty()
         && record.isWhole()
         && record.guest().memory() <= Math.max(0, site.room())
-        && recent(record).size() < MOST_RESTARTS
+        && record.recentRestarts(site.now()).size() < MOST_RESTARTS
         && site.pausedUntil(record).isEmpty()) {
       for (Held lease : record.leases()) {
         if (site.leader(lease.name())
@@ -424,17 +424,13 @@ public final class Restarter {
                       : "say so: leasehold fenced "
                           + ShellWord.ofHost(host, record.run().member().hostId())));
     }
-    List<Instant> recent = recent(record);
+    List<Instant> recent = record.recentRestarts(site.now());
     return recent.size() < MOST_RESTARTS
         ? Optional.empty()
         : Optional.of(
             ("it was started again %d times within an hour, and may be what takes hosts down; look"
                     + " at it before %s, when it is tried again")
                 .formatted(recent.size(), site.shown(recent.getFirst().plusSeconds(3600))));
-  }
-
-  private List<Instant> recent(GuestRecord record) {
-    return record.restarts().stream().filter(site.now().minusSeconds(3600)::isBefore).toList();
   }
 
   /** A host had room for its own guests before. */
@@ -503,7 +499,7 @@ public final class Restarter {
       }
       // Counted before: a guest that takes this host down lets it write nothing afterwards.
       List<Instant> restarts =
-          Stream.concat(recent(chosen).stream(), Stream.of(site.now())).toList();
+          Stream.concat(chosen.recentRestarts(site.now()).stream(), Stream.of(site.now())).toList();
       GuestRecord begun = with(chosen, found.untouched(), restarts, Optional.of(hosts.me()));
       if (!site.replace(chosen, begun)) {
         return Optional.empty();
