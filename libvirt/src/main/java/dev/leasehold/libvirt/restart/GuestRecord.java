@@ -200,10 +200,11 @@ public record GuestRecord(
             .filter(guest.former()::contains)
             .anyMatch(image -> !hasAll || !guest.below().contains(image));
     boolean isOlder =
-        isOnOlder
-            || others.stream()
-                .anyMatch(disk -> guest.below().contains(disk) || guest.former().contains(disk))
-            || (!others.isEmpty() && edited.filter(run.noted()::isAfter).isPresent());
+        !others.isEmpty()
+            && (isOnOlder
+                || others.stream()
+                    .anyMatch(disk -> guest.below().contains(disk) || guest.former().contains(disk))
+                || edited.filter(run.noted()::isAfter).isPresent());
     return guest.disks().stream().filter(disk -> isOlder && !disks.contains(disk)).toList();
   }
 }

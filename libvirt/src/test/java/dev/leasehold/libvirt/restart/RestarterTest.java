@@ -154,6 +154,31 @@ class RestarterTest implements Restarter.Site {
     assertThat(web.leftFor(List.of("/left"))).containsExactly("/web");
   }
 
+  /** Its first disk has a snapshot, and the second one was plugged in for that run only. */
+  @Test
+  void aDefinitionWithFewerDisksIsNotOlder() {
+    GuestRecord web = Records.of("web");
+    List<String> base = List.of("/base");
+    GuestRecord.Traits both =
+        new GuestRecord.Traits(
+            web.uuid(),
+            "web",
+            true,
+            false,
+            1,
+            List.of("/web", "/plugged"),
+            base,
+            base,
+            List.of(),
+            "",
+            "",
+            0);
+    GuestRecord last =
+        new GuestRecord(both, web.run(), List.of(), List.of(), false, Optional.empty());
+    assertThat(last.newerThan(List.of("/web"), base, Optional.empty())).isEmpty();
+    assertThat(last.newerThan(List.of("/new"), base, Optional.empty())).contains("/web");
+  }
+
   @Test
   void whoHasADiskAfterAFailedTryIsNotTakenForThatTry() throws IOException {
     ran(Records.of("web"));
