@@ -215,7 +215,7 @@ public final class FencedCommand implements Command {
       FencedHost fenced =
           new FencedHost(
               new LeaseArea(store, 0, lockspace.geometry()),
-              Name.of(LeaseDirectory.LOCKSPACE),
+              lockspace.name(),
               by,
               HostName.current(),
               TIMEOUT,

@@ -33,7 +33,7 @@ final class ViewJson {
     return new Json.Members()
         .put("verdict", verdict.json())
         .put("lease_dir", directory.path())
-        .put("lockspace", LeaseDirectory.LOCKSPACE)
+        .put("lockspace", directory.lockspace())
         .put("lockspace_exists", view.lockspace().isPresent() || fault.isPresent())
         .put("watchdog", watchdog(directory, host.daemon()))
         .put("daemon", daemon(host.daemon(), directory))

@@ -8,6 +8,7 @@ import dev.leasehold.cli.view.TopLook.Kind;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.area.LockspaceImage;
+import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSighting;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
@@ -66,7 +67,8 @@ class TopWatchTest {
 
   private SeenHost look(OptionalLong own, DaemonSighting... seen) {
     record.encode(area, Geometry.SECTOR_512.deltaOffset(7));
-    LockspaceImage image = new LockspaceImage(area, Geometry.SECTOR_512);
+    LockspaceImage image =
+        new LockspaceImage(area, Geometry.SECTOR_512, Name.of(LeaseDirectory.LOCKSPACE));
     Map<Long, DaemonSighting> sightings = new HashMap<>();
     List.of(seen).forEach(one -> sightings.put(7L, one));
     DaemonReport daemon =

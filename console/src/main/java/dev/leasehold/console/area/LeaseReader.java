@@ -29,7 +29,6 @@ public record LeaseReader(
     LeaseDirectory directory, Storage storage, Map<String, String> knownDisks) {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final int PROBE = 4096;
-  private static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
 
   /** The lease of that name; what is wrong with its file is part of the answer. */
   public LeaseLine read(String name) {
@@ -60,7 +59,7 @@ public record LeaseReader(
     if (leader.isCleared()) {
       return unheld(name, true, Optional.empty());
     }
-    leader.verifyPaxos(LOCKSPACE, Name.of(name), 0);
+    leader.verifyPaxos(Name.of(directory.lockspace()), Name.of(name), 0);
     Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());
     Optional<MemorySegment> sectors = reader.read(0, geometry.ballotReadLength(leader.numHosts()));
     Optional<MemorySegment> notes = reader.read(geometry.noteOffset(), geometry.noteAreaLength());
@@ -69,7 +68,7 @@ public record LeaseReader(
     }
     // Read again with the rest, so that all of it is of one moment.
     LeaderRecord now = LeaderRecord.decode(sectors.get(), 0);
-    now.verifyPaxos(LOCKSPACE, Name.of(name), 0);
+    now.verifyPaxos(Name.of(directory.lockspace()), Name.of(name), 0);
     BallotArea area =
         new BallotArea(sectors.get(), geometry, Math.min(now.numHosts(), leader.numHosts()));
     return new LeaseLine(

@@ -14,7 +14,8 @@ import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 
 /** The lockspace of a lease directory, open for reading. Not thread-safe. */
-public record LockspaceAreaReader(AreaReader reader, Geometry geometry) implements AutoCloseable {
+public record LockspaceAreaReader(AreaReader reader, Geometry geometry, Name name)
+    implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final int PROBE = 4096;
 
@@ -30,7 +31,7 @@ public record LockspaceAreaReader(AreaReader reader, Geometry geometry) implemen
       LeaderRecord first =
           LeaderRecord.decode(reader.read(0, PROBE).orElseThrow(() -> truncated(reader)), 0);
       Geometry geometry = first.verifyLockspaceSizes(0);
-      if (!first.spaceName().sameName(Name.of(LeaseDirectory.LOCKSPACE))) {
+      if (!first.spaceName().sameName(Name.of(directory.lockspace()))) {
         throw new Failure(
             ExitCode.BAD_DATA,
             reader.name()
@@ -38,7 +39,7 @@ public record LockspaceAreaReader(AreaReader reader, Geometry geometry) implemen
                 + dev.leasehold.console.Printable.line(first.spaceName().toString()));
       }
       opened = true;
-      return new LockspaceAreaReader(reader, geometry);
+      return new LockspaceAreaReader(reader, geometry, Name.of(directory.lockspace()));
     } catch (LeaseException e) {
       throw Faults.of(reader.name(), e);
     } finally {
@@ -59,7 +60,7 @@ public record LockspaceAreaReader(AreaReader reader, Geometry geometry) implemen
   /** The lockspace as it is now. */
   public LockspaceImage read() throws Failure {
     MemorySegment area = reader.read(0, geometry.alignSize()).orElseThrow(() -> truncated(reader));
-    return new LockspaceImage(area, geometry);
+    return new LockspaceImage(area, geometry, name);
   }
 
   @Override

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.area;
 
-import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -17,14 +16,15 @@ import java.util.Optional;
 
 /** A lockspace as it was at one moment. */
 public final class LockspaceImage {
-  private static final Name NAME = Name.of(LeaseDirectory.LOCKSPACE);
 
   private final MemorySegment area;
   private final Geometry geometry;
+  private final Name name;
   private final boolean lastIsFresh;
 
   /** Of an area that was read whole. */
-  public LockspaceImage(MemorySegment area, Geometry geometry) {
+  public LockspaceImage(MemorySegment area, Geometry geometry, Name name) {
+    this.name = name;
     this.area = area;
     this.geometry = geometry;
     LeaderRecord last = LeaderRecord.decode(area, geometry.deltaOffset(geometry.maxHosts()));
@@ -60,9 +60,9 @@ public final class LockspaceImage {
     return new Slot(hostId, record, fault(record));
   }
 
-  private static Optional<String> fault(LeaderRecord record) {
+  private Optional<String> fault(LeaderRecord record) {
     try {
-      record.verifyDelta(NAME);
+      record.verifyDelta(name);
       return Optional.empty();
     } catch (LeaseException e) {
       return Optional.of(e.detail() + " (" + e.code() + ")");

@@ -3,6 +3,7 @@ package dev.leasehold.console.disk;
 
 import dev.leasehold.console.Printable;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.naming.LeaseName;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,8 +14,9 @@ import java.nio.file.Path;
  *
  * @param path absolute
  * @param origin why it is this one
+ * @param lockspace its name: a further place has one of its own
  */
-public record LeaseDirectory(String path, Origin origin) {
+public record LeaseDirectory(String path, Origin origin, String lockspace) {
   /** Why a command uses a directory. */
   public enum Origin {
     /** The command line names it. */
@@ -33,6 +35,11 @@ public record LeaseDirectory(String path, Origin origin) {
   private static final int OWNER = 0600;
   private static final int GROUP = 0060;
 
+  /** The first place of a cluster, or its only one. */
+  public LeaseDirectory(String path, Origin origin) {
+    this(path, origin, LOCKSPACE);
+  }
+
   /** One that is named, or the user's own. */
   public LeaseDirectory(String path, boolean isDefault) {
     this(path, isDefault ? Origin.DEFAULT : Origin.NAMED);
@@ -43,14 +50,24 @@ public record LeaseDirectory(String path, Origin origin) {
     return origin == Origin.DEFAULT;
   }
 
+  /** Another place of the same cluster. */
+  public LeaseDirectory at(Place place) {
+    return new LeaseDirectory(place.path(), origin, place.lockspace());
+  }
+
+  /** It as a place. */
+  public Place place() {
+    return new Place(path, lockspace);
+  }
+
   /** Where the lockspace is. */
   public String lockspacePath() {
-    return path + "/" + LOCKSPACE;
+    return place().lockspacePath();
   }
 
   /** Where the lease of that name is. */
   public String leasePath(String leaseName) {
-    return path + "/" + leaseName;
+    return place().leasePath(leaseName);
   }
 
   /**

@@ -49,14 +49,15 @@ public final class DaemonReader {
     long bootNanos = HostPorts.clock().bootNanos();
     DaemonWords words = new DaemonWords(status, Duration.ofNanos(bootNanos).toSeconds());
     Optional<WireState> here = of(directory, words).filter(one -> !one.word("list").equals("add"));
+    Name name = Name.of(directory.lockspace());
     boolean isKept = words.isKept(directory.lockspacePath());
     return new DaemonReport(
         words.hostName(),
         words.watchdog(),
         words.lockspaces().stream().map(words::space).toList(),
         here.map(words::space),
-        here.isPresent() ? hosts(words) : Map.of(),
-        here.isPresent() ? words.held(LOCKSPACE) : List.of(),
+        here.isPresent() ? hosts(words, name) : Map.of(),
+        here.isPresent() ? words.held(name) : List.of(),
         words.resumed(),
         DaemonWords.obstacle(words.daemon()).filter(_ -> isKept),
         DaemonWords.joinedBy(words.daemon()).filter(_ -> isKept),
@@ -86,7 +87,7 @@ public final class DaemonReader {
 
   private static Optional<WireState> of(LeaseDirectory directory, DaemonWords words) {
     return words.lockspaces().stream()
-        .filter(one -> one.name().sameName(LOCKSPACE))
+        .filter(one -> one.name().sameName(Name.of(directory.lockspace())))
         .filter(one -> isSame(one, directory.lockspacePath()))
         .findFirst();
   }
@@ -97,16 +98,16 @@ public final class DaemonReader {
   }
 
   /** Nothing if it has not looked at them yet, or leaves in this moment. */
-  private Map<Long, DaemonSighting> hosts(DaemonWords words) throws IOException {
+  private Map<Long, DaemonSighting> hosts(DaemonWords words, Name name) throws IOException {
     try {
       List<Long> changing =
-          client.hosts(LOCKSPACE).stream()
+          client.hosts(name).stream()
               .filter(host -> (host.flags() & STATE) > HostState.UNKNOWN.number())
               .map(WireHost::hostId)
               .toList();
       Map<Long, DaemonSighting> hosts = new HashMap<>();
       client
-          .hostStatus(LOCKSPACE)
+          .hostStatus(name)
           .forEach(
               (id, host) ->
                   words

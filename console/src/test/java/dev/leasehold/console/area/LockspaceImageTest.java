@@ -44,7 +44,7 @@ class LockspaceImageTest {
         }
         wanted.add(id);
       }
-      LockspaceImage image = new LockspaceImage(area, geometry);
+      LockspaceImage image = new LockspaceImage(area, geometry, Name.of(LeaseDirectory.LOCKSPACE));
       assertThat(image.used())
           .as("seed %d round %d", seed, round)
           .extracting(LockspaceImage.Slot::hostId)

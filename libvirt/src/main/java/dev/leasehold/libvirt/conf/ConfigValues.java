@@ -101,7 +101,8 @@ final class ConfigValues {
         new RestartPolicy(
             RestartPolicy.Which.valueOf(word(Key.RESTART_GUESTS, "none")),
             words(Key.RESTART_FIRST),
-            number(Key.RESTART_RESERVE).orElse(RestartPolicy.USUAL.reserve())));
+            number(Key.RESTART_RESERVE).orElse(RestartPolicy.USUAL.reserve())),
+        List.of());
   }
 
   private int gracePeriod(int fire) throws ConfException {

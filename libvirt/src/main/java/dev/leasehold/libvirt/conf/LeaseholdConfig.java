@@ -17,7 +17,7 @@ import java.util.stream.Collectors;
  * filled in. The meanings are in {@link Key} and docs/configuration.md.
  *
  * @param autoDiskLeases every disk has a lease by itself
- * @param diskLeaseDir absolute path of the lease directory
+ * @param diskLeaseDir absolute path of the lease directory, the first if several are named
  * @param hostId 1 to 2000; empty: find one
  * @param requireLeaseForDisks refuse guests with exclusively written disks and no lease
  * @param ioTimeout seconds, 1 to 255
@@ -42,6 +42,7 @@ import java.util.stream.Collectors;
  * @param metricsListen {@code HOST:PORT} or {@code unix:PATH}, empty: not served
  * @param metricsNames by which this host is called there, beside those it has by itself
  * @param restarts which lost guests are started again
+ * @param furtherPlaces what {@code disk_lease_dir} names behind the first
  */
 public record LeaseholdConfig(
     boolean autoDiskLeases,
@@ -69,7 +70,8 @@ public record LeaseholdConfig(
     Optional<String> notifyCommand,
     Optional<String> metricsListen,
     List<String> metricsNames,
-    RestartPolicy restarts) {
+    RestartPolicy restarts,
+    List<String> furtherPlaces) {
 
   /** Name of the lockspace, and of its file in the lease directory. */
   public static final String LOCKSPACE = "__LIBVIRT__DISKS__";
@@ -80,14 +82,19 @@ public record LeaseholdConfig(
   private static final int OWNER_ONLY = 0600;
   private static final int OWNER_AND_GROUP = 0660;
 
+  /** The first place of leases. Which others there are the cluster says, not this host. */
+  public Place first() {
+    return Place.first(diskLeaseDir);
+  }
+
   /** Path of the lockspace. */
   public String lockspacePath() {
-    return diskLeaseDir + "/" + LOCKSPACE;
+    return first().lockspacePath();
   }
 
   /** Path of a lease by its name. */
   public String leasePath(String leaseName) {
-    return diskLeaseDir + "/" + leaseName;
+    return first().leasePath(leaseName);
   }
 
   /**

@@ -88,7 +88,7 @@ public final class DiskLeases implements AutoCloseable {
     this.world = world;
     this.memory = new OldMemory(manager, world.clock());
     this.log = log;
-    this.keeper = new LockspaceKeeper(manager, world, config, log);
+    this.keeper = new LockspaceKeeper(manager, world, config, config.first(), log);
     this.planner = new Planner(config, new LeaseNaming(config.leaseIdentity()));
     this.holders = new GuestHolders(manager, world, new LossProgram(config), log);
   }

@@ -2,6 +2,7 @@
 package dev.leasehold.libvirt.disklease;
 
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.linux.io.LeaseFile;
 import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
@@ -35,12 +36,14 @@ final class LockspaceFile {
   private static final Duration UNLIMITED = Duration.ofDays(365);
 
   private final LeaseholdConfig config;
+  private final Place place;
   private final Storage storage;
 
   /** A read that hangs cannot be ended: as long as it does, no other is begun. */
   private final TimedCalls reads = new TimedCalls(Duration.ofSeconds(10), 1);
 
-  LockspaceFile(LeaseholdConfig config, Storage storage) {
+  LockspaceFile(LeaseholdConfig config, Place place, Storage storage) {
+    this.place = place;
     this.config = config;
     this.storage = storage;
   }
@@ -52,7 +55,7 @@ final class LockspaceFile {
   void requireAnswer() throws LeaseFailure {
     boolean answered;
     try {
-      answered = reads.get(config.lockspacePath(), this::answers);
+      answered = reads.get(place.lockspacePath(), this::answers);
     } catch (LeaseFailure e) {
       if (e.kind() != LeaseFailure.Kind.HANGS) {
         throw e;
@@ -64,13 +67,13 @@ final class LockspaceFile {
           LeaseFailure.Kind.HANGS,
           ("the storage of the lease directory %s does not answer; look at that storage: until it"
                   + " answers no guest can be started on this host")
-              .formatted(config.diskLeaseDir()));
+              .formatted(place.path()));
     }
   }
 
   /** Whatever else is wrong, whoever uses it next says it. */
   private boolean answers() {
-    try (BlockStore store = storage.openReadOnly(config.lockspacePath(), UNLIMITED);
+    try (BlockStore store = storage.openReadOnly(place.lockspacePath(), UNLIMITED);
         Block head = store.block(SECTOR)) {
       return !(store.read(0, head, UNLIMITED) instanceof Outcome.Unknown);
     } catch (StorageException e) {
@@ -80,7 +83,7 @@ final class LockspaceFile {
 
   /** Whether it is there; then it has the owner that it should have. */
   boolean isReady() throws LeaseFailure {
-    Path file = Path.of(config.lockspacePath());
+    Path file = Path.of(place.lockspacePath());
     boolean isThere = Files.exists(file);
     if (isThere) {
       adjust(file);
@@ -90,7 +93,7 @@ final class LockspaceFile {
 
   /** Makes it. */
   void make() throws LeaseFailure {
-    String directory = config.diskLeaseDir();
+    String directory = place.path();
     if (!Files.isDirectory(Path.of(directory))) {
       throw LeaseFailure.unavailable(
           ("the lease directory %s does not exist or is no directory; mount the shared storage"

@@ -16,6 +16,7 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Predecessor;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
@@ -32,7 +33,6 @@ import java.util.Optional;
  * needs it waits for it here. Thread-safe.
  */
 final class LockspaceKeeper implements AutoCloseable {
-  static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
 
   /** While joined, how often it is looked whether it still is; losses are told at once. */
   private static final Duration LOOK = Duration.ofSeconds(5);
@@ -50,6 +50,8 @@ final class LockspaceKeeper implements AutoCloseable {
 
   private final LeaseManager manager;
   private final LeaseholdConfig config;
+  private final Place place;
+  private final Name name;
   private final LockspaceFile file;
   private final TimedCalls looks = new TimedCalls(LOOK_AT_FILE);
   private final TimedCalls files = new TimedCalls(PROVIDE);
@@ -80,11 +82,14 @@ final class LockspaceKeeper implements AutoCloseable {
   /** What is remembered of the lockspace. */
   private record Cluster(LockspaceIdentity identity, List<String> hosts) {}
 
-  LockspaceKeeper(LeaseManager manager, DiskLeases.World world, LeaseholdConfig config, Log log) {
+  LockspaceKeeper(
+      LeaseManager manager, DiskLeases.World world, LeaseholdConfig config, Place place, Log log) {
     this.manager = manager;
     this.config = config;
-    this.file = new LockspaceFile(config, world.storage());
-    this.directory = new KnownDirectory(world.stateDirectory(), config.diskLeaseDir());
+    this.place = place;
+    this.name = Name.of(place.lockspace());
+    this.file = new LockspaceFile(config, place, world.storage());
+    this.directory = new KnownDirectory(world.stateDirectory(), place.path());
     this.tasks = world.tasks();
     this.clock = world.clock();
     this.change =
@@ -131,7 +136,7 @@ final class LockspaceKeeper implements AutoCloseable {
       } catch (RuntimeException e) {
         // A fault of ours must not keep this host out until somebody restarts the daemon.
         String words = " cannot be joined: internal error " + e;
-        failed(new Obstacle("the lockspace " + config.lockspacePath() + words, false));
+        failed(new Obstacle("the lockspace " + place.lockspacePath() + words, false));
       }
       wanted.await(seen, pause);
       pause = Duration.ofMillis(Math.min(2 * pause.toMillis(), LONGEST_PAUSE.toMillis()));
@@ -145,7 +150,7 @@ final class LockspaceKeeper implements AutoCloseable {
    */
   private boolean join() throws LeaseFailure {
     Optional<LockspaceView> known = known();
-    if (known.isPresent() && !known.get().spec().path().equals(config.lockspacePath())) {
+    if (known.isPresent() && !known.get().spec().path().equals(place.lockspacePath())) {
       if (known.get().state() == LockspaceState.REMOVING) {
         throw LeaseFailure.unavailable(
             ("this host is still leaving %s: what it wrote there may still arrive; if that storage"
@@ -159,7 +164,7 @@ final class LockspaceKeeper implements AutoCloseable {
           ("lockspace %s is joined at %s, the configuration has it at %s: this host changes over"
                   + " when all guests that have leases there have ended; start them on no host"
                   + " that has changed over before, since it does not see these leases")
-              .formatted(LOCKSPACE, known.get().spec().path(), config.lockspacePath()));
+              .formatted(name, known.get().spec().path(), place.lockspacePath()));
     }
     if (known.isPresent()) {
       return awaitOther(known.get());
@@ -202,7 +207,7 @@ final class LockspaceKeeper implements AutoCloseable {
     file.requireAnswer();
     boolean isThere =
         looks.get(
-            "the lockspace " + config.lockspacePath(),
+            "the lockspace " + place.lockspacePath(),
             () -> {
               directory.requireShared();
               boolean ready = file.isReady();
@@ -215,7 +220,7 @@ final class LockspaceKeeper implements AutoCloseable {
             });
     if (!isThere) {
       files.get(
-          config.lockspacePath(),
+          place.lockspacePath(),
           () -> {
             file.make();
             return true;
@@ -224,7 +229,7 @@ final class LockspaceKeeper implements AutoCloseable {
     change.require(directory); // last: what is wrong with the new one is said first
     boolean _ =
         looks.get(
-            config.diskLeaseDir(),
+            place.path(),
             () -> {
               directory.requireNotLeft();
               return true;
@@ -237,7 +242,7 @@ final class LockspaceKeeper implements AutoCloseable {
     try {
       return manager
           .lockspaces()
-          .readLockspace(config.lockspacePath(), 0, 0, Optional.of(LOCKSPACE))
+          .readLockspace(place.lockspacePath(), 0, 0, Optional.of(name))
           .identity();
     } catch (LeaseException e) {
       throw refused(e);
@@ -247,9 +252,9 @@ final class LockspaceKeeper implements AutoCloseable {
   /** One that sanlock made has none. The next renewal shows which it has now. */
   private void identify() {
     try {
-      manager.lockspaces().identify(LOCKSPACE);
+      manager.lockspaces().identify(name);
     } catch (LeaseException e) {
-      log.info(config.lockspacePath() + " has no identity yet: " + e.getMessage());
+      log.info(place.lockspacePath() + " has no identity yet: " + e.getMessage());
     }
   }
 
@@ -266,12 +271,12 @@ final class LockspaceKeeper implements AutoCloseable {
     try {
       List<String> hosts =
           HostNames.ofHosts(
-              manager.lockspaces().hostStatus(LOCKSPACE).stream().map(HostView::ownerName));
+              manager.lockspaces().hostStatus(name).stream().map(HostView::ownerName));
       Optional<Cluster> found = view.identity().map(identity -> new Cluster(identity, hosts));
       if (found.isPresent() && (!found.equals(remembered) || unwritten.isPresent())) {
         Optional<String> fault =
             looks.get(
-                config.diskLeaseDir(),
+                place.path(),
                 () ->
                     rememberMember(view)
                         .or(() -> directory.rememberIdentity(found.get().identity(), hosts)));
@@ -282,11 +287,11 @@ final class LockspaceKeeper implements AutoCloseable {
                     log.warn(
                         ("%s; without it this host does not notice if another directory is at %s"
                                 + " after its next boot")
-                            .formatted(why, config.diskLeaseDir())));
+                            .formatted(why, place.path())));
         unwritten = fault;
         if (remembered.isEmpty()) {
           looks
-              .get(config.diskLeaseDir(), directory::withoutSharingBit)
+              .get(place.path(), directory::withoutSharingBit)
               .ifPresent(words -> log.info(words + "; " + KnownDirectory.SET_SHARING_BIT));
         }
         remembered = found;
@@ -320,12 +325,11 @@ final class LockspaceKeeper implements AutoCloseable {
     JoinOptions options = predecessor().map(usual::withPredecessor).orElse(usual);
     if (config.hostId().isPresent()) {
       LockspaceSpec spec =
-          LockspaceSpec.of(
-              LeaseholdConfig.LOCKSPACE, config.hostId().getAsInt(), config.lockspacePath());
+          LockspaceSpec.of(place.lockspace(), config.hostId().getAsInt(), place.lockspacePath());
       return manager.lockspaces().addLockspace(spec, options);
     }
     AutoHostId choice = AutoHostId.ANY.preferring(directory.hostId());
-    return manager.lockspaces().addLockspace(LOCKSPACE, config.lockspacePath(), 0, choice, options);
+    return manager.lockspaces().addLockspace(name, place.lockspacePath(), 0, choice, options);
   }
 
   /**
@@ -340,7 +344,7 @@ final class LockspaceKeeper implements AutoCloseable {
 
   private synchronized LeaseFailure refused(LeaseException e) {
     refused = true;
-    return Refusals.unavailable("the lockspace " + config.lockspacePath() + " cannot be joined", e);
+    return Refusals.unavailable("the lockspace " + place.lockspacePath() + " cannot be joined", e);
   }
 
   /** Joined, or being joined or left, by a client of the sanlock socket. */
@@ -357,13 +361,13 @@ final class LockspaceKeeper implements AutoCloseable {
     throw new LeaseFailure(
         hangs ? LeaseFailure.Kind.HANGS : LeaseFailure.Kind.UNAVAILABLE,
         "this host has lost its lease in "
-            + config.lockspacePath()
+            + place.lockspacePath()
             + "; it is joined again as soon as every guest that held leases there is gone");
   }
 
   private Optional<LockspaceView> known() {
     return manager.lockspaces().all().stream()
-        .filter(view -> view.spec().name().sameName(LOCKSPACE))
+        .filter(view -> view.spec().name().sameName(name))
         .findFirst();
   }
 
@@ -371,8 +375,8 @@ final class LockspaceKeeper implements AutoCloseable {
   private Optional<LockspaceView> joined() {
     return manager
         .lockspaces()
-        .find(LOCKSPACE)
-        .filter(view -> !view.dead() && view.spec().path().equals(config.lockspacePath()));
+        .find(name)
+        .filter(view -> !view.dead() && view.spec().path().equals(place.lockspacePath()));
   }
 
   boolean isJoined() {
@@ -380,7 +384,7 @@ final class LockspaceKeeper implements AutoCloseable {
   }
 
   private boolean isLost() {
-    return manager.lockspaces().find(LOCKSPACE).filter(LockspaceView::dead).isPresent();
+    return manager.lockspaces().find(name).filter(LockspaceView::dead).isPresent();
   }
 
   private void failed(Obstacle what) {
@@ -394,7 +398,7 @@ final class LockspaceKeeper implements AutoCloseable {
     changed.raise();
     // That its leases are lost was told already; it joins when the guests that had them are gone.
     if (news && !closed && !isLost()) {
-      log.cannotJoin(LOCKSPACE, what.words());
+      log.cannotJoin(name, what.words());
     }
   }
 
@@ -464,7 +468,7 @@ final class LockspaceKeeper implements AutoCloseable {
         throw LeaseFailure.unavailable(
             ("the lockspace %s is still being joined after %s s (a host id that was not given back"
                     + " is waited for); try again later")
-                .formatted(config.lockspacePath(), limit.toSeconds()));
+                .formatted(place.lockspacePath(), limit.toSeconds()));
       }
       changed.await(seen, left.compareTo(LOOK) < 0 ? left : LOOK);
     }
@@ -503,7 +507,7 @@ final class LockspaceKeeper implements AutoCloseable {
     if (refusal.isEmpty()) {
       return true;
     }
-    log.info("the lockspace " + config.lockspacePath() + " is kept: " + refusal.get().detail());
+    log.info("the lockspace " + place.lockspacePath() + " is kept: " + refusal.get().detail());
     retired = false;
     wanted.raise();
     return false;
@@ -525,8 +529,7 @@ final class LockspaceKeeper implements AutoCloseable {
   private boolean hasHolders() {
     return manager.state().resources().leases().stream()
         .anyMatch(
-            lease ->
-                lease.where().id().lockspace().sameName(LOCKSPACE) && !lease.holders().isEmpty());
+            lease -> lease.where().id().lockspace().sameName(name) && !lease.holders().isEmpty());
   }
 
   @Override
@@ -542,7 +545,7 @@ final class LockspaceKeeper implements AutoCloseable {
     /** Should the host end before it has joined, its record is known at the next boot, too. */
     @Override
     public void joining(LockspaceSpec lockspace, Member member) {
-      if (lockspace.path().equals(config.lockspacePath())) {
+      if (lockspace.path().equals(place.lockspacePath())) {
         Optional<String> _ =
             directory.rememberMember(
                 member.hostId(), member.generation(), manager.config().hostName(), "");
@@ -552,14 +555,14 @@ final class LockspaceKeeper implements AutoCloseable {
     /** Through whichever door: it is not about to join any more, and guests may have leases. */
     @Override
     public void joined(LockspaceView lockspace) {
-      if (lockspace.spec().path().equals(config.lockspacePath())) {
+      if (lockspace.spec().path().equals(place.lockspacePath())) {
         Optional<String> _ = rememberMember(lockspace);
       }
     }
 
     @Override
     public void lost(Name lockspace, LossReason reason, String words) {
-      if (lockspace.sameName(LOCKSPACE)) {
+      if (lockspace.sameName(name)) {
         beginAnew();
         wanted.raise();
       }
@@ -567,7 +570,7 @@ final class LockspaceKeeper implements AutoCloseable {
 
     @Override
     public void gone(Name lockspace) {
-      if (lockspace.sameName(LOCKSPACE)) {
+      if (lockspace.sameName(name)) {
         wanted.raise();
       }
     }

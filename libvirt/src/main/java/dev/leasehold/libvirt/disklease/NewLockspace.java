@@ -2,6 +2,7 @@
 package dev.leasehold.libvirt.disklease;
 
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.ondisk.AreaImage;
 import dev.leasehold.ondisk.AreaImages;
@@ -46,15 +47,26 @@ public record NewLockspace(Storage storage, String directory) {
    */
   public void make(int ioTimeout, Function<AreaImage, NewFile> file)
       throws LeaseFailure, StorageException, IOException {
+    make(Place.first(directory), UUID.randomUUID(), ioTimeout, file);
+  }
+
+  /** The same of a further place, which has a name of its own. */
+  void makeFurther(int ioTimeout, Function<AreaImage, NewFile> file)
+      throws LeaseFailure, StorageException, IOException {
+    UUID id = UUID.randomUUID();
+    make(Place.further(directory, id), id, ioTimeout, file);
+  }
+
+  private void make(Place place, UUID id, int ioTimeout, Function<AreaImage, NewFile> file)
+      throws LeaseFailure, StorageException, IOException {
     requireNoLeases();
     int unit = ioUnit();
     // 512-byte sectors as C hosts have them for files, unless the storage cannot write so little.
     Geometry geometry = unit == LARGE_SECTOR ? Geometry.SECTOR_4K_8M : Geometry.SECTOR_512;
-    LockspaceIdentity identity =
-        new LockspaceIdentity(UUID.randomUUID(), Instant.now().getEpochSecond());
+    LockspaceIdentity identity = new LockspaceIdentity(id, Instant.now().getEpochSecond());
     AreaImage image =
-        AreaImages.lockspace(Name.of(LeaseholdConfig.LOCKSPACE), geometry, ioTimeout, identity);
-    String path = directory + "/" + LeaseholdConfig.LOCKSPACE;
+        AreaImages.lockspace(Name.of(place.lockspace()), geometry, ioTimeout, identity);
+    String path = place.lockspacePath();
     switch (storage.publish(path, file.apply(image), TIMEOUT)) {
       case Publication.Created created -> created.store().close();
       case Publication.NameTaken _ -> {

@@ -58,7 +58,8 @@ class ConfigFilesTest {
                 Optional.empty(),
                 Optional.empty(),
                 List.of(),
-                new RestartPolicy(RestartPolicy.Which.NONE, List.of(), 1024)));
+                new RestartPolicy(RestartPolicy.Which.NONE, List.of(), 1024),
+                List.of()));
   }
 
   @Test
@@ -119,7 +120,8 @@ class ConfigFilesTest {
                 Optional.of("mail \"$LEASEHOLD_TEXT\""),
                 Optional.of("[::1]:9600"),
                 List.of("kvm1", "kvm1.example"),
-                new RestartPolicy(RestartPolicy.Which.AUTOSTART, List.of("dns", "db*"), 0)));
+                new RestartPolicy(RestartPolicy.Which.AUTOSTART, List.of("dns", "db*"), 0),
+                List.of()));
     assertThat(config.fileMode()).isEqualTo(0660);
     assertThat(config("").fileMode()).isEqualTo(0600);
   }

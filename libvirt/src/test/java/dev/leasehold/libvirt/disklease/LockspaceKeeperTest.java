@@ -91,7 +91,8 @@ class LockspaceKeeperTest {
     Files.createLink(leases.resolve(LeaseholdConfig.LOCKSPACE), secret);
     LeaseholdConfig config = config("disk_lease_dir = \"" + leases + "\"\ngroup = \"+65534\"\n");
     Map<String, Object> before = Files.readAttributes(secret, "unix:uid,gid,mode");
-    assertThatThrownBy(() -> new LockspaceFile(config, new LinuxStorage()).isReady())
+    assertThatThrownBy(
+            () -> new LockspaceFile(config, config.first(), new LinuxStorage()).isReady())
         .isInstanceOf(LeaseFailure.class)
         .hasMessageContaining("cannot be given to another user or group");
     assertThat(Files.readAttributes(secret, "unix:uid,gid,mode")).isEqualTo(before);
@@ -145,6 +146,7 @@ class LockspaceKeeperTest {
                 Map.of("lockspaces", () -> lockspaces, "removeListener", () -> null)),
             world(new VirtualTasks(new LinuxClock(), (_, _) -> {})),
             config("io_timeout = 10\n"),
+            config("").first(),
             (_, _) -> {});
     try (keeper) {
       return Duration.between(Instant.now(), keeper.joinedBy().orElseThrow()).toSeconds();
@@ -164,7 +166,8 @@ class LockspaceKeeperTest {
     VirtualTasks tasks =
         new VirtualTasks(new LinuxClock(), (task, failure) -> log.add(task + " ended: " + failure));
     try (LockspaceKeeper keeper =
-        new LockspaceKeeper(faulty(), world(tasks), config, (_, line) -> log.add(line))) {
+        new LockspaceKeeper(
+            faulty(), world(tasks), config, config.first(), (_, line) -> log.add(line))) {
       keeper.start();
       assertThat(attempts.await(2, TimeUnit.MINUTES)).as("%s", log).isTrue();
     }
@@ -200,7 +203,8 @@ class LockspaceKeeperTest {
     VirtualTasks tasks = new VirtualTasks(new LinuxClock(), (_, _) -> {});
     KnownDirectory known = new KnownDirectory(directory.resolve("state"), config.diskLeaseDir());
     try (LockspaceKeeper keeper =
-        new LockspaceKeeper((LeaseManager) manager, world(tasks), config, (_, _) -> {})) {
+        new LockspaceKeeper(
+            (LeaseManager) manager, world(tasks), config, config.first(), (_, _) -> {})) {
       keeper.start();
       LockspaceView joined = joining(config.lockspacePath(), 10);
       listeners.getFirst().joining(joined.spec(), new Member(3, 0));

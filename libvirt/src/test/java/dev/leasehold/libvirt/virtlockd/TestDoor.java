@@ -125,7 +125,8 @@ final class TestDoor implements AutoCloseable {
         Optional.empty(),
         Optional.empty(),
         List.of(),
-        RestartPolicy.USUAL);
+        RestartPolicy.USUAL,
+        List.of());
   }
 
   /** A process that stands for a guest's; it is gone with the door. */

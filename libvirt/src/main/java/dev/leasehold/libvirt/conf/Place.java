@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.conf;
+
+import java.util.UUID;
+import java.util.regex.Pattern;
+
+/**
+ * Where leases of disks lie, with the lockspace that they belong to (docs/places.md).
+ *
+ * @param path absolute
+ * @param lockspace its name. The first place has that of libvirt's plugin; each further one is
+ *     called after its identity, so nothing else can be taken for it
+ */
+public record Place(String path, String lockspace) {
+  private static final String FURTHER = "__LEASEHOLD__";
+  private static final Pattern FURTHER_NAME = Pattern.compile(FURTHER + "[0-9a-f]{32}");
+
+  /** The first place of a cluster, or its only one. */
+  public static Place first(String path) {
+    return new Place(path, LeaseholdConfig.LOCKSPACE);
+  }
+
+  /** A further place whose lockspace has this identity. */
+  public static Place further(String path, UUID identity) {
+    return new Place(path, FURTHER + identity.toString().replace("-", ""));
+  }
+
+  /** Whether a lockspace of this name is that of a further place. */
+  public static boolean isFurther(String lockspace) {
+    return FURTHER_NAME.matcher(lockspace).matches();
+  }
+
+  /** Whether a lockspace of this name is that of any place. */
+  public static boolean isOfDisks(String lockspace) {
+    return lockspace.equals(LeaseholdConfig.LOCKSPACE) || isFurther(lockspace);
+  }
+
+  /** Whether hosts with libvirt's plugin can share it. */
+  public boolean isFirst() {
+    return lockspace.equals(LeaseholdConfig.LOCKSPACE);
+  }
+
+  /** Path of the lockspace: its file has one name in all places. */
+  public String lockspacePath() {
+    return leasePath(LeaseholdConfig.LOCKSPACE);
+  }
+
+  /** Path of a lease by its name. */
+  public String leasePath(String leaseName) {
+    return path + "/" + leaseName;
+  }
+}
