@@ -9,9 +9,9 @@ import dev.leasehold.lease.Pause;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.NoWatchdog;
-import dev.leasehold.linux.io.LinuxStorage;
 import dev.leasehold.linux.process.LinuxProcesses;
 import dev.leasehold.storage.Reason;
+import dev.leasehold.storage.Storage;
 
 /** The real world, as all commands of this process share it. */
 public final class HostPorts {
@@ -20,7 +20,7 @@ public final class HostPorts {
   private static final LinuxPorts PORTS = new LinuxPorts(HostPorts::report);
 
   /** Files and devices. */
-  public static LinuxStorage storage() {
+  public static Storage storage() {
     return PORTS.storage();
   }
 

@@ -7,8 +7,10 @@ import dev.leasehold.engine.lockspace.LockspaceManager;
 import dev.leasehold.engine.lockspace.LockspaceTable;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.HolderCommands;
+import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.engine.rindex.IndexManager;
 import dev.leasehold.engine.rindex.ResourceIndexes;
+import dev.leasehold.engine.spi.MemberLockspace;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
@@ -29,8 +31,8 @@ public final class Engine implements LeaseManager {
     this.config = config;
     this.listeners = new ListenerHub(ports.tasks());
     this.table = new LockspaceTable(ports.tasks(), config.hostName());
-    this.leases = new HolderCommands(ports, config, table, listeners, journal);
-    this.indexes = new IndexManager(ports, config, table, leases::record);
+    this.indexes = new IndexManager(ports, config, table, this::record);
+    this.leases = new HolderCommands(ports, config, table, listeners, journal, indexes);
     this.lockspaces =
         new LockspaceManager(
             ports,
@@ -38,6 +40,10 @@ public final class Engine implements LeaseManager {
             listeners,
             table,
             leases.supervision(indexes::inUse, indexes::writesInFlight));
+  }
+
+  private Runnable record(ResourceLocation where, MemberLockspace member) throws LeaseException {
+    return leases.record(where, member);
   }
 
   /**

@@ -7,8 +7,11 @@ import dev.leasehold.engine.EnginePorts;
 import dev.leasehold.engine.LeaseJournal;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.lease.DeviceStorage;
+import dev.leasehold.linux.io.IoCounts;
 import dev.leasehold.linux.io.LinuxStorage;
 import dev.leasehold.linux.process.LinuxProcesses;
+import dev.leasehold.storage.Storage;
 import java.util.SplittableRandom;
 import java.util.function.BiConsumer;
 
@@ -17,20 +20,30 @@ import java.util.function.BiConsumer;
  * Thread-safe.
  *
  * @param storage files and devices
+ * @param counts what was read and written there
  * @param tasks virtual threads
  */
 public record LinuxPorts(
-    LinuxStorage storage, LinuxClock clock, VirtualTasks tasks, LinuxProcesses processes) {
+    Storage storage,
+    IoCounts counts,
+    LinuxClock clock,
+    VirtualTasks tasks,
+    LinuxProcesses processes) {
 
   /**
    * @param failures told the names of tasks that ended by an exception, and the exception
    */
   public LinuxPorts(BiConsumer<String, Throwable> failures) {
-    this(new VirtualTasks(new LinuxClock(), failures));
+    this(new LinuxStorage(), new VirtualTasks(new LinuxClock(), failures));
   }
 
-  private LinuxPorts(VirtualTasks tasks) {
-    this(new LinuxStorage(), new LinuxClock(), tasks, new LinuxProcesses(tasks));
+  private LinuxPorts(LinuxStorage files, VirtualTasks tasks) {
+    this(
+        new DeviceStorage(files),
+        files.counts(),
+        new LinuxClock(),
+        tasks,
+        new LinuxProcesses(tasks));
   }
 
   /** Starts an engine on these ports. */

@@ -14,6 +14,7 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.libvirt.cleanup.RunningGuest;
 import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.libvirt.disklease.NewLockspace;
 import dev.leasehold.linux.process.InheritedLock;
@@ -54,6 +55,13 @@ record RunSession(RunOptions options, Terminal terminal) {
       }
     }
     boolean _ = isNew(); // what is wrong with the directory is said before anybody is waited for
+    if (LeaseDevices.is(directory.path())) {
+      throw new Failure(
+          ExitCode.USAGE,
+          directory.shown()
+              + " is a device, where only the guests of libvirt get leases\nName a directory with"
+              + " --lease-dir; that does not keep those guests off the disks.");
+    }
     String path = LocalRuns.realPath(directory);
     RunRecord own = RunRecord.of(path, options.ioTimeout(), options.commandLine(), disks);
     try (RunEntry entry = holders.enter(own)) {

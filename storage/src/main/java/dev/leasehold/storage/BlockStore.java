@@ -37,6 +37,11 @@ public interface BlockStore extends AutoCloseable {
     return "";
   }
 
+  /** Where it begins in its file or device, in bytes: 0, unless it is one area of a device. */
+  default long origin() {
+    return 0;
+  }
+
   /**
    * Borrows zeroed, aligned memory for transfers on this store.
    *

@@ -26,6 +26,7 @@ import dev.leasehold.libvirt.cleanup.CleanupReport;
 import dev.leasehold.libvirt.cleanup.EngineClaim;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.run.WatchdogFire;
@@ -105,6 +106,14 @@ final class CleanupRun {
         daemon
             .here()
             .filter(space -> space.health() != Health.LEAVING && space.health() != Health.LOST);
+    if (joined.isEmpty() && LeaseDevices.is(directory.path())) {
+      // A late write to the index could lose the leases of others; a daemon has a watchdog for it.
+      throw new Failure(
+          ExitCode.JOIN_FAILED,
+          "nothing was removed: on a device that takes a daemon that has joined "
+              + directory.shown()
+              + "\nRun this on a host where \"leasehold status\" says that it has.");
+    }
     if (joined.isEmpty()) {
       removeAlone(progress);
       return;

@@ -30,12 +30,17 @@ import dev.leasehold.libvirt.check.Surroundings;
 import dev.leasehold.libvirt.cleanup.RunningGuest;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.DirectoryChange;
 import dev.leasehold.libvirt.disklease.KnownDirectory;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.linux.ConfiguredMounts;
 import dev.leasehold.linux.HostName;
+import dev.leasehold.linux.Target;
 import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LockspaceIdentity;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -43,11 +48,13 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 
 /**
  * {@code leasehold setup}: everything that a host with libvirt needs so that each guest has a lease
@@ -96,6 +103,8 @@ public final class SetupCommand implements Command {
             "Run it as root on every host, with the directory that all of them share. It says what"
                 + " it will change, asks once, and does it: where the leases are, whom libvirt"
                 + " asks for them, who answers, and the start at boot. Guests run on.",
+            "In place of a directory it takes a block device that all hosts see. One that is all"
+                + " zero is formatted; one that holds anything else than leases is refused.",
             "What is right already stays, so a second time changes nothing. --remove puts back"
                 + " what was there before.",
             "The exit code is that of \"leasehold status\" at the end: 0 if guests are protected."
@@ -136,12 +145,22 @@ public final class SetupCommand implements Command {
           Surroundings.here(
               StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> 0);
       requireDriver(host, config, directory);
-      requireGood(host, config, directory, CheckCommand.accepted(arguments), terminal);
+      List<Step> making;
+      if (Place.isBelowDev(leases.path()) || isBlockDevice(directory)) {
+        making = format(config, leases, terminal);
+      } else {
+        requireGood(host, config, directory, CheckCommand.accepted(arguments), terminal);
+        making =
+            Files.isDirectory(directory)
+                ? List.of()
+                : List.of(new Step("make " + directory, () -> must("mkdir", leases.path())));
+      }
       requireNobodyElsewhere(leases);
       requireTogether(config, directory, terminal);
       terminal.print(hosts(leases));
       guests = withoutLeases(leases);
-      steps = forth(host, leases);
+      steps = new ArrayList<>(making);
+      steps.addAll(forth(host, leases));
     }
     if (!steps.isEmpty() || !guests.isEmpty()) {
       terminal.print("To be changed on this host:\n");
@@ -237,6 +256,65 @@ public final class SetupCommand implements Command {
     terminal.endProgress();
   }
 
+  private static boolean isBlockDevice(Path path) {
+    try {
+      return Target.of(path) instanceof Target.Block;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** The step that makes a lease device, unless it is one. Nothing else ever does. */
+  private static List<Step> format(LeaseholdConfig config, LeaseDirectory leases, Terminal terminal)
+      throws Failure {
+    String path = leases.path();
+    Optional<String> obstacle = LeaseDevices.missing(path);
+    if (obstacle.isEmpty() && config.restarts().isOn()) {
+      obstacle =
+          Optional.of(
+              "restart_guests keeps its records in a directory, and %s is a device; remove that key from %s"
+                  .formatted(path, DIRECTORY.file()));
+    }
+    if (obstacle.isEmpty() && MANAGER.value().equals(Optional.of(SANLOCK))) {
+      obstacle =
+          Optional.of(
+              ("libvirt's sanlock plugin needs a directory, and %s is a device; end all guests, set"
+                      + " lock_manager = \"lockd\" in %s, and run this again")
+                  .formatted(path, MANAGER.file()));
+    }
+    if (obstacle.isPresent()) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, obstacle.get());
+    }
+    LeaseDevices device = new LeaseDevices(HostPorts.storage(), path);
+    Name lockspace = Name.of(leases.lockspace());
+    Timing timing = new Timing(config.ioTimeout(), config.watchdogFireTimeout());
+    try {
+      if (device.layout().isPresent()) {
+        return List.of();
+      }
+      String words =
+          "%s is formatted for %s leases, if all of it is found to be zero"
+              .formatted(path, device.plan(lockspace, timing, HostPorts.clock()).slots());
+      return List.of(new Step(words, () -> format(device, lockspace, timing, terminal)));
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+  }
+
+  private static void format(LeaseDevices device, Name lockspace, Timing timing, Terminal terminal)
+      throws Failure {
+    try {
+      device.format(
+          lockspace,
+          new LockspaceIdentity(UUID.randomUUID(), Instant.now().getEpochSecond()),
+          timing,
+          HostPorts.clock(),
+          percent -> terminal.progress("reading " + device.path() + ": " + percent + " %"));
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+  }
+
   /** Without the right driver libvirt protects nothing, or starts no guest at all. */
   private static void requireDriver(Surroundings host, LeaseholdConfig config, Path directory)
       throws Failure {
@@ -297,7 +375,7 @@ public final class SetupCommand implements Command {
 
   private static String hosts(LeaseDirectory directory) throws Failure {
     List<String> names = List.of();
-    if (Files.exists(Path.of(directory.lockspacePath()))) {
+    if (hasLockspace(directory)) {
       try (LockspaceAreaReader reader = LockspaceAreaReader.open(directory, HostPorts.storage())) {
         names =
             HostNames.ofHosts(
@@ -311,6 +389,16 @@ public final class SetupCommand implements Command {
         : directory.path() + " has the leases of " + String.join(", ", names) + ".\n";
   }
 
+  private static boolean hasLockspace(LeaseDirectory directory) throws Failure {
+    try {
+      return LeaseDevices.is(directory.path())
+          ? new LeaseDevices(HostPorts.storage(), directory.path()).layout().isPresent()
+          : Files.exists(Path.of(directory.lockspacePath()));
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.IO_ERROR, e.words(), e);
+    }
+  }
+
   /** Whether libvirt asks anybody for leases. */
   private static boolean isAsked() throws Failure {
     return List.of(LOCKD, SANLOCK).contains(MANAGER.value().orElse(""));
@@ -319,9 +407,6 @@ public final class SetupCommand implements Command {
   private static List<Step> forth(Surroundings host, LeaseDirectory leases) throws Failure {
     String directory = leases.path();
     List<Step> steps = new ArrayList<>();
-    if (!Files.isDirectory(Path.of(directory))) {
-      steps.add(new Step("make " + directory, () -> must("mkdir", directory)));
-    }
     boolean moved = !DIRECTORY.value().equals(Optional.of(directory));
     if (moved) {
       steps.add(

@@ -17,6 +17,7 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.restart.GuestFiles;
 import dev.leasehold.libvirt.restart.GuestRecord;
 import dev.leasehold.libvirt.restart.GuestStore;
@@ -128,7 +129,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   }
 
   private static boolean hasLockspace(String directory) {
-    return Files.exists(Path.of(directory, LeaseDirectory.LOCKSPACE));
+    return Files.exists(Path.of(directory, LeaseDirectory.LOCKSPACE)) || LeaseDevices.is(directory);
   }
 
   /** Whether it cannot be the name of a guest. */

@@ -145,7 +145,7 @@ public final class WhyCommand implements Command {
       }
     }
     if (!view.directory().isDefault() && subject.needsNewLease(leases)) {
-      LeaseStorage.full(view.directory().path())
+      LeaseStorage.full(view.directory().path(), HostPorts.storage())
           .ifPresent(full -> reasons.add(StatusVerdict.critical(full.words(), full.remedy())));
     }
     view.host().daemon().said().stream()

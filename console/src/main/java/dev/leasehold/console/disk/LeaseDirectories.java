@@ -11,6 +11,8 @@ import dev.leasehold.console.args.UsageException;
 import dev.leasehold.libvirt.conf.ConfException;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LastStart;
+import dev.leasehold.libvirt.conf.Place;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.nio.file.Files;
@@ -146,6 +148,11 @@ public final class LeaseDirectories {
     try {
       return storage.list(directory.path(), TIMEOUT);
     } catch (StorageException e) {
+      if (Place.isBelowDev(directory.path()) && (e.errno() == ENOENT || e.errno() == ENOTDIR)) {
+        String words =
+            LeaseDevices.missing(directory.path()).orElse(String.valueOf(e.getMessage()));
+        throw new Failure(ExitCode.NO_INPUT, Printable.line(words), e);
+      }
       throw switch (e.errno()) {
         case ENOENT ->
             new Failure(

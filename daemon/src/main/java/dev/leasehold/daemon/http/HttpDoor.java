@@ -49,9 +49,7 @@ public final class HttpDoor implements Door {
     this.peers = peers;
     this.metrics =
         new Metrics(
-            daemon.context().ports().storage().counts(),
-            daemon.context().events(),
-            daemon.context().facts());
+            daemon.context().ports().counts(), daemon.context().events(), daemon.context().facts());
     this.neighbours = new Neighbours(daemon.manager(), daemon.lockspace());
     this.state = new Recent(() -> bytes(new StatusPage(daemon, neighbours, peers).text()));
     this.numbers = new Recent(this::metrics);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
@@ -14,8 +15,10 @@ import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.StorageException;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -48,6 +51,7 @@ final class Neighbours implements AutoCloseable {
   static final String DEAD = "dead";
 
   private static final String UNKNOWN = "unknown";
+  private static final Duration LISTING = Duration.ofSeconds(10);
   private static final Duration BETWEEN_FILES = Duration.ofMillis(50);
   private static final Duration BETWEEN_ROUNDS = Duration.ofSeconds(3);
   private static final Comparator<ResourceId> ORDER = Comparator.comparing(ResourceId::toString);
@@ -178,7 +182,20 @@ final class Neighbours implements AutoCloseable {
           .filter(LeaseName::is)
           .sorted()
           .toList();
+    } catch (NotDirectoryException e) {
+      return leasesOn(directory);
     } catch (IOException | java.io.UncheckedIOException e) {
+      return List.of();
+    }
+  }
+
+  private static List<String> leasesOn(Path device) {
+    try {
+      return HostPorts.storage().list(device.toString(), LISTING).stream()
+          .filter(LeaseName::is)
+          .sorted()
+          .toList();
+    } catch (StorageException e) {
       return List.of();
     }
   }

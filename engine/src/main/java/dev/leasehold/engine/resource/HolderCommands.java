@@ -15,6 +15,7 @@ import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.holder.PendingWrites;
 import dev.leasehold.engine.holder.Restrictions;
 import dev.leasehold.engine.holder.Stopper;
+import dev.leasehold.engine.spi.DeviceLeases;
 import dev.leasehold.engine.spi.EngineEvents;
 import dev.leasehold.engine.spi.HolderSupervision;
 import dev.leasehold.engine.spi.LockspaceDirectory;
@@ -59,20 +60,22 @@ public final class HolderCommands implements Leases {
    * @param directory the lockspaces that are joined
    * @param events the way to the listeners
    * @param journal told of leases before they may be held
+   * @param devices makes missing leases where there is no file system
    */
   public HolderCommands(
       EnginePorts ports,
       EngineConfig config,
       LockspaceDirectory directory,
       EngineEvents events,
-      LeaseJournal journal) {
+      LeaseJournal journal,
+      DeviceLeases devices) {
     ResourceTable table = new ResourceTable(ports.processes(), ports.tasks());
     CommandWaits waits = new CommandWaits(ports, table.holders());
     JournalWriter writer = new JournalWriter(journal, table, events);
     this.context = new EngineContext(ports, config, directory, events, table, waits, writer);
     this.stopper = new Stopper(context.holders(), ports.processes(), ports.clock());
     this.notes = new HolderNotes(context);
-    LeaseFiles files = new LeaseFiles(ports);
+    LeaseFiles files = new LeaseFiles(ports, devices);
     LeaseHolders holders = new LeaseHolders(context);
     this.lateWrites = new UnsettledLeases(context);
     this.releaser = new Releaser(context, files, lateWrites);

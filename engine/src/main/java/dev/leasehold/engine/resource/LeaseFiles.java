@@ -2,6 +2,7 @@
 package dev.leasehold.engine.resource;
 
 import dev.leasehold.engine.EnginePorts;
+import dev.leasehold.engine.spi.DeviceLeases;
 import dev.leasehold.engine.spi.MemberLockspace;
 import dev.leasehold.lease.AcquireException;
 import dev.leasehold.lease.BornHeld;
@@ -33,7 +34,7 @@ import java.util.function.BooleanSupplier;
  * name still leads to the file that is open, and says what is wrong with a file that holds no
  * usable lease. Never changes a file that exists. Thread-safe.
  */
-record LeaseFiles(EnginePorts ports) {
+record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
 
   private static final int MAX_DISKS = 4;
   private static final Duration POLL = Duration.ofMillis(250);
@@ -194,12 +195,38 @@ record LeaseFiles(EnginePorts ports) {
       throws LeaseException, FileChanging {
     resource.member().ensureNamed();
     try {
-      return new Opened(open(resource.where(), resource.member()), Optional.empty());
+      return existing(resource);
     } catch (LeaseException e) {
       if (e.code() != ErrorCode.ENOENT || request.create().isEmpty()) {
         throw e;
       }
       return make(resource, request, request.create().get(), wait);
+    }
+  }
+
+  private Opened existing(Resource resource) throws LeaseException, FileChanging {
+    try {
+      return new Opened(open(resource.where(), resource.member()), Optional.empty());
+    } catch (LeaseException e) {
+      if (e.code() == ErrorCode.EBUSY) {
+        throw new FileChanging(e); // a slot of a lease device that has just got another name
+      }
+      throw e;
+    }
+  }
+
+  /** Its directory is none, so it is a lease device. Nothing is born held there. */
+  private Opened makeOnDevice(Resource resource, Pause wait) throws LeaseException, FileChanging {
+    String path = resource.firstDisk().path();
+    String device = path.substring(0, path.lastIndexOf('/'));
+    devices.add(device, resource.id().resource(), resource.member(), wait);
+    try {
+      return existing(resource);
+    } catch (LeaseException e) {
+      if (e.code() == ErrorCode.ENOENT) {
+        throw new FileChanging(e); // a cleanup was quick
+      }
+      throw e;
     }
   }
 
@@ -232,6 +259,8 @@ record LeaseFiles(EnginePorts ports) {
       case Publication.NameTaken _ ->
           throw new FileChanging(
               ErrorCode.EAGAIN.fault(path + " is made and removed again and again by others"));
+      case Publication.Failed failed when failed.error().errno() == -ErrorCode.ENOTDIR.number() ->
+          makeOnDevice(resource, wait);
       case Publication.Failed failed -> throw failed.error().toLeaseException();
       case Publication.Unknown unknown -> {
         resource.mayAppear(new Expected(born, unknown.underWay()));
@@ -420,10 +449,14 @@ record LeaseFiles(EnginePorts ports) {
   static Unusable explain(Resource resource, OpenLease open, AcquireException e, boolean managed) {
     String path = resource.firstDisk().path();
     String remedy =
-        managed
+        managed && open.origin() == 0
             ? "; if no host uses the lease, remove the file, and it is made anew"
             : "; initialise the lease if no host uses it";
     Unusable asItIs = new Unusable(e, false);
+    if (e.code() == ErrorCode.LEADER_RESOURCE && open.origin() != 0) {
+      return Unusable.changing(
+          e.code(), path + " was removed, and its area given to another lease; try again");
+    }
     return switch (e.code()) {
       case EMSGSIZE ->
           Unusable.changing(e.code(), path + " is empty or too short for a lease" + remedy);

@@ -30,6 +30,11 @@ record OpenLease(PaxosLease lease, List<LeaseDisk> disks) {
     return new LeaseArea(first.store(), first.offset(), geometry);
   }
 
+  /** Where its first store begins; it tells the slots of a lease device apart. */
+  long origin() {
+    return disks.getFirst().store().origin();
+  }
+
   void close() {
     disks.forEach(disk -> disk.store().close());
   }

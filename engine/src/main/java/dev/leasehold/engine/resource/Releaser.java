@@ -285,6 +285,11 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
     }
     try {
       OpenLease fresh = files.open(resource.where(), resource.member());
+      if (fresh.origin() != old.get().origin()) {
+        // Made anew in another slot of its device, whose ballots are none of this release's.
+        fresh.close();
+        return pending;
+      }
       resource.reopened(fresh);
       old.get().close();
       return fresh.lease().goOnWith(pending);

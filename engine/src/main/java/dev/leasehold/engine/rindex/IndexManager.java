@@ -5,9 +5,14 @@ import dev.leasehold.engine.AreaCheck;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EnginePorts;
 import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.engine.spi.DeviceLeases;
 import dev.leasehold.engine.spi.LockspaceDirectory;
 import dev.leasehold.engine.spi.MemberLockspace;
+import dev.leasehold.lease.LeaseDevice;
+import dev.leasehold.lease.Pause;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.lease.ValidityCheck;
+import dev.leasehold.ondisk.DeviceLayout;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
@@ -21,8 +26,11 @@ import java.util.Optional;
 /**
  * Resource indexes on the ports of an engine: opens, guards and ends each operation. Thread-safe.
  */
-public final class IndexManager implements ResourceIndexes {
+public final class IndexManager implements ResourceIndexes, DeviceLeases {
   private static final Duration LONG = Duration.ofHours(1);
+
+  /** Between two tries for the guard of a lease device, at the most. */
+  private static final int LONGEST_PAUSE_MILLIS = 200;
 
   private final EnginePorts ports;
   private final EngineConfig config;
@@ -67,6 +75,44 @@ public final class IndexManager implements ResourceIndexes {
         member(place, false),
         file -> offset[0] = work.create(file, resource.withoutResidue(), numHosts));
     return offset[0];
+  }
+
+  @Override
+  public void add(String device, Name lease, MemberLockspace member, Pause wait)
+      throws LeaseException {
+    if (member.hostId() > DeviceLayout.HOSTS) {
+      throw ErrorCode.LEADER_NUMHOSTS.fault(
+          "%s has room for host ids 1 to %s, and this host has id %s; give it a lower one"
+              .formatted(device, DeviceLayout.HOSTS, member.hostId()));
+    }
+    IndexPlace place = new IndexPlace(member.name(), device, DeviceLayout.indexOffset(0));
+    Timing timing = member.timing();
+    long end = ports.clock().bootNanos() + timing.hostDead(0).plus(timing.renewalFail()).toNanos();
+    for (int most = 4; ; most = Math.min(2 * most, LONGEST_PAUSE_MILLIS)) {
+      try {
+        runLeased(
+            place,
+            Optional.of(member),
+            file -> LeaseDevice.required(file.store(), file.timeout()).add(lease, file.validity()));
+        return;
+      } catch (LeaseException e) {
+        if (!e.code().isInUse()) {
+          throw e;
+        }
+        if (ports.clock().bootNanos() >= end || !wait.sleep(pause(most))) {
+          // Not its own code: that would say that the disk is in use.
+          throw ErrorCode.AIO_TIMEOUT.fault(
+              ("no lease can be made on %s, since somebody has not finished making or removing one"
+                      + " (%s); see whether a host is silent, or a \"leasehold cleanup\" stopped")
+                  .formatted(device, e.detail()),
+              e);
+        }
+      }
+    }
+  }
+
+  private Duration pause(int mostMillis) {
+    return Duration.ofMillis(mostMillis / 2 + ports.random().nextInt(mostMillis / 2));
   }
 
   @Override
@@ -173,7 +219,12 @@ public final class IndexManager implements ResourceIndexes {
           Geometry geometry = file.readHeader().geometry();
           operation.onRecord(leases.add(IndexLease.where(place, geometry), lockspace));
           try (IndexLease _ = IndexLease.take(file, geometry, lockspace, ports, operation)) {
-            work.with(file);
+            try {
+              work.with(file);
+            } finally {
+              // A sector of the index that lands late would undo the entries of others.
+              operation.mustNotBeLate();
+            }
           }
         });
   }

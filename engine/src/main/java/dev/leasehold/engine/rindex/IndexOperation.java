@@ -16,6 +16,7 @@ final class IndexOperation {
   private volatile Optional<PendingRelease> pending = Optional.empty();
   private volatile Runnable offRecord = () -> {};
   private volatile boolean answered;
+  private volatile boolean mustNotBeLate;
 
   /** An operation in a joined lockspace, or without one. */
   IndexOperation(Optional<MemberLockspace> member) {
@@ -55,9 +56,17 @@ final class IndexOperation {
     answered = true;
   }
 
-  /** Whether it is working in this very membership: one object per join. */
+  /** What it has in flight now must not land when another host has the lease of the index. */
+  void mustNotBeLate() {
+    mustNotBeLate = unsettled();
+  }
+
+  /**
+   * Whether it is working in this very membership: one object per join. The watchdog stays armed
+   * for so long.
+   */
   boolean worksIn(MemberLockspace lockspace) {
-    return !answered && concerns(lockspace);
+    return (!answered || (mustNotBeLate && unsettled())) && concerns(lockspace);
   }
 
   /** Whether a write of it missed its deadline and may still land. */

@@ -97,7 +97,14 @@ final class FakeHost {
             new SplittableRandom(100 + id));
     this.engine =
         new HolderCommands(
-            ports, config, new OneLockspace(), call -> call.accept(new Ears()), notes);
+            ports,
+            config,
+            new OneLockspace(),
+            call -> call.accept(new Ears()),
+            notes,
+            (device, _, _, _) -> {
+              throw new AssertionError(device + " is no lease device");
+            });
   }
 
   /** The next program on this host, which has done nothing yet; this one does no more. */

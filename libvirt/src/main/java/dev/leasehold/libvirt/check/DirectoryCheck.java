@@ -3,6 +3,7 @@ package dev.leasehold.libvirt.check;
 
 import dev.leasehold.libvirt.check.Finding.Topic;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Outcome;
@@ -16,6 +17,7 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HexFormat;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -26,6 +28,14 @@ record DirectoryCheck(Surroundings host, LeaseholdConfig config, String director
 
   /** Says whether the rest can be looked at. */
   boolean look() {
+    Optional<String> missing = LeaseDevices.missing(directory);
+    if (missing.isPresent()) {
+      found.warning(Topic.DIRECTORY, missing.get(), "until then no guest can be started");
+      return false;
+    }
+    if (LeaseDevices.is(directory)) {
+      return new DeviceCheck(host, config, directory, found).look();
+    }
     Path path = Path.of(directory);
     if (!Files.isDirectory(path)) {
       found.warning(

@@ -4,6 +4,7 @@ package dev.leasehold.libvirt.check;
 import dev.leasehold.libvirt.check.Finding.Topic;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import java.util.List;
 
 /** Looks at everything, in the order in which it is best put right. */
@@ -28,7 +29,9 @@ public final class Doctor {
     }
     if (new DirectoryCheck(host, config, directory, found).look()) {
       new LockspaceCheck(host, config, directory, found).look();
-      found.add(LeasesCheck.of(directory));
+      if (!LeaseDevices.is(directory)) {
+        found.add(LeasesCheck.of(directory));
+      }
     }
     found.add(WatchdogCheck.of(host, config));
     new LibvirtCheck(host, config, found).look();

@@ -2,8 +2,12 @@
 package dev.leasehold.libvirt.check;
 
 import dev.leasehold.libvirt.check.Finding.Topic;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.KnownDirectory;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
+import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.storage.Reason;
+import dev.leasehold.storage.Storage;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -74,11 +78,14 @@ public final class LeaseStorage {
 
   /** Looks at it; blocks for as long as its storage does. */
   public static List<Finding> findings(String directory) {
+    if (Place.isBelowDev(directory) || LeaseDevices.is(directory)) {
+      return List.of(); // no file system tells anything of it
+    }
     List<Finding> findings = new ArrayList<>();
     try {
       FileStore store = Files.getFileStore(Path.of(directory));
       findings.add(sharing(directory, store.type()));
-      full(directory, store).ifPresent(findings::add);
+      full(directory, store.getUsableSpace()).ifPresent(findings::add);
     } catch (IOException e) {
       findings.add(
           Finding.unsafe(
@@ -90,16 +97,19 @@ public final class LeaseStorage {
   }
 
   /** Whether there is no room for another lease. */
-  public static Optional<Finding> full(String directory) {
+  public static Optional<Finding> full(String directory, Storage storage) {
     try {
-      return full(directory, Files.getFileStore(Path.of(directory)));
-    } catch (IOException e) {
+      if (LeaseDevices.is(directory)) {
+        return full(directory, new LeaseDevices(storage, directory).room() * ONE_LEASE);
+      }
+      return full(directory, Files.getFileStore(Path.of(directory)).getUsableSpace());
+    } catch (IOException | LeaseFailure e) {
       return Optional.empty(); // that is said by those who read it
     }
   }
 
-  private static Optional<Finding> full(String directory, FileStore store) throws IOException {
-    return store.getUsableSpace() >= ONE_LEASE
+  private static Optional<Finding> full(String directory, long usable) {
+    return usable >= ONE_LEASE
         ? Optional.empty()
         : Optional.of(
             Finding.warning(

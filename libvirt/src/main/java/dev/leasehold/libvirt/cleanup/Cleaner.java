@@ -4,14 +4,20 @@ package dev.leasehold.libvirt.cleanup;
 import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.LeaseRemoval;
 import dev.leasehold.libvirt.cleanup.Item.DiskState;
 import dev.leasehold.libvirt.cleanup.Item.Outcome;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.Storage;
@@ -52,7 +58,12 @@ public final class Cleaner {
   private final Storage storage;
   private final KnownDisks disks;
   private final Clock clock;
+  private final Duration ioTimeout;
   private final LeaseRemoval removal;
+
+  /** If the place is a device; known after the survey. */
+  private Optional<DeviceRemoval> device = Optional.empty();
+
   private final List<Item> items = Collections.synchronizedList(new ArrayList<>());
   private final List<Seen> candidates = Collections.synchronizedList(new ArrayList<>());
 
@@ -62,7 +73,11 @@ public final class Cleaner {
    * @param disk that it is the lease of, if that is known
    */
   private record Seen(
-      String name, BasicFileAttributes status, Optional<String> disk, DiskState state) {}
+      String name, long bytes, Instant written, Optional<String> disk, DiskState state) {
+    Seen(String name, BasicFileAttributes status, Optional<String> disk, DiskState state) {
+      this(name, status.size(), status.lastModifiedTime().toInstant(), disk, state);
+    }
+  }
 
   /**
    * @param ioTimeout of each transfer
@@ -74,6 +89,7 @@ public final class Cleaner {
     this.storage = storage;
     this.disks = disks;
     this.clock = clock;
+    this.ioTimeout = ioTimeout;
     this.removal = new LeaseRemoval(storage, Name.of(LeaseholdConfig.LOCKSPACE), ioTimeout);
   }
 
@@ -85,8 +101,39 @@ public final class Cleaner {
    */
   public int survey() throws StorageException {
     List<String> names = storage.list(options.directory(), LIST);
-    inParallel(names, Collections.nCopies(WIDTH, this::look));
+    if (LeaseDevices.is(options.directory())) {
+      device = Optional.of(new DeviceRemoval(storage, options.directory(), ioTimeout));
+    }
+    inParallel(
+        names, Collections.nCopies(WIDTH, device.isPresent() ? this::lookOnDevice : this::look));
     return candidates.size();
+  }
+
+  /** A device keeps no times: a lease is as old as the note of who took it last. */
+  private void lookOnDevice(String name) {
+    if (!LeaseName.is(name)) {
+      return;
+    }
+    try (BlockStore store = storage.openReadOnly(options.path(name), ioTimeout)) {
+      LeaderRecord leader;
+      try (Block head =
+          new LeaseArea(store, 0, Geometry.SECTOR_512).read(0, store.ioUnit(), ioTimeout)) {
+        leader = LeaderRecord.decode(head.bytes(), 0);
+      }
+      Geometry sizes = Geometry.ofLeader(leader.flags(), leader.sectorSize());
+      try (Block block = new LeaseArea(store, 0, sizes).readSector(sizes.noteOffset(), ioTimeout)) {
+        Optional<HolderNote> note = HolderNote.decode(block.bytes(), 0);
+        Optional<String> disk = disks.of(name, note.map(HolderNote::diskPath).orElse(""));
+        Instant taken = Instant.ofEpochSecond(note.map(HolderNote::acquiredAt).orElse(0L));
+        Seen lease = new Seen(name, sizes.alignSize(), taken, disk, KnownDisks.state(disk));
+        leaseOf(lease, !leader.isFree());
+      }
+    } catch (StorageException | LeaseException e) {
+      if (!(e instanceof StorageException gone && gone.errno() == ENOENT)) {
+        String words = "cannot be looked at: " + e.getMessage();
+        items.add(new Item(name, Outcome.FAILED, Optional.empty(), DiskState.UNKNOWN, 0, words));
+      }
+    }
   }
 
   private void look(String name) {
@@ -100,11 +147,11 @@ public final class Cleaner {
           Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
       if (leftover && status.isRegularFile()) {
         Seen file = new Seen(name, status, Optional.empty(), DiskState.UNKNOWN);
-        leftover(file, "left of a file that was being made");
+        leftover(file, status, "left of a file that was being made");
       } else if (status.isRegularFile()) {
         LeasePeek peek = LeasePeek.at(path);
         Optional<String> disk = disks.of(name, peek.disk());
-        lease(new Seen(name, status, disk, KnownDisks.state(disk)), peek);
+        lease(new Seen(name, status, disk, KnownDisks.state(disk)), status, peek);
       }
     } catch (NoSuchFileException e) {
       // Somebody else removed it.
@@ -115,19 +162,18 @@ public final class Cleaner {
   }
 
   private void tell(Seen file, Outcome outcome, String words) {
-    long bytes = file.status().size();
-    items.add(new Item(file.name(), outcome, file.disk(), file.state(), bytes, words));
+    items.add(new Item(file.name(), outcome, file.disk(), file.state(), file.bytes(), words));
   }
 
   private static boolean isOfAFileInTheMaking(String name) {
     return TemporaryName.is(name) || name.startsWith(PROBE);
   }
 
-  private void lease(Seen file, LeasePeek peek) {
+  private void lease(Seen file, BasicFileAttributes status, LeasePeek peek) {
     if (peek.content() == LeasePeek.Content.LEASE) {
       leaseOf(file, peek.owned());
     } else if (peek.content() == LeasePeek.Content.UNFINISHED && mayBecomeALease()) {
-      leftover(file, "empty: its making was interrupted");
+      leftover(file, status, "empty: its making was interrupted");
     } else if (peek.content() != LeasePeek.Content.CLEARED) {
       tell(
           file,
@@ -137,7 +183,7 @@ public final class Cleaner {
       tell(file, Outcome.RECENT, "about to be removed by another cleanup");
     } else {
       // Whoever cleared it was interrupted before the removal. Nobody can hold it.
-      leftover(file, "cleared, and its removal was interrupted");
+      leftover(file, status, "cleared, and its removal was interrupted");
     }
   }
 
@@ -160,13 +206,13 @@ public final class Cleaner {
     }
   }
 
-  private void leftover(Seen file, String words) {
+  private void leftover(Seen file, BasicFileAttributes status, String words) {
     if (isYounger(file, options.olderThan()) || isYounger(file, CleanupOptions.LEFTOVER_AGE)) {
       tell(file, Outcome.RECENT, words + ", " + age(file));
       return;
     }
     try {
-      if (options.dryRun() || removeUnchanged(file.name(), file.status())) {
+      if (options.dryRun() || removeUnchanged(file.name(), status)) {
         tell(file, Outcome.LEFTOVER_REMOVED, words);
       }
     } catch (StorageException e) {
@@ -208,7 +254,7 @@ public final class Cleaner {
   }
 
   private Duration sinceWritten(Seen file) {
-    return Duration.between(file.status().lastModifiedTime().toInstant(), Instant.now(clock));
+    return Duration.between(file.written(), Instant.now(clock));
   }
 
   private String age(Seen file) {
@@ -225,7 +271,8 @@ public final class Cleaner {
   public void remove(long hostId, List<? extends Claim> claims, IntConsumer done) {
     AtomicInteger count = new AtomicInteger();
     List<Consumer<Seen>> workers = new ArrayList<>();
-    for (Claim claim : claims) {
+    // On a device each removal needs its one guard.
+    for (Claim claim : device.isPresent() ? claims.subList(0, 1) : claims) {
       workers.add(
           file -> {
             remove(file, hostId, claim);
@@ -251,7 +298,11 @@ public final class Cleaner {
       return;
     }
     try {
-      removal.remove(path, Name.of(file.name()), hostId, claim::ensureValid);
+      if (device.isPresent()) {
+        device.get().remove(file.name(), hostId, claim);
+      } else {
+        removal.remove(path, Name.of(file.name()), hostId, claim::ensureValid);
+      }
       tell(file, Outcome.REMOVED, "");
     } catch (LeaseException e) {
       tell(file, Outcome.FAILED, e.detail() + " (" + e.code() + ")");

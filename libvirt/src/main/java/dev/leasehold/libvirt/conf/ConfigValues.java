@@ -69,6 +69,13 @@ final class ConfigValues {
         throw fault(one.getKey(), "\"" + text + "\": expected " + form.expected());
       }
     }
+    if (Place.isBelowDev(directory()) && !word(Key.RESTART_GUESTS, "none").equals("NONE")) {
+      throw fault(
+          Key.RESTART_GUESTS,
+          ("\"%s\": the records of guests need a directory, and disk_lease_dir is a device, %s;"
+                  + " expected \"none\"")
+              .formatted(text(Key.RESTART_GUESTS).orElse(""), directory()));
+    }
     boolean auto = flag(Key.AUTO_DISK_LEASES, true);
     int fire = number(Key.WATCHDOG_FIRE_TIMEOUT).orElse(60);
     int maxHosts = number(Key.MAX_HOSTS).orElse(2000);

@@ -49,4 +49,9 @@ public record Place(String path, String lockspace) {
   public String leasePath(String leaseName) {
     return path + "/" + leaseName;
   }
+
+  /** Whether a path can only be meant as that of a device, be it there or not. Looks at nothing. */
+  public static boolean isBelowDev(String path) {
+    return path.startsWith("/dev/") && !(path + "/").startsWith("/dev/shm/");
+  }
 }

@@ -5,6 +5,7 @@ import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.linux.ConfiguredMounts;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
@@ -88,6 +89,15 @@ public record DirectoryChange(
           ("the storage of %s does not answer, where this host had its leases until now: other"
                   + " hosts may have theirs there, and with leases in %s each could start the"
                   + " other's guests. Look at that storage; if it is gone for good: %s")
+              .formatted(former.path(), next.path(), next.forget()));
+    }
+    // A device that is there, and has no lockspace any more, has no hosts either.
+    if (Place.isBelowDev(former.path())
+        && (why != ErrorCode.ENOENT || !LeaseDevices.is(former.path()))) {
+      throw LeaseFailure.unavailable(
+          ("the device %s cannot be read, where this host had its leases until now: other hosts may"
+                  + " have theirs there, and with leases in %s each could start the other's guests."
+                  + " Activate it; if it is gone for good: %s")
               .formatted(former.path(), next.path(), next.forget()));
     }
     Optional<ConfiguredMounts.Missing> missing = former.unmounted();

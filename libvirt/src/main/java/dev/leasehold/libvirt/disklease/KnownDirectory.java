@@ -4,6 +4,7 @@ package dev.leasehold.libvirt.disklease;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Predecessor;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.naming.DiskFacts;
 import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.linux.ConfiguredMounts;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -11,6 +12,7 @@ import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
+import dev.leasehold.storage.Storage;
 import java.io.IOException;
 import java.io.StringReader;
 import java.io.UncheckedIOException;
@@ -60,6 +62,9 @@ public final class KnownDirectory {
 
   /** In a directory that all hosts have left: where their leases are now. */
   private static final String MOVED = "__LEASEHOLD_MOVED__";
+
+  /** In the place of the type of a file system. */
+  private static final String DEVICE = "a block device";
 
   private static final String NOTHING = "-";
   private static final String TITLE = "# lease directory ";
@@ -117,8 +122,11 @@ public final class KnownDirectory {
     }
   }
 
-  /** Of the lockspace's file, if that can be told. */
+  /** Of the lockspace's file, or what a device has in its place, if that can be told. */
   private Optional<String> inode() {
+    if (LeaseDevices.is(directory)) {
+      return new DiskFacts().key(directory); // a snapshot has another
+    }
     try {
       return Optional.of(Files.getAttribute(Path.of(lockspacePath()), "unix:ino").toString());
     } catch (IOException e) {
@@ -201,10 +209,10 @@ public final class KnownDirectory {
    * whoever forgets {@code disk_lease_dir} on one host has two writers.
    */
   public void requireShared() throws LeaseFailure {
-    Optional<String> own = storage().filter(type -> !SHARED_TYPES.contains(type));
+    Optional<String> own = storage().filter(type -> !mayBeShared(type));
     Optional<KnownDirectory> last = own.flatMap(_ -> former());
     String shared = last.map(known -> known.read().getProperty(STORAGE, "")).orElse("");
-    if (SHARED_TYPES.contains(shared)) {
+    if (mayBeShared(shared)) {
       throw LeaseFailure.unavailable(
           ("the lease directory %s is on %s, which no other host sees, and this host has used %s,"
                   + " on %s, before: set disk_lease_dir in leasehold.conf to the directory that all"
@@ -214,13 +222,17 @@ public final class KnownDirectory {
     }
   }
 
+  private static boolean mayBeShared(String storage) {
+    return SHARED_TYPES.contains(storage) || storage.equals(DEVICE);
+  }
+
   /**
    * This host has changed over to another directory, and found nobody left here: whoever was off
    * meanwhile, and comes back, is to know.
    *
    * @param found the lockspace there; by another path it may be this very one
    */
-  void leaveFor(KnownDirectory next, Optional<LockspaceIdentity> found) {
+  void leaveFor(KnownDirectory next, Optional<LockspaceIdentity> found, Storage storage) {
     Properties known = read();
     boolean isCopy =
         next.inode().filter(now -> !now.equals(known.getProperty(INODE, now))).isPresent();
@@ -228,9 +240,13 @@ public final class KnownDirectory {
       return;
     }
     try {
-      // Not through a link: whoever may write here could have any file overwritten.
-      Files.writeString(Path.of(directory, MOVED), next.directory, StandardOpenOption.CREATE_NEW);
-    } catch (IOException e) {
+      if (LeaseDevices.is(directory)) {
+        new LeaseDevices(storage, directory).note(next.directory);
+      } else {
+        // Not through a link: whoever may write here could have any file overwritten.
+        Files.writeString(Path.of(directory, MOVED), next.directory, StandardOpenOption.CREATE_NEW);
+      }
+    } catch (IOException | LeaseFailure e) {
       // It is said already, or the directory is not there, and nobody comes back to it.
     }
   }
@@ -239,24 +255,40 @@ public final class KnownDirectory {
    * Checks that the hosts have not changed over to another directory while this one was off. One
    * that comes from there has found nobody left there, and brings the leases back.
    */
-  void requireNotLeft() throws LeaseFailure {
+  void requireNotLeft(Storage storage) throws LeaseFailure {
+    if (LeaseDevices.is(directory)) {
+      LeaseDevices device = new LeaseDevices(storage, directory);
+      Optional<String> next = device.note();
+      if (next.isPresent()) {
+        requireBack(next.get(), device.withoutNote());
+        device.note("");
+      }
+      return;
+    }
     Path note = Path.of(directory, MOVED);
     if (!Files.isRegularFile(note, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }
     try {
-      String next = Files.readString(note);
-      boolean isBack = former().filter(last -> last.path().equals(next)).isPresent();
-      if (!isBack && !next.equals(directory)) {
-        throw LeaseFailure.unavailable(
-            ("the hosts that had their leases in %s have them in %s now: with leases here this one"
-                    + " could start their guests. Set disk_lease_dir in leasehold.conf to the same"
-                    + " directory on all hosts; if that is to be this one again: rm %s")
-                .formatted(directory, ShellWord.of(next.lines().findFirst().orElse("")), note));
-      }
+      requireBack(Files.readString(note), "rm " + note);
       Files.delete(note);
     } catch (IOException e) {
       // Whoever uses the directory says what is wrong with it.
+    }
+  }
+
+  /**
+   * @param next where the note says that the leases are
+   * @param removal the command that removes the note
+   */
+  private void requireBack(String next, String removal) throws LeaseFailure {
+    boolean isBack = former().filter(last -> last.path().equals(next)).isPresent();
+    if (!isBack && !next.equals(directory)) {
+      throw LeaseFailure.unavailable(
+          ("the hosts that had their leases in %s have them in %s now: with leases here this one"
+                  + " could start their guests. Set disk_lease_dir in leasehold.conf to the same"
+                  + " directory on all hosts; if that is to be this one again: %s")
+              .formatted(directory, ShellWord.of(next.lines().findFirst().orElse("")), removal));
     }
   }
 
@@ -301,6 +333,9 @@ public final class KnownDirectory {
 
   /** The type of the file system that it is on, if that can be told. */
   private Optional<String> storage() {
+    if (LeaseDevices.is(directory)) {
+      return Optional.of(DEVICE);
+    }
     try {
       return Optional.of(Files.getFileStore(Path.of(directory)).type());
     } catch (IOException e) {

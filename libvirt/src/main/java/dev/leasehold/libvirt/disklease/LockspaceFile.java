@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.disklease;
 
+import dev.leasehold.lease.DeviceStorage;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.linux.io.LeaseFile;
+import dev.leasehold.ondisk.DeviceLayout;
 import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.NewFile;
@@ -18,6 +20,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
@@ -84,11 +87,31 @@ final class LockspaceFile {
   /** Whether it is there; then it has the owner that it should have. */
   boolean isReady() throws LeaseFailure {
     Path file = Path.of(place.lockspacePath());
-    boolean isThere = Files.exists(file);
-    if (isThere) {
+    if (Files.exists(file) && !Place.isBelowDev(place.path())) {
       adjust(file);
+      return true;
     }
-    return isThere;
+    return isOnDevice();
+  }
+
+  /** Nothing is ever made on a device here: its name may be mistyped. */
+  private boolean isOnDevice() throws LeaseFailure {
+    Optional<String> missing = LeaseDevices.missing(place.path());
+    if (missing.isPresent()) {
+      throw LeaseFailure.unavailable(missing.get());
+    }
+    if (!LeaseDevices.is(place.path())) {
+      return false;
+    }
+    if (new LeaseDevices(storage, place.path()).layout().isEmpty()) {
+      throw LeaseFailure.unavailable(DeviceStorage.unformatted(place.path()));
+    }
+    if (config.hostId().orElse(0) > DeviceLayout.HOSTS) {
+      throw LeaseFailure.unavailable(
+          "the leases on %s have room for host ids 1 to %s; set a lower host_id in leasehold.conf"
+              .formatted(place.path(), DeviceLayout.HOSTS));
+    }
+    return true;
   }
 
   /** Makes it. */

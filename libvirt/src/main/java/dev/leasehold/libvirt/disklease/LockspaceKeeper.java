@@ -22,6 +22,7 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.Storage;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -57,6 +58,7 @@ final class LockspaceKeeper implements AutoCloseable {
   private final TimedCalls files = new TimedCalls(PROVIDE);
   private final KnownDirectory directory;
   private final DirectoryChange change;
+  private final Storage storage;
   private final Tasks tasks;
   private final Clock clock;
   private final Tasks.Signal changed;
@@ -90,6 +92,7 @@ final class LockspaceKeeper implements AutoCloseable {
     this.name = Name.of(place.lockspace());
     this.file = new LockspaceFile(config, place, world.storage());
     this.directory = new KnownDirectory(world.stateDirectory(), place.path());
+    this.storage = world.storage();
     this.tasks = world.tasks();
     this.clock = world.clock();
     this.change =
@@ -194,7 +197,7 @@ final class LockspaceKeeper implements AutoCloseable {
           looks.get(
               former.path(),
               () -> {
-                former.leaveFor(directory, now);
+                former.leaveFor(directory, now, storage);
                 return true;
               });
     } catch (LeaseFailure e) {
@@ -231,7 +234,7 @@ final class LockspaceKeeper implements AutoCloseable {
         looks.get(
             place.path(),
             () -> {
-              directory.requireNotLeft();
+              directory.requireNotLeft(storage);
               return true;
             });
     overcome();

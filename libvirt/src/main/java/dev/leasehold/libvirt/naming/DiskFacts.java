@@ -45,6 +45,15 @@ public class DiskFacts {
     }
   }
 
+  /** What every host calls a device or file, and no copy of it; empty if it has no such name. */
+  public Optional<String> key(String path) {
+    try {
+      return Optional.of(new DeviceKey(this).of(Target.of(Path.of(path))));
+    } catch (IOException | UnsafeIdentityException e) {
+      return Optional.empty();
+    }
+  }
+
   /** A file below {@code /sys/dev/block/MAJOR:MINOR}, without white space at its ends. */
   Optional<String> ofBlock(Device device, String name) {
     return read(root.resolve("sys/dev/block").resolve(device.toString()).resolve(name));

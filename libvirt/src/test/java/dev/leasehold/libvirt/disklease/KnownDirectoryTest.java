@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.lease.Predecessor;
 import dev.leasehold.libvirt.naming.LeaseName;
+import dev.leasehold.linux.io.LinuxStorage;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
@@ -179,14 +180,14 @@ class KnownDirectoryTest {
     Path link = Files.createSymbolicLink(root.resolve("link"), leases);
     KnownDirectory known = of(leases.toString());
     known.rememberIdentity(OURS, List.of("kvm1", "kvm2"));
-    known.leaveFor(of(link.toString()), Optional.of(OURS));
+    known.leaveFor(of(link.toString()), Optional.of(OURS), new LinuxStorage());
     Path moved = leases.resolve("__LEASEHOLD_MOVED__");
     assertThat(moved).doesNotExist();
     Path note = note(leases.toString());
     Files.writeString(note, Files.readString(note).replaceAll("(?m)^inode=.*\n", ""));
-    known.leaveFor(of(link.toString()), Optional.of(OURS));
+    known.leaveFor(of(link.toString()), Optional.of(OURS), new LinuxStorage());
     assertThat(moved).doesNotExist();
-    known.leaveFor(of("/mnt/next"), Optional.of(OTHER));
+    known.leaveFor(of("/mnt/next"), Optional.of(OTHER), new LinuxStorage());
     assertThat(moved).hasContent("/mnt/next");
   }
 
@@ -196,11 +197,11 @@ class KnownDirectoryTest {
     String left = Files.createDirectories(root.resolve("left")).toString();
     Path moved = Files.writeString(root.resolve("left/__LEASEHOLD_MOVED__"), "/mnt/next");
     remember(of("/mnt/third"), 7);
-    assertThatThrownBy(() -> of(left).requireNotLeft())
+    assertThatThrownBy(() -> of(left).requireNotLeft(new LinuxStorage()))
         .isInstanceOf(LeaseFailure.class)
         .hasMessageContaining("have them in /mnt/next now");
     remember(of("/mnt/next"), 7);
-    of(left).requireNotLeft();
+    of(left).requireNotLeft(new LinuxStorage());
     assertThat(moved).doesNotExist();
   }
 

@@ -6,6 +6,7 @@ import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EnginePorts;
 import dev.leasehold.engine.LeaseJournal;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.lease.DeviceStorage;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.LostLeaseAction;
 import dev.leasehold.libvirt.conf.RestartPolicy;
@@ -69,7 +70,12 @@ final class TestDoor implements AutoCloseable {
     LinuxProcesses processes = new LinuxProcesses(tasks);
     EnginePorts ports =
         new EnginePorts(
-            clock, tasks, new LinuxStorage(), processes, new NoWatchdog(), new SplittableRandom(7));
+            clock,
+            tasks,
+            new DeviceStorage(new LinuxStorage()),
+            processes,
+            new NoWatchdog(),
+            new SplittableRandom(7));
     this.manager =
         Engine.start(ports, EngineConfig.of(Name.of(hostName)).withIoTimeout(IO_TIMEOUT), journal);
     this.notes = Files.createDirectories(directory.resolve("guests"));

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.lease;
+
+import dev.leasehold.ondisk.AreaImage;
+import dev.leasehold.ondisk.AreaImages;
+import dev.leasehold.ondisk.DeviceLayout;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.LockspaceIdentity;
+import dev.leasehold.ondisk.ResourceIndex;
+import dev.leasehold.storage.Block;
+import dev.leasehold.storage.BlockStore;
+import java.lang.foreign.MemorySegment;
+import java.time.Duration;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.LongConsumer;
+
+/**
+ * Makes a lease device of one that is all zero (docs/decisions/0080).
+ *
+ * <p>Several hosts may do it at once, and one may finish what another began: all write the same,
+ * but for identity and io timeout. The first sector comes last, and each write follows closely on a
+ * look that found it missing. So it lands before a host that joins reads its record back, as the
+ * write of a rival for a host id does.
+ *
+ * @param store the whole device; not closed by this object
+ * @param bytes its size
+ * @param timing of the hosts that will use it
+ */
+public record DeviceFormat(
+    BlockStore store, long bytes, DeviceLayout layout, Timing timing, Clock clock) {
+
+  private static final Duration READ = Duration.ofSeconds(60);
+
+  /**
+   * Reads all of it.
+   *
+   * @param progress told how many bytes were read
+   * @return where it first has something that is neither zero nor of an unfinished format
+   */
+  public OptionalLong firstForeign(LongConsumer progress) throws LeaseException {
+    int size = layout.geometry().sectorSize();
+    long end = bytes - bytes % size;
+    SortedMap<Long, byte[]> ours = indexes();
+    MemorySegment zero = MemorySegment.ofArray(new byte[DeviceLayout.AREA]);
+    for (long from = 0; from < end; from += DeviceLayout.AREA) {
+      int length = (int) Math.min(DeviceLayout.AREA, end - from);
+      try (Block block = whole().read(from, length, READ)) {
+        boolean empty = block.bytes().mismatch(zero.asSlice(0, length)) < 0;
+        for (int at = 0; !empty && at < length; at += size) {
+          MemorySegment sector = block.bytes().asSlice(at, size);
+          byte[] expected = ours.getOrDefault(from + at, new byte[size]);
+          if (sector.mismatch(zero.asSlice(0, size)) >= 0
+              && sector.mismatch(MemorySegment.ofArray(expected)) >= 0
+              && !isOfNewLockspace(from + at, sector)) {
+            return OptionalLong.of(from + at);
+          }
+        }
+      }
+      progress.accept(from + length);
+    }
+    return OptionalLong.empty();
+  }
+
+  /** A record that a host has ever had is not: hosts may be using the device. */
+  private boolean isOfNewLockspace(long offset, MemorySegment sector) {
+    long identity = layout.geometry().identityOffset();
+    if (offset == identity) {
+      return LockspaceIdentity.decode(sector, 0).isPresent();
+    }
+    LeaderRecord record = LeaderRecord.decode(sector, 0);
+    return offset > 0
+        && offset < identity
+        && record.isDelta(layout.lockspace())
+        && record.ownerId() == 0;
+  }
+
+  /**
+   * Formats it, unless another host is faster. The caller has found nothing foreign there.
+   *
+   * @throws LeaseException I/O. After AIO_TIMEOUT a write may still land, and nobody must use the
+   *     device before it has
+   */
+  public void write(LockspaceIdentity identity) throws LeaseException {
+    for (Map.Entry<Long, byte[]> piece : indexes().entrySet()) {
+      write(piece.getKey(), MemorySegment.ofArray(piece.getValue()));
+    }
+    int size = layout.geometry().sectorSize();
+    MemorySegment lockspace = MemorySegment.ofArray(new byte[DeviceLayout.AREA]);
+    AreaImages.lockspace(layout.lockspace(), layout.geometry(), timing.ioTimeout(), identity)
+        .writeTo(lockspace, 0);
+    write(size, lockspace.asSlice(size));
+    write(0, lockspace.asSlice(0, size));
+  }
+
+  private void write(long offset, MemorySegment content) throws LeaseException {
+    // Look and write together take less than the 2N for which a host waits when it joins.
+    ValidityCheck fresh =
+        new ValidityDeadline(clock, clock.bootNanos() + timing.io().toNanos() / 2);
+    int size = layout.geometry().sectorSize();
+    if (LeaderRecord.decode(LeaseDevice.read(store, 0, size, timing.io()), 0).magic() == 0) {
+      int length = (int) content.byteSize();
+      whole().write(offset, length, to -> to.copyFrom(content), timing.io(), timing.io(), fresh);
+    }
+  }
+
+  /** The sectors of all indexes and their leases that are not zero, by offset. */
+  private SortedMap<Long, byte[]> indexes() throws LeaseException {
+    SortedMap<Long, byte[]> sectors = new TreeMap<>();
+    for (int index = 0; index < layout.indexes(); index++) {
+      put(sectors, DeviceLayout.indexOffset(index), AreaImages.resourceIndex(layout.header(index)));
+      put(
+          sectors,
+          DeviceLayout.guardOffset(index),
+          AreaImages.resource(
+              layout.lockspace(), ResourceIndex.LEASE_NAME, layout.geometry(), DeviceLayout.HOSTS));
+    }
+    return sectors;
+  }
+
+  private static void put(SortedMap<Long, byte[]> sectors, long offset, AreaImage image) {
+    image.pieces().forEach((at, sector) -> sectors.put(offset + at, sector));
+  }
+
+  private LeaseArea whole() {
+    return new LeaseArea(store, 0, layout.geometry());
+  }
+}

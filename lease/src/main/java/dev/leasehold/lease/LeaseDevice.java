@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.lease;
+
+import dev.leasehold.ondisk.DeviceLayout;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.RequestRecord;
+import dev.leasehold.ondisk.RindexEntry;
+import dev.leasehold.ondisk.RindexHeader;
+import dev.leasehold.storage.Block;
+import dev.leasehold.storage.BlockStore;
+import dev.leasehold.storage.Outcome;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.function.Consumer;
+
+/**
+ * An open device with a lockspace, and leases that are found by name. Why no disk gets two owners
+ * there (docs/decisions/0080):
+ *
+ * <ol>
+ *   <li><b>A slot is one lease for ever.</b> Its ballots are never wiped, and its version goes on
+ *       counting when it gets another name. So whatever a slow host still writes there is what slow
+ *       hosts write to any lease, and Disk Paxos stands that.
+ *   <li><b>A name has one slot.</b> Entries are written only by who holds the private lease of the
+ *       first index, the guard, and he keeps it until his writes have landed.
+ *   <li><b>A slot that is held keeps its name.</b> An entry is freed only by who holds the slot's
+ *       lease, too. Whoever has acquired a slot looks at its entry afterwards ({@link #isAt}).
+ * </ol>
+ *
+ * @param store the whole device; not closed by this object
+ * @param timeout of each transfer
+ */
+public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeout) {
+
+  /** A transfer of this size fits every device. */
+  private static final int PAGE = 4096;
+
+  /** Behind so many slots that were given up a lease without an entry is not looked for. */
+  private static final int MOST_PASSED = 32;
+
+  /**
+   * Reads how a device is laid out.
+   *
+   * @return empty if it is no lease device, or none yet
+   * @throws LeaseException I/O; RINDEX_… a header is damaged
+   */
+  public static Optional<LeaseDevice> on(BlockStore store, Duration timeout) throws LeaseException {
+    RindexHeader first;
+    try {
+      first = header(store, 0, timeout);
+    } catch (LeaseException e) {
+      if (e.code().number() == -Outcome.Failed.SHORT) {
+        return Optional.empty();
+      }
+      throw e;
+    }
+    // The first sector of the lockspace is what a format writes last.
+    if (first.magic() != RindexHeader.MAGIC
+        || LeaderRecord.decode(read(store, 0, PAGE, timeout), 0).magic()
+            != LeaderRecord.DELTA_MAGIC) {
+      return Optional.empty();
+    }
+    int slots = 0;
+    for (int index = 0; slots == index * DeviceLayout.PER_INDEX; index++) {
+      RindexHeader header = index == 0 ? first : header(store, index, timeout);
+      slots += entries(store, header, index, first);
+    }
+    DeviceLayout layout =
+        new DeviceLayout(first.lockspaceName().withoutResidue(), first.geometry(), slots);
+    return Optional.of(new LeaseDevice(store, layout, timeout));
+  }
+
+  /** As {@link #on}, of what must be a lease device; else ENOTDIR. */
+  public static LeaseDevice required(BlockStore store, Duration timeout) throws LeaseException {
+    return on(store, timeout)
+        .orElseThrow(() -> ErrorCode.ENOTDIR.fault(store.path() + " is no lease device"));
+  }
+
+  private static RindexHeader header(BlockStore store, int index, Duration timeout)
+      throws LeaseException {
+    return RindexHeader.decode(read(store, DeviceLayout.indexOffset(index), PAGE, timeout), 0);
+  }
+
+  private static int entries(BlockStore store, RindexHeader header, int index, RindexHeader first)
+      throws LeaseException {
+    long offset = DeviceLayout.indexOffset(index);
+    try {
+      header.verify(first.lockspaceName(), offset);
+      if (header.geometry().alignSize() != DeviceLayout.AREA
+          || header.sectorSize() != first.sectorSize()
+          || header.maxResources() < 1
+          || header.maxResources() > DeviceLayout.PER_INDEX
+          || index * DeviceLayout.PER_INDEX > DeviceLayout.MOST_SLOTS) {
+        throw ErrorCode.RINDEX_VERSION.fault("it has not the sizes that leasehold setup gives it");
+      }
+      return header.maxResources();
+    } catch (LeaseException e) {
+      throw e.code()
+          .fault("%s: the index at %s: %s".formatted(store.path(), offset, e.detail()), e);
+    }
+  }
+
+  // ---- looking ----
+
+  /** The names in all slots, in their order; empty ones for those that are free. */
+  public List<Name> names() throws LeaseException {
+    List<Name> names = new ArrayList<>();
+    while (names.size() < layout.slots()) {
+      names.addAll(names(names.size(), DeviceLayout.PER_INDEX));
+    }
+    return names;
+  }
+
+  /** Of at most so many slots, and not beyond the end of their index. */
+  private List<Name> names(int from, int most) throws LeaseException {
+    int inIndex = DeviceLayout.PER_INDEX - from % DeviceLayout.PER_INDEX;
+    int count = Math.min(most, Math.min(inIndex, layout.slots() - from));
+    long at = layout.entryOffset(from);
+    int skip = (int) (at % PAGE);
+    int length = Math.ceilDiv(skip + count * RindexEntry.SIZE, PAGE) * PAGE;
+    MemorySegment bytes = read(store, at - skip, length, timeout);
+    List<Name> names = new ArrayList<>();
+    for (int i = 0; i < count; i++) {
+      names.add(RindexEntry.decode(bytes, skip + (long) i * RindexEntry.SIZE).name());
+    }
+    return names;
+  }
+
+  /** The slot of a name. Without the guard that may be over at any moment. */
+  public OptionalInt find(Name lease) throws LeaseException {
+    int home = layout.home(lease);
+    OptionalInt near = slotOf(lease, names(home, PAGE / RindexEntry.SIZE), home);
+    return near.isPresent() ? near : slotOf(lease, names(), 0);
+  }
+
+  private static OptionalInt slotOf(Name lease, List<Name> names, int from) {
+    for (int i = 0; !lease.isEmpty() && i < names.size(); i++) {
+      if (names.get(i).sameName(lease)) {
+        return OptionalInt.of(from + i);
+      }
+    }
+    return OptionalInt.empty();
+  }
+
+  /** Whether a slot has this name now. It keeps it for as long as its lease is held. */
+  public boolean isAt(Name lease, int slot) throws LeaseException {
+    return names(slot, 1).getFirst().sameName(lease);
+  }
+
+  /**
+   * Whether a slot that has this name must be made ready by {@link #add} once more: its removal was
+   * interrupted, or a late write has brought back its former name.
+   */
+  public boolean isUnready(Name lease, int slot) throws LeaseException {
+    return isUnready(lease, leader(slot));
+  }
+
+  private boolean isUnready(Name lease, LeaderRecord leader) {
+    return isSound(leader) && (leader.isCleared() || !leader.resourceName().sameName(lease));
+  }
+
+  private boolean isSound(LeaderRecord leader) {
+    LeaderRecord named = leader.isCleared() ? revived(leader) : leader;
+    try {
+      named.verifyPaxos(layout.lockspace(), leader.resourceName(), 0);
+      return leader.checksum() == leader.computeChecksum();
+    } catch (LeaseException e) {
+      return false;
+    }
+  }
+
+  private static LeaderRecord revived(LeaderRecord leader) {
+    return leader.toBuilder().magic(LeaderRecord.PAXOS_MAGIC).build();
+  }
+
+  private LeaderRecord leader(int slot) throws LeaseException {
+    return LeaderRecord.decode(read(store, DeviceLayout.slotOffset(slot), PAGE, timeout), 0);
+  }
+
+  // ---- changing ----
+
+  /**
+   * Sees to it that there is a lease of this name; nobody holds a new one. The caller holds the
+   * guard, and gives it up only when no write of the store is in flight.
+   *
+   * @param validity whether he still does
+   * @throws LeaseException ENOSPC the device is full; I/O
+   */
+  public void add(Name lease, ValidityCheck validity) throws LeaseException {
+    List<Name> names = names();
+    OptionalInt known = slotOf(lease, names, 0);
+    if (known.isPresent()) {
+      LeaderRecord leader = leader(known.getAsInt());
+      if (isUnready(lease, leader)) {
+        writeLeader(known.getAsInt(), renamed(leader, lease), validity);
+      }
+      return;
+    }
+    int slot = slotFor(lease, names);
+    // The lease is whole before the index leads to it.
+    prepare(slot, lease, validity);
+    writeEntry(slot, RindexEntry.of(DeviceLayout.slotOffset(slot), lease), validity);
+  }
+
+  /**
+   * The first slot from its home on that was never used, or was given up. But one that has its
+   * lease already comes first: its making was interrupted, or the index has lost its entry.
+   */
+  private int slotFor(Name lease, List<Name> names) throws LeaseException {
+    int home = layout.home(lease);
+    List<Integer> cleared = new ArrayList<>();
+    for (int i = 0; i < layout.slots() && cleared.size() < MOST_PASSED; i++) {
+      int slot = (home + i) % layout.slots();
+      if (names.get(slot).isEmpty()) {
+        LeaderRecord leader = leader(slot);
+        if (leader.magic() == 0) {
+          return cleared.isEmpty() ? slot : cleared.getFirst(); // it has never been further on
+        } else if (isSound(leader) && leader.isCleared()) {
+          cleared.add(slot);
+        } else if (isSound(leader) && leader.resourceName().sameName(lease)) {
+          return slot;
+        }
+      }
+    }
+    if (cleared.isEmpty()) {
+      throw ErrorCode.ENOSPC.fault(
+          ("%s is full: it has room for %s leases; \"leasehold cleanup\" removes those of deleted"
+                  + " disks")
+              .formatted(store.path(), layout.slots()));
+    }
+    return cleared.getFirst();
+  }
+
+  private void prepare(int slot, Name lease, ValidityCheck validity) throws LeaseException {
+    Geometry sizes = layout.geometry();
+    LeaderRecord leader = leader(slot);
+    if (leader.magic() == 0) {
+      long request = DeviceLayout.slotOffset(slot) + sizes.requestOffset();
+      write(request, sector -> RequestRecord.fresh().encode(sector, 0), validity);
+      writeLeader(
+          slot,
+          LeaderRecord.freshPaxos(layout.lockspace(), lease, sizes, DeviceLayout.HOSTS),
+          validity);
+    } else if (isUnready(lease, leader)) {
+      // Nothing depends on the notes of former holders, but they tell of another disk.
+      new LeaseArea(store, DeviceLayout.slotOffset(slot), sizes)
+          .write(sizes.noteOffset(), sizes.noteAreaLength(), _ -> {}, timeout, timeout, validity);
+      writeLeader(slot, renamed(leader, lease), validity);
+    }
+  }
+
+  /** Version and owner stay. If they have changed since, this is one more late write. */
+  private static LeaderRecord renamed(LeaderRecord leader, Name lease) {
+    return revived(leader).toBuilder().resourceName(lease).build();
+  }
+
+  /**
+   * Removes a lease. The caller holds it exclusively, and the guard, and gives them up only after
+   * this has returned: that is when its writes have landed, however long it takes.
+   *
+   * @param hostId that the leader record names
+   * @param validity whether both are still held
+   * @throws LeaseException EAGAIN it is not the caller's; I/O
+   */
+  public void remove(Name lease, long hostId, ValidityCheck validity) throws LeaseException {
+    OptionalInt slot = find(lease);
+    LeaderRecord leader = leader(slot.orElseThrow(() -> notHeld(lease)));
+    leader.verifyPaxos(layout.lockspace(), lease, 0);
+    if (leader.isFree() || leader.ownerId() != hostId) {
+      throw notHeld(lease);
+    }
+    try {
+      LeaderRecord cleared =
+          leader.cleared(leader.timestamp()).toBuilder().lver(leader.lver()).build();
+      writeLeader(slot.getAsInt(), cleared, validity);
+      writeEntry(slot.getAsInt(), RindexEntry.FREE, validity);
+    } finally {
+      store.awaitWritesSettled();
+    }
+  }
+
+  private LeaseException notHeld(Name lease) {
+    return ErrorCode.EAGAIN.fault(
+        "%s/%s was changed while its lease was held; it is left alone"
+            .formatted(store.path(), lease));
+  }
+
+  private void writeLeader(int slot, LeaderRecord leader, ValidityCheck validity)
+      throws LeaseException {
+    write(DeviceLayout.slotOffset(slot), sector -> leader.encode(sector, 0), validity);
+  }
+
+  private void writeEntry(int slot, RindexEntry entry, ValidityCheck validity)
+      throws LeaseException {
+    int size = layout.geometry().sectorSize();
+    long at = layout.entryOffset(slot);
+    MemorySegment neighbours = read(store, at - at % size, size, timeout);
+    entry.encode(neighbours, at % size);
+    write(at - at % size, sector -> sector.copyFrom(neighbours), validity);
+  }
+
+  private void write(long offset, Consumer<MemorySegment> content, ValidityCheck validity)
+      throws LeaseException {
+    new LeaseArea(store, 0, layout.geometry())
+        .writeSector(offset, content, timeout, timeout, validity);
+  }
+
+  /** A copy of bytes of a device. */
+  static MemorySegment read(BlockStore store, long offset, int length, Duration timeout)
+      throws LeaseException {
+    try (Block block = new LeaseArea(store, 0, Geometry.SECTOR_512).read(offset, length, timeout)) {
+      return MemorySegment.ofArray(block.bytes().toArray(ValueLayout.JAVA_BYTE));
+    }
+  }
+}
