@@ -53,6 +53,11 @@ module Leasehold =
   let number   = store /\+?[0-9]+/
   let word (w:regexp) = square (del /["']/ "\"") (store w) (del /["']/ "\"")
 
+  let path     = [ seq "path" . square (del /["']/ "\"") (store no_quote) (del /["']/ "\"") ]
+  let paths    = counter "path" . del /\[[ \t\r\n]*/ "[" . path
+               . ( del /[ \t\r\n]*,[ \t\r\n]*/ ", " . path )*
+               . del /[ \t\r\n]*(,[ \t\r\n]*)?\]/ "]"
+
   (* Group: entries *)
   let entry_of (k:regexp) (v:lens) (e:lens) = [ indent . key k . eq . v . e ]
   let strings (k:regexp) (e:lens) =
@@ -81,6 +86,7 @@ module Leasehold =
     | entry_of /lost_lease_action/ (word /guest|kill|poweroff|pause/) e
     | entry_of /restart_guests/ (word /none|autostart|all/) e
     | entry_of /watchdog/ (word /auto|wdmd|device|none/) e
+    | entry_of /disk_lease_dir/ paths e
     | strings own_texts e
 
   let lns = ( entry tail | comment | empty )*

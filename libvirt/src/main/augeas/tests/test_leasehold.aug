@@ -79,3 +79,6 @@ metrics_names = \"kvm1\"
   test Leasehold.lns get "watchdog = \"maybe\"\n" = *
   test Leasehold.lns get "auto_disk_leases = 2\n" = *
   test Leasehold.lns get "host_id = -1\n" = *
+
+  test Leasehold.lns get "disk_lease_dir = [ \"/a\", '/b', ]\n" =
+    { "disk_lease_dir" { "1" = "/a" } { "2" = "/b" } }

@@ -6,6 +6,7 @@ import dev.leasehold.cli.demo.DemoHostCommand;
 import dev.leasehold.cli.dump.DumpCommand;
 import dev.leasehold.cli.libvirt.CheckCommand;
 import dev.leasehold.cli.libvirt.CleanupCommand;
+import dev.leasehold.cli.libvirt.PlacesCommand;
 import dev.leasehold.cli.libvirt.SetupCommand;
 import dev.leasehold.cli.libvirt.VirtSanlockCleanup;
 import dev.leasehold.cli.verify.VerifyStorageCommand;
@@ -61,6 +62,7 @@ public final class Main {
         new DumpCommand(),
         new TopCommand(),
         new SetupCommand(),
+        new PlacesCommand(),
         new CheckCommand(),
         new CleanupCommand(),
         new DaemonCommand(),

@@ -72,6 +72,12 @@ public final class HolderNames {
     }
   }
 
+  /** Adds those that it has not. */
+  public void addAll(HolderNames more) {
+    more.guests.forEach(this::addGuest);
+    more.others.stream().filter(one -> !others.contains(one)).toList().forEach(others::add);
+  }
+
   /** Whether it is nobody. */
   public boolean isEmpty() {
     return size() == 0;

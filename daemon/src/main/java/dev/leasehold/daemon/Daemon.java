@@ -20,7 +20,6 @@ import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.libvirt.disklease.DiskLeases;
-import dev.leasehold.libvirt.disklease.KnownDirectory;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.FileRights;
 import dev.leasehold.linux.HostLimits;
@@ -270,10 +269,7 @@ final class Daemon {
             .map(
                 path ->
                     new LostJournal(
-                        path,
-                        new KnownDirectory(environment.stateDirectory(), path),
-                        ports.storage(),
-                        ports.processes()));
+                        path, environment.stateDirectory(), ports.storage(), ports.processes()));
     return LostJournal.restore(
         journal,
         leases,

@@ -171,8 +171,11 @@ public final class LibvirtDoor implements Door {
     Stream<String> unserved =
         socket.flatMap(LastingListener::fault).stream()
             .map(why -> StatusVerdict.NOT_PROTECTED + "no guest can be started: " + why);
+    Stream<String> ofPlaces =
+        leases.troubles().stream()
+            .map(one -> (one.urgent() ? StatusVerdict.NOT_PROTECTED : "") + one.words());
     return Stream.concat(
-            unserved,
+            Stream.concat(unserved, ofPlaces),
             storage.stream()
                 .filter(finding -> finding.level() != Finding.Level.OK)
                 .filter(finding -> finding.topic() != Finding.Topic.SHARED || !isMeant)

@@ -67,6 +67,7 @@ class DocumentsTest {
         "docs/libvirt.md",
         "docs/metrics.md",
         "docs/migration.md",
+        "docs/places.md",
         "docs/runbook.md",
         "docs/safety.md",
         "docs/restarts.md",

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -10,6 +11,9 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.libvirt.cleanup.CleanupOptions;
@@ -18,6 +22,7 @@ import dev.leasehold.libvirt.cleanup.Item;
 import dev.leasehold.libvirt.cleanup.Item.Outcome;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -82,23 +87,52 @@ public final class CleanupCommand implements Command {
     }
     ConfigFiles files = Configuration.read(arguments);
     files.remarks().forEach(terminal::say);
-    CleanupOptions options =
-        new CleanupOptions(
-            Configuration.directory(arguments, files),
-            age,
-            arguments.flag("only-gone"),
-            arguments.flag("dry-run"));
     int ioTimeout = given == 0 ? files.config().ioTimeout() : given;
-    CleanupReport report = new CleanupRun(files, options, ioTimeout, terminal).run();
-    if (arguments.flag("json")) {
-      terminal.print(JsonWriter.render(json(options, report)) + "\n");
-    } else {
-      tell(options, report, arguments.flag("verbose"), terminal);
-      if (!arguments.flag("quiet")) {
-        terminal.print(summary(options, report));
+    LeaseDirectory first =
+        LeaseDirectories.asPlace(
+            new LeaseDirectory(
+                Configuration.directory(arguments, files), LeaseDirectory.Origin.NAMED));
+    List<LeaseDirectory> places = new ArrayList<>(List.of(first));
+    places.addAll(LeaseDirectories.further(first, true));
+    List<Json.Members> all = new ArrayList<>();
+    boolean failed = false;
+    for (LeaseDirectory place : places) {
+      CleanupOptions options =
+          new CleanupOptions(
+              place.place(), age, arguments.flag("only-gone"), arguments.flag("dry-run"));
+      CleanupReport report;
+      try {
+        if (!place.equals(first)
+            && LocalHost.ask(place).storage() != DaemonInquiry.Answering.SOON) {
+          throw new Failure(ExitCode.IO_ERROR, "its storage does not answer");
+        }
+        report = new CleanupRun(files, options, ioTimeout, terminal).run();
+      } catch (Failure e) {
+        if (place.equals(first)) {
+          throw e;
+        }
+        terminal.say(place.shown() + " is left out: " + e.words());
+        failed = true;
+        continue;
+      }
+      failed |= report.count(Outcome.FAILED) > 0;
+      all.add(json(options, report));
+      if (!arguments.flag("json")) {
+        tell(options, report, arguments.flag("verbose"), terminal);
+        if (!arguments.flag("quiet")) {
+          terminal.print(
+              (places.size() > 1 ? place.shown() + ": " : "") + summary(options, report));
+        }
       }
     }
-    return (report.count(Outcome.FAILED) == 0 ? ExitCode.OK : ExitCode.IO_ERROR).number();
+    if (arguments.flag("json")) {
+      Json.Members answer = all.removeFirst();
+      if (places.size() > 1) {
+        answer.put("further_places", Json.array(all, one -> one));
+      }
+      terminal.print(JsonWriter.render(answer) + "\n");
+    }
+    return (failed ? ExitCode.IO_ERROR : ExitCode.OK).number();
   }
 
   private static void tell(
@@ -156,7 +190,7 @@ public final class CleanupCommand implements Command {
     }
   }
 
-  private static Json json(CleanupOptions options, CleanupReport report) {
+  private static Json.Members json(CleanupOptions options, CleanupReport report) {
     Json.Members counts = new Json.Members();
     for (Outcome outcome : Outcome.values()) {
       counts.put(lower(outcome), report.count(outcome));

@@ -68,7 +68,9 @@ final class CleanupRun {
 
   CleanupRun(ConfigFiles files, CleanupOptions options, int ioTimeout, Terminal terminal) {
     this.files = files;
-    this.directory = new LeaseDirectory(options.directory(), LeaseDirectory.Origin.NAMED);
+    this.directory =
+        new LeaseDirectory(
+            options.directory(), LeaseDirectory.Origin.NAMED, options.place().lockspace());
     this.ioTimeout = ioTimeout;
     this.terminal = terminal;
     this.cleaner =
@@ -142,9 +144,9 @@ final class CleanupRun {
       LockspaceView joined =
           own.isPresent()
               ? lockspaces.addLockspace(
-                  LockspaceSpec.of(LeaseDirectory.LOCKSPACE, own.getAsInt(), path), options)
+                  LockspaceSpec.of(directory.lockspace(), own.getAsInt(), path), options)
               : lockspaces.addLockspace(
-                  Name.of(LeaseDirectory.LOCKSPACE), path, 0, AutoHostId.ANY, options);
+                  Name.of(directory.lockspace()), path, 0, AutoHostId.ANY, options);
       List<Claim> claims = new ArrayList<>();
       while (claims.size() < Cleaner.WIDTH) {
         claims.add(new EngineClaim(manager));

@@ -13,6 +13,7 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonAnswer;
@@ -158,9 +159,12 @@ public final class SetupCommand implements Command {
       requireNobodyElsewhere(leases);
       requireTogether(config, directory, terminal);
       terminal.print(hosts(leases));
+      for (LeaseDirectory place : LeaseDirectories.further(leases, true)) {
+        terminal.print(place.shown() + " is a further place of that cluster; mount it, too.\n");
+      }
       guests = withoutLeases(leases);
       steps = new ArrayList<>(making);
-      steps.addAll(forth(host, leases));
+      steps.addAll(forth(host, config, leases));
     }
     if (!steps.isEmpty() || !guests.isEmpty()) {
       terminal.print("To be changed on this host:\n");
@@ -223,7 +227,7 @@ public final class SetupCommand implements Command {
   }
 
   /** Leases there must protect: else a host seems to be set up, and is not. */
-  private static void requireGood(
+  static void requireGood(
       Surroundings host,
       LeaseholdConfig config,
       Path directory,
@@ -404,10 +408,13 @@ public final class SetupCommand implements Command {
     return List.of(LOCKD, SANLOCK).contains(MANAGER.value().orElse(""));
   }
 
-  private static List<Step> forth(Surroundings host, LeaseDirectory leases) throws Failure {
+  private static List<Step> forth(Surroundings host, LeaseholdConfig config, LeaseDirectory leases)
+      throws Failure {
     String directory = leases.path();
     List<Step> steps = new ArrayList<>();
-    boolean moved = !DIRECTORY.value().equals(Optional.of(directory));
+    boolean isFirstOfList =
+        !config.furtherPlaces().isEmpty() && config.diskLeaseDir().equals(directory);
+    boolean moved = !isFirstOfList && !DIRECTORY.value().equals(Optional.of(directory));
     if (moved) {
       steps.add(
           new Step(

@@ -33,9 +33,12 @@ import dev.leasehold.storage.StorageException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /** {@code leasehold fenced HOST}. */
@@ -77,13 +80,46 @@ public final class FencedCommand implements Command {
       List<HostLine> hosts = named(view, wanted);
       requireSilent(view, hosts);
       String name = hosts.getFirst().seen().name();
-      terminal.print(shown(view, name, hosts));
-      if (!arguments.flag("yes")) {
-        confirm(terminal, name);
+      List<PlaceLook> places = PlaceLook.all(view.host(), terminal, false);
+      try {
+        Map<View, List<HostLine>> all = new LinkedHashMap<>();
+        all.put(view, hosts);
+        for (PlaceLook place : places) {
+          place.fault().ifPresent(why -> terminal.say(why + ": leases there stay as they are"));
+          if (place.view().isPresent()) {
+            all.put(place.view().get(), silent(place.view().get(), hosts));
+          }
+        }
+        all.values().removeIf(List::isEmpty);
+        all.forEach((where, those) -> terminal.print(shown(where, name, those)));
+        if (!arguments.flag("yes")) {
+          confirm(terminal, name);
+        }
+        for (Map.Entry<View, List<HostLine>> one : all.entrySet()) {
+          String which = places.isEmpty() ? name : name + " in " + one.getKey().directory().shown();
+          free(one.getKey(), which, one.getValue(), terminal);
+        }
+      } finally {
+        places.forEach(PlaceLook::close);
       }
-      free(view, name, hosts, terminal);
     }
     return ExitCode.OK.number();
+  }
+
+  /**
+   * The records of the same host in a further place, where it has other host ids. One that renews
+   * there has lost a storage, and is not off.
+   */
+  private static List<HostLine> silent(View place, List<HostLine> first) throws Failure {
+    Predicate<HostLine> isSame =
+        host ->
+            host.state() != SeenHost.State.LEFT
+                && HostNames.fencer(Name.of(host.seen().signed())).isEmpty()
+                && first.stream().anyMatch(one -> one.seen().signed().equals(host.seen().signed()));
+    place.observe(id -> place.hosts().stream().filter(isSame).anyMatch(it -> it.hostId() == id));
+    List<HostLine> found = place.hosts().stream().filter(isSame).toList();
+    requireSilent(place, found);
+    return found.size() == 1 ? found : List.of(); // which of two it is nobody has said
   }
 
   /**

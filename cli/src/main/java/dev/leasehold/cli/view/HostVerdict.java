@@ -98,6 +98,13 @@ final class HostVerdict {
     return own.isAlarming() ? own : own.amid(guestsDown(view));
   }
 
+  /** The same together with what further places say. */
+  static StatusVerdict with(StatusVerdict verdict, List<PlaceLook> places) {
+    List<StatusVerdict> matters = new ArrayList<>();
+    places.forEach(place -> place.view().ifPresent(view -> matters.addAll(guestsDown(view))));
+    return verdict.isAlarming() || matters.isEmpty() ? verdict : verdict.amid(matters);
+  }
+
   /** Guests of hosts that are gone, and guests of this one that were stopped. */
   private static List<StatusVerdict> guestsDown(View view) {
     Instant now = HostPorts.clock().wallTime();

@@ -5,6 +5,7 @@ import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.HolderLine;
+import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonAnswer;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
@@ -67,6 +68,11 @@ public record LocalHost(
         LossBook.read(daemon.socket()));
   }
 
+  /** The other places of the cluster, if the directory is its first. */
+  public List<LeaseDirectory> further() {
+    return LeaseDirectories.further(directory, storage == Answering.SOON);
+  }
+
   /** Whether it is known that nobody is to ask the storage of the directory. */
   boolean storageHangs() {
     return storage == Answering.NEVER;
@@ -122,11 +128,12 @@ public record LocalHost(
 
   /** Who lives and has leases in another lease directory: hosts that use this one see none. */
   public HolderNames elsewhere() {
+    List<String> further = further().stream().map(LeaseDirectory::lockspacePath).toList();
     return HolderNames.of(
         noted.stream()
             .flatMap(known -> known.lockspacePaths().stream())
             .filter(path -> path.endsWith("/" + LeaseDirectory.LOCKSPACE))
-            .filter(path -> !path.equals(lockspacePath()))
+            .filter(path -> !path.equals(lockspacePath()) && !further.contains(path))
             .flatMap(path -> living(path).stream())
             .toList());
   }

@@ -14,6 +14,7 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonInquiry.Answering;
+import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.storage.Reason;
@@ -66,16 +67,25 @@ public final class StatusCommand implements Command {
       terminal.tell(verdict.lines() + "\n" + StatusText.head(host));
       terminal.out().flush();
     }
-    Answer answer = new Answer(arguments, terminal, isUrgent);
+    List<PlaceLook> places = PlaceLook.all(host, terminal, !arguments.flag("no-wait"));
+    try {
+      return answer(host, verdict, new Answer(arguments, terminal, isUrgent, places));
+    } finally {
+      places.forEach(PlaceLook::close);
+    }
+  }
+
+  private static int answer(LocalHost host, StatusVerdict verdict, Answer answer) throws Failure {
+    Terminal terminal = answer.terminal();
     if (host.storageHangs()) {
       answer.print(View.ofDaemon(host, terminal), verdict, Optional.of(HostVerdict.HANGS));
       return code(verdict);
     }
     try (View view = View.open(host, terminal)) {
-      if (!arguments.flag("no-wait")) {
+      if (!answer.arguments().flag("no-wait")) {
         view.observeAll();
       }
-      StatusVerdict all = HostVerdict.with(verdict, view);
+      StatusVerdict all = HostVerdict.with(HostVerdict.with(verdict, view), answer.places());
       answer.print(view, all, Optional.empty());
       return code(all);
     } catch (Failure e) {
@@ -96,16 +106,22 @@ public final class StatusCommand implements Command {
    *
    * @param isTold whether the first lines stand there already
    */
-  private record Answer(Arguments arguments, Terminal terminal, boolean isTold) {
+  private record Answer(
+      Arguments arguments, Terminal terminal, boolean isTold, List<PlaceLook> places) {
     /** With {@code fault}, why the directory cannot be read, the view is that of the daemon. */
     void print(View view, StatusVerdict verdict, Optional<String> fault) {
       boolean all = arguments.flag("all");
       if (arguments.flag("json")) {
-        terminal.print(JsonWriter.render(ViewJson.status(view, verdict, all, fault)) + "\n");
+        Json.Members status = ViewJson.status(view, verdict, all, fault);
+        if (!places.isEmpty()) {
+          status.put("further_places", Json.array(places, place -> place.json(all)));
+        }
+        terminal.print(JsonWriter.render(status) + "\n");
       } else {
         terminal.tell(
             (isTold ? "" : verdict.lines() + "\n" + StatusText.head(view.host()))
                 + (fault.isPresent() ? StatusText.ofDaemon(view) : StatusText.text(view, all)));
+        places.forEach(place -> terminal.tell(place.text(all)));
       }
     }
   }
@@ -119,6 +135,9 @@ public final class StatusCommand implements Command {
       } catch (Failure e) {
         told = HostVerdict.unreadable(told, e);
       }
+      List<PlaceLook> places = PlaceLook.all(host, terminal, false);
+      told = HostVerdict.with(told, places);
+      places.forEach(PlaceLook::close);
     }
     return told(terminal, told);
   }

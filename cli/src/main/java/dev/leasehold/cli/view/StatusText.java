@@ -14,6 +14,7 @@ import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.ondisk.Geometry;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -54,7 +55,7 @@ final class StatusText {
     return text.toString();
   }
 
-  private static String line(String label, String words) {
+  static String line(String label, String words) {
     return String.format("%-17s%s%n", label, words);
   }
 
@@ -136,7 +137,10 @@ final class StatusText {
   private static void others(StringBuilder text, DaemonReport facts, LeaseDirectory directory) {
     List<String> well = new ArrayList<>();
     for (DaemonSpace space : facts.lockspaces()) {
-      if (facts.here().filter(space::equals).isPresent() || isIn(space, directory)) {
+      if (facts.here().filter(space::equals).isPresent()
+          || isIn(space, directory)
+          || (Place.isFurther(space.name())
+              && directory.origin() == LeaseDirectory.Origin.DAEMON)) {
         continue;
       }
       if (space.health() == Health.WELL) {

@@ -27,9 +27,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -104,6 +106,36 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
       }
     }
     return question.ask(subjects.getLast());
+  }
+
+  /**
+   * What it is in each place of the cluster that has a lease of it; else itself. Of a guest that
+   * may be several.
+   *
+   * @param unread is told of each place that cannot be looked at, and may have one
+   */
+  List<Subject> inPlaces(LocalHost host, Terminal terminal, Consumer<Failure> unread) {
+    List<LeaseDirectory> further = host.further();
+    if (further.isEmpty()) {
+      return List.of(this);
+    }
+    List<Subject> found = new ArrayList<>();
+    List<Failure> failures = new ArrayList<>();
+    for (LeaseDirectory place : Stream.concat(Stream.of(directory), further.stream()).toList()) {
+      Subject there = new Subject(place, operand, lease, disk);
+      try (View view = View.ofPlace(place, terminal)) {
+        if (view.lease(lease).filter(line -> !line.signpost()).isPresent()) {
+          return List.of(there);
+        }
+        if (!ofGuest(view).isEmpty()) {
+          found.add(there);
+        }
+      } catch (Failure e) {
+        failures.add(e);
+      }
+    }
+    failures.forEach(unread);
+    return found.isEmpty() ? List.of(this) : found;
   }
 
   private static Subject ofDisk(LeaseDirectory directory, String operand, String disk) {

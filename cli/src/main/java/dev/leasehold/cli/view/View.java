@@ -15,6 +15,7 @@ import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.SeenHost.State;
@@ -126,6 +127,23 @@ final class View implements AutoCloseable {
       view.close();
       throw e;
     }
+  }
+
+  /**
+   * The same of a further place, for a look at all of them: one that answers late is not waited
+   * for.
+   */
+  static View ofPlace(LeaseDirectory place, Terminal terminal) throws Failure {
+    LocalHost host = LocalHost.ask(place);
+    if (host.storage() != DaemonInquiry.Answering.SOON) {
+      throw new Failure(ExitCode.IO_ERROR, "the storage of " + place.shown() + " does not answer");
+    }
+    View view = open(host, terminal);
+    if (view.lockspace.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT, "the cluster's lockspace is not in " + place.shown() + "; mount it");
+    }
+    return view;
   }
 
   private void look() throws Failure {
@@ -262,6 +280,7 @@ final class View implements AutoCloseable {
           Stream.concat(
                   locals.stream(),
                   files.stream().filter(LeaseDirectory::isLeaseName).map(leases::read))
+              .filter(line -> !line.signpost())
               .sorted(Comparator.comparing(LeaseLine::title))
               .toList();
     }

@@ -27,7 +27,8 @@ final class ViewJson {
    *
    * @param fault why the directory cannot be read; then the view is that of the daemon
    */
-  static Json status(View view, StatusVerdict verdict, boolean all, Optional<String> fault) {
+  static Json.Members status(
+      View view, StatusVerdict verdict, boolean all, Optional<String> fault) {
     LocalHost host = view.host();
     LeaseDirectory directory = host.directory();
     return new Json.Members()

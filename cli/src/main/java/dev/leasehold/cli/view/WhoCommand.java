@@ -17,6 +17,7 @@ import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -45,14 +46,18 @@ public final class WhoCommand implements Command {
   }
 
   /** What is to be said, and the exit code. */
-  private record Answer(ExitCode code, String text) {}
+  private record Answer(ExitCode code, String text, List<Json> leases) {
+    Answer(ExitCode code, String text) {
+      this(code, text, List.of());
+    }
+  }
 
   @Override
   public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
     Answer answer =
         Subject.ask(
             Subject.all(arguments, terminal),
-            subject -> answer(subject, arguments, terminal),
+            subject -> inAllPlaces(subject, arguments, terminal),
             told -> told.code() != ExitCode.NO);
     if (arguments.flag("json")) {
       terminal.print(answer.text());
@@ -62,9 +67,36 @@ public final class WhoCommand implements Command {
     return answer.code().number();
   }
 
-  private static Answer answer(Subject subject, Arguments arguments, Terminal terminal)
+  private static Answer inAllPlaces(Subject asked, Arguments arguments, Terminal terminal)
       throws Failure {
-    try (View view = View.open(LocalHost.ask(subject.directory()), terminal)) {
+    LocalHost first = LocalHost.ask(asked.directory());
+    List<Failure> unread = new ArrayList<>();
+    List<Answer> answers = new ArrayList<>();
+    for (Subject subject : asked.inPlaces(first, terminal, unread::add)) {
+      LocalHost host = subject.equals(asked) ? first : LocalHost.ask(subject.directory());
+      answers.add(answer(subject, host, arguments, terminal));
+    }
+    List<Answer> held = answers.stream().filter(one -> one.code() == ExitCode.OK).toList();
+    if (held.isEmpty() && !unread.isEmpty()) {
+      throw unread.getFirst();
+    }
+    unread.forEach(why -> terminal.say(why.words().lines().findFirst().orElse("")));
+    if (held.size() < 2) {
+      return held.isEmpty() ? answers.getFirst() : held.getFirst();
+    }
+    return new Answer(
+        ExitCode.OK,
+        arguments.flag("json")
+            ? json(asked, held.stream().flatMap(one -> one.leases().stream()).toList())
+            : held.stream()
+                .flatMap(one -> one.text().lines())
+                .distinct()
+                .collect(Collectors.joining("\n", "", "\n")));
+  }
+
+  private static Answer answer(
+      Subject subject, LocalHost host, Arguments arguments, Terminal terminal) throws Failure {
+    try (View view = View.open(host, terminal)) {
       List<LeaseLine> guests = subject.ofGuest(view);
       Optional<LeaseLine> lease = view.lease(subject.lease());
       if (!arguments.flag("no-wait")) {
@@ -100,12 +132,8 @@ public final class WhoCommand implements Command {
             .toList();
     ExitCode code = held.isEmpty() ? ExitCode.NO : ExitCode.OK;
     if (json) {
-      Json.Members members =
-          new Json.Members()
-              .put("lease_dir", subject.directory().path())
-              .put("guest", subject.operand())
-              .put("leases", Json.array(held, lease -> ViewJson.lease(lease, view)));
-      return new Answer(code, JsonWriter.render(members) + "\n");
+      List<Json> all = held.stream().<Json>map(lease -> ViewJson.lease(lease, view)).toList();
+      return new Answer(code, json(subject, all), all);
     }
     return new Answer(
         code,
@@ -114,6 +142,15 @@ public final class WhoCommand implements Command {
             : held.stream()
                 .map(lease -> holders("disk " + Printable.line(lease.title()), lease, view))
                 .collect(Collectors.joining()));
+  }
+
+  private static String json(Subject guest, List<Json> leases) {
+    Json.Members members =
+        new Json.Members()
+            .put("lease_dir", guest.directory().path())
+            .put("guest", guest.operand())
+            .put("leases", new Json.Array(leases));
+    return JsonWriter.render(members) + "\n";
   }
 
   private static String idle(Subject subject) {

@@ -27,6 +27,7 @@ import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** {@code leasehold why GUEST}. */
 public final class WhyCommand implements Command {
@@ -56,12 +57,7 @@ public final class WhyCommand implements Command {
     StatusVerdict answer =
         Subject.ask(
             Subject.all(arguments, terminal),
-            subject -> {
-              LocalHost host = LocalHost.ask(subject.directory());
-              return host.storageHangs()
-                  ? ofHost(subject, host)
-                  : looked(subject, host, arguments, terminal);
-            },
+            subject -> inAllPlaces(subject, arguments, terminal),
             one -> one.level() != StatusVerdict.Level.OK);
     if (arguments.flag("json")) {
       terminal.print(JsonWriter.render(answer.json()) + "\n");
@@ -69,6 +65,49 @@ public final class WhyCommand implements Command {
       terminal.tell(answer.lines());
     }
     return (answer.level() == StatusVerdict.Level.OK ? ExitCode.OK : ExitCode.NO).number();
+  }
+
+  /** The worst that any place says; that the guest runs is said before that it could start. */
+  private static StatusVerdict inAllPlaces(Subject asked, Arguments arguments, Terminal terminal)
+      throws Failure {
+    LocalHost first = LocalHost.ask(asked.directory());
+    List<Failure> unread = new ArrayList<>();
+    List<StatusVerdict> all = new ArrayList<>();
+    for (Subject subject : asked.inPlaces(first, terminal, unread::add)) {
+      LocalHost host = subject.equals(asked) ? first : LocalHost.ask(subject.directory());
+      try {
+        all.add(
+            host.storageHangs()
+                ? ofHost(subject, host)
+                : looked(subject, host, arguments, terminal));
+      } catch (Failure e) {
+        if (unread.isEmpty()) {
+          throw e;
+        }
+        all.add(ofHost(subject, host)); // it may be known where nobody can look
+      }
+    }
+    Optional<StatusVerdict> runs =
+        all.stream().filter(one -> one.words().startsWith(runs(asked))).findFirst();
+    if (runs.isPresent() || (all.size() == 1 && unread.isEmpty())) {
+      return runs.orElse(all.getFirst());
+    }
+    for (Failure why : unread) {
+      all.add(
+          StatusVerdict.unknown(
+              "NOT KNOWN: " + why.words().lines().findFirst().orElse(""), "look at that storage"));
+    }
+    List<StatusVerdict> reasons =
+        all.stream()
+            .filter(one -> one.level() != StatusVerdict.Level.OK)
+            .flatMap(one -> Stream.concat(Stream.of(one.with(List.of())), one.also().stream()))
+            .distinct()
+            .toList();
+    return reasons.isEmpty() ? all.getFirst() : StatusVerdict.worstFirst(reasons);
+  }
+
+  private static String runs(Subject guest) {
+    return "guest " + Printable.line(guest.operand()) + " runs";
   }
 
   private static StatusVerdict looked(
@@ -135,7 +174,7 @@ public final class WhyCommand implements Command {
         boolean itself = isGuest && holding.isGuest(subject.operand());
         if (itself && holding.host().filter(host -> host.seen().isSilent()).isEmpty()) {
           return StatusVerdict.ok(
-                  who + " runs" + holding.inWords().place(now, ZoneId.systemDefault()), "")
+                  runs(subject) + holding.inWords().place(now, ZoneId.systemDefault()), "")
               .with(reasons);
         }
         if (!isGuest || itself || subject.isKeptOut(lease, line)) {

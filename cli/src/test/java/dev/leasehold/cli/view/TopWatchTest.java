@@ -202,7 +202,7 @@ class TopWatchTest {
         holders.containsKey(name)
             ? List.of(new HolderLine(1, 1, false, holders.get(name), named.map(TopWatchTest::note)))
             : List.of();
-    return new LeaseLine(name, Optional.empty(), List.of(), by, false, Optional.empty());
+    return new LeaseLine(name, Optional.empty(), List.of(), by, false, Optional.empty(), false);
   }
 
   @Test

@@ -15,6 +15,7 @@ import java.util.Optional;
  * @param holders whoever the file names, whether their hosts are still there or not
  * @param cleared whether it was taken away and is about to be removed
  * @param fault why it cannot be used
+ * @param signpost whether that is because the lease lies in a further place
  */
 public record LeaseLine(
     String name,
@@ -22,7 +23,8 @@ public record LeaseLine(
     List<HolderNote> guests,
     List<HolderLine> holders,
     boolean cleared,
-    Optional<String> fault) {
+    Optional<String> fault,
+    boolean signpost) {
 
   /**
    * Whoever goes over to sharing a lease keeps its version, and gets a new one to have it alone.
@@ -34,7 +36,7 @@ public record LeaseLine(
 
   /** One that is in use, or was. */
   public LeaseLine(String name, Optional<String> disk, List<HolderLine> holders) {
-    this(name, disk, List.of(), holders, false, Optional.empty());
+    this(name, disk, List.of(), holders, false, Optional.empty(), false);
   }
 
   /** Keeps the list from being changed. */

@@ -4,6 +4,7 @@ package dev.leasehold.console.area;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.libvirt.disklease.Signpost;
 import dev.leasehold.ondisk.BallotArea;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
@@ -51,13 +52,18 @@ public record LeaseReader(
 
   private LeaseLine unheld(String name, boolean cleared, Optional<String> fault) {
     Optional<String> disk = Optional.ofNullable(knownDisks.get(name));
-    return new LeaseLine(name, disk, List.of(), List.of(), cleared, fault);
+    return new LeaseLine(name, disk, List.of(), List.of(), cleared, fault, false);
   }
 
   private LeaseLine read(String name, AreaReader reader, LeaderRecord leader)
       throws Failure, LeaseException {
     if (leader.isCleared()) {
       return unheld(name, true, Optional.empty());
+    }
+    if (directory.place().isFirst() && Signpost.of(leader, name) instanceof Signpost.To) {
+      String words = "the lease lies in a further place; \"leasehold places\" lists them";
+      return new LeaseLine(
+          name, Optional.empty(), List.of(), List.of(), false, Optional.of(words), true);
     }
     leader.verifyPaxos(Name.of(directory.lockspace()), Name.of(name), 0);
     Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());
@@ -77,7 +83,8 @@ public record LeaseReader(
         guests(geometry, notes.get()),
         holders(now, area, geometry, notes.get()),
         false,
-        Optional.empty());
+        Optional.empty(),
+        false);
   }
 
   private static List<HolderLine> holders(

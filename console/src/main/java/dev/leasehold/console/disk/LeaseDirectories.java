@@ -13,8 +13,10 @@ import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LastStart;
 import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.LeaseDevices;
+import dev.leasehold.libvirt.disklease.PlaceList;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -92,9 +94,38 @@ public final class LeaseDirectories {
       throws UsageException, Failure {
     LeaseDirectory named = named(arguments);
     if (!named.isDefault() || !OwnDirectory.isRoot() || StateDirectory.isNamed()) {
-      return named;
+      return asPlace(named);
     }
     return ofDaemon(daemon).orElse(named);
+  }
+
+  /** With the name of its lockspace, if this host knows it as a further place. */
+  public static LeaseDirectory asPlace(LeaseDirectory directory) {
+    return PlaceList.remembered(StateDirectory.path()).places().stream()
+        .filter(place -> place.path().equals(directory.path()))
+        .findFirst()
+        .map(directory::at)
+        .orElse(directory);
+  }
+
+  /**
+   * The other places of the cluster whose first place this is.
+   *
+   * @param answers whether its storage may be asked; else this host's memory tells
+   */
+  public static List<LeaseDirectory> further(LeaseDirectory first, boolean answers) {
+    if (first.isDefault() || !first.place().isFirst()) {
+      return List.of();
+    }
+    PlaceList.Remembered known = PlaceList.remembered(StateDirectory.path());
+    List<Place> places = known.first().equals(first.path()) ? known.places() : List.of();
+    try {
+      PlaceList list = answers ? PlaceList.read(first.path()) : new PlaceList(List.of());
+      places = list.entries().isEmpty() ? places : list.used();
+    } catch (IOException e) {
+      // The daemon says what is wrong with it, and so does a lease that lies elsewhere.
+    }
+    return places.stream().map(first::at).toList();
   }
 
   /** The same for commands that look at hosts: runs of this machine alone are none. */

@@ -20,6 +20,7 @@ import dev.leasehold.lease.OwnerWait;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.cleanup.Claim;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
@@ -176,8 +177,20 @@ public final class FenceDoor implements Door, LeaseListener {
   }
 
   private List<HostView> hosts() {
+    return hosts(LOCKSPACE);
+  }
+
+  private List<HostView> hostsElsewhere() {
+    return manager.lockspaces().all().stream()
+        .map(view -> view.spec().name())
+        .filter(name -> Place.isFurther(name.toString()))
+        .flatMap(name -> hosts(name).stream())
+        .toList();
+  }
+
+  private List<HostView> hosts(Name lockspace) {
     try {
-      return manager.lockspaces().hosts(LOCKSPACE, OptionalLong.empty());
+      return manager.lockspaces().hosts(lockspace, OptionalLong.empty());
     } catch (LeaseException e) {
       return List.of();
     }
@@ -312,7 +325,9 @@ public final class FenceDoor implements Door, LeaseListener {
       int failures = 1;
       try {
         String here = HostName.current();
-        Optional<String> doubt = FenceVeto.about(name, seen, hosts, here, now());
+        Optional<String> doubt =
+            FenceVeto.about(name, seen, hosts, here, now())
+                .or(() -> FenceVeto.elsewhere(name, hostsElsewhere(), now()));
         Optional<String> unfenced = config.unfenced(List.of(name), here);
         if (doubt.isPresent()) {
           warn("host " + who + " is silent, but is not switched off: " + doubt.get());

@@ -58,6 +58,20 @@ final class FenceVeto {
   }
 
   /**
+   * That it lives in another place, and has only lost the storage of this one: its guests there are
+   * to run on.
+   *
+   * @param hosts all records of the further places
+   */
+  static Optional<String> elsewhere(Name signed, List<HostView> hosts, long now) {
+    return hosts.stream()
+        .filter(other -> other.state() != HostState.FREE && !isSilent(other, now))
+        .filter(other -> mayBeOf(other.ownerName(), HostNames.shown(signed)))
+        .findAny()
+        .map(_ -> "it renews its lease in another place");
+  }
+
+  /**
    * Whether a record is that of the host that signs so, or bears the mark of somebody who has said
    * that this host is off.
    */

@@ -3,6 +3,7 @@ package dev.leasehold.daemon.http;
 
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Door;
+import dev.leasehold.libvirt.disklease.PlaceList;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -50,7 +51,11 @@ public final class HttpDoor implements Door {
     this.metrics =
         new Metrics(
             daemon.context().ports().counts(), daemon.context().events(), daemon.context().facts());
-    this.neighbours = new Neighbours(daemon.manager(), daemon.lockspace());
+    this.neighbours =
+        new Neighbours(
+            daemon.manager(),
+            daemon.lockspace(),
+            () -> PlaceList.remembered(daemon.context().environment().stateDirectory()).places());
     this.state = new Recent(() -> bytes(new StatusPage(daemon, neighbours, peers).text()));
     this.numbers = new Recent(this::metrics);
   }

@@ -11,6 +11,7 @@ import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.engine.resource.ResourceState;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
@@ -29,6 +30,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -59,6 +61,7 @@ final class Neighbours implements AutoCloseable {
 
   private final LeaseManager manager;
   private final Path lockspace;
+  private final Supplier<List<Place>> further;
   private final Map<ResourceId, List<Held>> found = new ConcurrentSkipListMap<>(ORDER);
   private long asked;
   private Optional<Thread> looking = Optional.empty();
@@ -76,8 +79,10 @@ final class Neighbours implements AutoCloseable {
   /**
    * @param lockspace the configured one, in the lease directory. A client of the sanlock socket may
    *     join others, but root does not look around in directories that a client names
+   * @param further the other places of the cluster
    */
-  Neighbours(LeaseManager manager, Path lockspace) {
+  Neighbours(LeaseManager manager, Path lockspace, Supplier<List<Place>> further) {
+    this.further = further;
     this.manager = manager;
     this.lockspace = lockspace;
   }
@@ -167,10 +172,11 @@ final class Neighbours implements AutoCloseable {
   Optional<Path> directory(LockspaceView view) {
     Path area = Path.of(view.spec().path());
     boolean usable = view.state() == LockspaceState.JOINED && !view.dead();
+    String name = view.spec().name().toString();
     boolean ofDisks =
         view.spec().offset() == 0
-            && area.equals(lockspace)
-            && area.endsWith(view.spec().name().toString());
+            && ((area.equals(lockspace) && area.endsWith(name))
+                || further.get().contains(Place.of(area.toString(), name)));
     return usable && ofDisks ? Optional.ofNullable(area.getParent()) : Optional.empty();
   }
 

@@ -28,8 +28,10 @@ import dev.leasehold.lease.DeltaHold;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.cleanup.RunningGuest;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.DiskLeases;
 import dev.leasehold.libvirt.disklease.KnownDirectory;
+import dev.leasehold.libvirt.disklease.PlaceList;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -54,14 +56,13 @@ import java.util.function.BooleanSupplier;
  * guests of that daemon may run still, and their disks would be free for all if this host joined as
  * if it had none. The leases themselves tell who has them (docs/holder-note.md).
  *
- * <p>Only of the host's own lease directory: what clients of the sanlock socket have joined is not
- * known.
+ * <p>Only of the host's own places: what clients of the sanlock socket have joined is not known.
  */
 public final class LostJournal {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private final LeaseDirectory directory;
-  private final KnownDirectory known;
+  private final Path state;
   private final Storage storage;
   private final Processes processes;
   private final StringBuilder lines = new StringBuilder();
@@ -70,12 +71,11 @@ public final class LostJournal {
 
   /**
    * @param leaseDirectory of this host
-   * @param known what it remembers of that
+   * @param state where it remembers that, and further places
    */
-  public LostJournal(
-      String leaseDirectory, KnownDirectory known, Storage storage, Processes processes) {
+  public LostJournal(String leaseDirectory, Path state, Storage storage, Processes processes) {
     this.directory = new LeaseDirectory(leaseDirectory, LeaseDirectory.Origin.NAMED);
-    this.known = known;
+    this.state = state;
     this.storage = storage;
     this.processes = processes;
   }
@@ -134,7 +134,7 @@ public final class LostJournal {
       return Files.readString(journal, StandardCharsets.ISO_8859_1)
           .lines()
           .filter(line -> line.startsWith("lockspace "))
-          .anyMatch(line -> !line.startsWith("lockspace " + LeaseDirectory.LOCKSPACE + " "));
+          .anyMatch(line -> !Place.isOfDisks(line.split(" ", -1)[1]));
     } catch (IOException e) {
       return true;
     }
@@ -147,10 +147,26 @@ public final class LostJournal {
    * @throws IOException if the storage does not tell
    */
   Optional<String> rebuilt() throws IOException {
+    List<Held> held = new ArrayList<>(read(directory));
+    for (Place place : PlaceList.remembered(state).places()) {
+      held.addAll(read(directory.at(place)));
+    }
+    held.forEach(one -> process(one.holder()).ifPresent(this::know));
+    if (held.stream().anyMatch(one -> one.holder().shared())) {
+      knowGuests();
+    }
+    held.forEach(one -> lines.append(JournalText.lease(snapshot(one))));
+    return Optional.of(lines.toString()).filter(text -> !text.isEmpty());
+  }
+
+  /** Notes the lockspace of one place, if this host is a member; what it has there. */
+  private List<Held> read(LeaseDirectory directory) throws IOException {
     Optional<KnownDirectory.Self> self =
-        known.self(processes.bootId()).filter(found -> !HostNames.isRun(found.name().toString()));
+        new KnownDirectory(PlaceList.stateOf(directory.place(), state), directory.path())
+            .self(processes.bootId())
+            .filter(found -> !HostNames.isRun(found.name().toString()));
     if (self.isEmpty()) {
-      return Optional.empty();
+      return List.of();
     }
     try (LockspaceAreaReader reader = LockspaceAreaReader.open(directory, storage)) {
       LockspaceImage.Slot slot = reader.read().slot(self.get().member().hostId());
@@ -163,10 +179,12 @@ public final class LostJournal {
                 + slot.fault().get());
       }
       if (!slot.isHeld() || !isOurs(slot.record(), self.get())) {
-        return Optional.empty();
+        return List.of();
       }
-      lines.append(JournalText.program(processes.bootId(), processes.self(), self.get().name()));
-      lines.append(lockspace(slot.record(), self.get().member()));
+      if (lines.isEmpty()) {
+        lines.append(JournalText.program(processes.bootId(), processes.self(), self.get().name()));
+      }
+      lines.append(lockspace(directory, slot.record(), self.get().member()));
       Member member = self.get().member();
       LeaseReader leases = new LeaseReader(directory, storage, Map.of());
       List<Held> held = new ArrayList<>();
@@ -175,15 +193,10 @@ public final class LostJournal {
           LeaseLine lease = read(leases, name, reader);
           lease.holders().stream()
               .filter(holder -> isOf(member, holder))
-              .forEach(holder -> held.add(new Held(lease, holder)));
+              .forEach(holder -> held.add(new Held(directory, member, lease, holder)));
         }
       }
-      held.forEach(one -> process(one.holder()).ifPresent(this::know));
-      if (held.stream().anyMatch(one -> one.holder().shared())) {
-        knowGuests();
-      }
-      held.forEach(one -> lines.append(JournalText.lease(snapshot(one, member))));
-      return Optional.of(lines.toString());
+      return held;
     } catch (Failure e) {
       throw new IOException(e.words(), e);
     } catch (StorageException e) {
@@ -197,11 +210,11 @@ public final class LostJournal {
   }
 
   /** Renewed when the record says, by the clock that a suspend does not stop: then or later. */
-  private String lockspace(LeaderRecord record, Member member) {
+  private static String lockspace(LeaseDirectory directory, LeaderRecord record, Member member) {
     long renewed = Duration.ofSeconds(record.timestamp()).toNanos();
     return JournalText.lockspace(
         new Resumption.Joined(
-            LockspaceSpec.of(LeaseDirectory.LOCKSPACE, member.hostId(), directory.lockspacePath()),
+            LockspaceSpec.of(directory.lockspace(), member.hostId(), directory.lockspacePath()),
             JoinOptions.DEFAULT.withIoTimeout(record.ioTimeout()),
             new DeltaHold(member, record.timestamp(), renewed),
             false,
@@ -212,13 +225,14 @@ public final class LostJournal {
   }
 
   /** A lease that this host has, as its file tells. */
-  private record Held(LeaseLine lease, HolderLine holder) {}
+  private record Held(
+      LeaseDirectory directory, Member member, LeaseLine lease, HolderLine holder) {}
 
   /** A damaged lease is nobody's, and can be taken by nobody; but perhaps the storage hung. */
   private static LeaseLine read(LeaseReader leases, String name, LockspaceAreaReader lockspace)
       throws Failure {
     LeaseLine lease = leases.read(name);
-    if (lease.fault().isEmpty()) {
+    if (lease.fault().isEmpty() || lease.signpost()) {
       return lease;
     }
     LockspaceImage _ = lockspace.read(); // fails if the storage does not answer
@@ -267,7 +281,7 @@ public final class LostJournal {
    * Who shares a lease here is not known: all that may have it, until the last of them ends. Where
    * nobody is known it is kept as an orphan's, which is safe.
    */
-  private LeaseSnapshot snapshot(Held held, Member member) {
+  private LeaseSnapshot snapshot(Held held) {
     LeaseLine lease = held.lease();
     HolderLine holder = held.holder();
     Optional<ProcessId> noted = process(holder).map(LostJournal::id);
@@ -278,11 +292,11 @@ public final class LostJournal {
             .toList();
     return new LeaseSnapshot(
         ResourceLocation.of(
-            ResourceId.of(LeaseDirectory.LOCKSPACE, lease.name()),
-            DiskLocation.of(directory.leasePath(lease.name()))),
+            ResourceId.of(held.directory().lockspace(), lease.name()),
+            DiskLocation.of(held.directory().leasePath(lease.name()))),
         shares.isEmpty() ? ResourceState.ORPHAN : ResourceState.HELD,
         holder.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE,
-        member,
+        held.member(),
         Optional.empty(),
         holder.note().map(note -> Instant.ofEpochSecond(note.acquiredAt())),
         lease.disk(),

@@ -7,6 +7,7 @@ import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.libvirt.check.Finding;
+import dev.leasehold.libvirt.conf.Place;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -108,7 +109,7 @@ public record DaemonStanding(
     }
     List<StatusVerdict> all = new ArrayList<>();
     if (others.isEmpty() || !disks.isElsewhere()) {
-      all.add(disks.verdict(now));
+      all.add(ofDisks(now));
     }
     others.forEach(other -> all.add(other.verdictByName(now)));
     List<StatusVerdict> matters = new ArrayList<>();
@@ -136,5 +137,22 @@ public record DaemonStanding(
                 .filter(matter -> matter.level() != StatusVerdict.Level.OK)
                 .toList())
         .amid(matters);
+  }
+
+  /** If all is well in the lease directory, guests in further places are named with its own. */
+  private StatusVerdict ofDisks(Instant now) {
+    StatusVerdict first = disks.verdict(now);
+    HolderNames all = new HolderNames();
+    for (HostStanding other : others) {
+      if (other.here().filter(space -> Place.isFurther(space.name())).isPresent()
+          && other.verdict(now).level() == StatusVerdict.Level.OK) {
+        all.addAll(other.holders());
+      }
+    }
+    if (all.isEmpty() || first.level() != StatusVerdict.Level.OK) {
+      return first;
+    }
+    all.addAll(disks.holders());
+    return StatusVerdict.ok(StatusVerdict.PROTECTED + ": " + all.words(), "");
   }
 }

@@ -8,6 +8,7 @@ import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
 import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.Obstacle;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
@@ -115,6 +116,14 @@ public record HostStanding(
     Optional<LossReport> loss = openLoss(losses);
     String name = here.map(DaemonSpace::name).or(() -> loss.map(LossReport::lockspace)).orElse("");
     boolean isOver = loss.filter(lost -> !stillRuns(lost)).isPresent();
+    if (Place.isFurther(name)) {
+      String path = here.map(DaemonSpace::path).or(() -> loss.map(LossReport::path)).orElse("");
+      return new StatusVerdict(
+          verdict.level(),
+          verdict.words() + " (in " + Printable.line(Place.of(path, name).path()) + " only)",
+          isOver ? "look at that storage: this host joins again by itself" : verdict.remedy(),
+          List.of());
+    }
     return new StatusVerdict(
         verdict.level(),
         verdict.words() + " (lockspace " + Printable.line(name) + ")",

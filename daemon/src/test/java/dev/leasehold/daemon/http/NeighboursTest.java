@@ -119,8 +119,8 @@ class NeighboursTest {
   void onlyTheConfiguredDirectoryIsLookedAt() throws Exception {
     LeaseManager manager = join(dir, 1);
     LockspaceView joined = manager.lockspaces().all().getFirst();
-    try (Neighbours neighbours = new Neighbours(manager, dir.resolve("LS"));
-        Neighbours others = new Neighbours(manager, Path.of("/leases/LS"))) {
+    try (Neighbours neighbours = new Neighbours(manager, dir.resolve("LS"), List::of);
+        Neighbours others = new Neighbours(manager, Path.of("/leases/LS"), List::of)) {
       assertThat(neighbours.directory(joined)).contains(dir);
       assertThat(others.directory(joined)).isEmpty();
     }
@@ -142,7 +142,7 @@ class NeighboursTest {
     }
     LeaseManager third = join(copy, 3); // nobody else renews there any more
 
-    try (Neighbours neighbours = new Neighbours(first, dir.resolve("LS"))) {
+    try (Neighbours neighbours = new Neighbours(first, dir.resolve("LS"), List::of)) {
       assertThat(neighbours.isLooking()).isFalse();
       String exclusive = "EXCLUSIVE " + DISK + " of host 2 kvm2, guest web1, alive";
       String shared = "SHARED " + SHARED + " of host 2 kvm2, guest web1, alive";
@@ -155,7 +155,7 @@ class NeighboursTest {
     }
 
     // A sharer that is gone has no lease, only its mark is left.
-    Neighbours neighbours = new Neighbours(third, copy.resolve("LS"));
+    Neighbours neighbours = new Neighbours(third, copy.resolve("LS"), List::of);
     try (neighbours) {
       until(
           () ->

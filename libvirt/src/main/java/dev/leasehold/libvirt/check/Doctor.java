@@ -4,7 +4,11 @@ package dev.leasehold.libvirt.check;
 import dev.leasehold.libvirt.check.Finding.Topic;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.LeaseDevices;
+import dev.leasehold.libvirt.disklease.PlaceList;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
 import java.util.List;
 
 /** Looks at everything, in the order in which it is best put right. */
@@ -27,15 +31,44 @@ public final class Doctor {
           "auto_disk_leases = 0: disks have no leases, only what a guest's XML names",
           "set auto_disk_leases = 1, unless every guest has <lease> elements");
     }
-    if (new DirectoryCheck(host, config, directory, found).look()) {
-      new LockspaceCheck(host, config, directory, found).look();
-      if (!LeaseDevices.is(directory)) {
-        found.add(LeasesCheck.of(directory));
-      }
+    if (look(host, config, Place.first(directory), found)) {
+      further(host, config, directory, found);
     }
     found.add(WatchdogCheck.of(host, config));
     new LibvirtCheck(host, config, found).look();
     return found.all();
+  }
+
+  private static boolean look(
+      Surroundings host, LeaseholdConfig config, Place place, Findings found) {
+    boolean isThere = new DirectoryCheck(host, config, place.path(), found).look();
+    if (isThere) {
+      new LockspaceCheck(host, config, place, found).look();
+      if (!LeaseDevices.is(place.path())) {
+        found.add(LeasesCheck.of(place.path()));
+      }
+    }
+    return isThere;
+  }
+
+  private static void further(
+      Surroundings host, LeaseholdConfig config, String first, Findings found) {
+    try {
+      List<Place> places = PlaceList.read(first).used();
+      if (!places.isEmpty() && config.restarts().isOn()) {
+        found.warning(Topic.CONFIGURATION, LeaseholdConfig.NO_RESTARTS, "");
+      }
+      for (Place place : places) {
+        Findings there = new Findings();
+        boolean _ = look(host, config, place, there);
+        there.all().forEach(finding -> found.add(finding.of(place)));
+      }
+    } catch (IOException e) {
+      found.warning(
+          Topic.DIRECTORY,
+          "the places in " + first + " cannot be read: " + Reason.of(e),
+          "until then no guest can be started here");
+    }
   }
 
   /** The part of {@link #examine} that is about the directory and its storage. */

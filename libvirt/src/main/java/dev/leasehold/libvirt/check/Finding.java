@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.check;
 
+import dev.leasehold.libvirt.conf.Place;
+
 /**
  * One thing that was looked at.
  *
@@ -57,5 +59,10 @@ public record Finding(Level level, Topic topic, String words, String remedy) {
     return level == Level.UNSAFE
         ? new Finding(Level.WARNING, topic, words + " (accepted)", remedy)
         : this;
+  }
+
+  /** The same, said of a further place. */
+  Finding of(Place place) {
+    return new Finding(level, topic, "further place " + place.path() + ": " + words, remedy);
   }
 }

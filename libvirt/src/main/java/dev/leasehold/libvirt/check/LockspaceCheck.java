@@ -3,9 +3,11 @@ package dev.leasehold.libvirt.check;
 
 import dev.leasehold.libvirt.check.Finding.Topic;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.KnownDirectory;
 import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.libvirt.disklease.NewLockspace;
+import dev.leasehold.libvirt.disklease.PlaceList;
 import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HostNames;
@@ -17,16 +19,17 @@ import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.Outcome;
 import dev.leasehold.storage.StorageException;
+import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 
 /** The lockspace: sound, and this host's place in it. */
 final class LockspaceCheck {
-  private static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
   private static final int ENOENT = 2;
   private static final int HEAD = 4096;
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -35,17 +38,19 @@ final class LockspaceCheck {
 
   private final Surroundings host;
   private final LeaseholdConfig config;
+  private final Place place;
   private final String directory;
   private final String path;
   private final KnownDirectory known;
   private final Findings found;
 
-  LockspaceCheck(Surroundings host, LeaseholdConfig config, String directory, Findings found) {
+  LockspaceCheck(Surroundings host, LeaseholdConfig config, Place place, Findings found) {
     this.host = host;
     this.config = config;
-    this.directory = directory;
-    this.path = directory + "/" + LeaseholdConfig.LOCKSPACE;
-    this.known = new KnownDirectory(host.state(), directory, host.root());
+    this.place = place;
+    this.directory = place.path();
+    this.path = place.lockspacePath();
+    this.known = new KnownDirectory(PlaceList.stateOf(place, host.state()), directory, host.root());
     this.found = found;
   }
 
@@ -76,6 +81,13 @@ final class LockspaceCheck {
   }
 
   private void none() {
+    if (!place.isFirst()) {
+      found.warning(
+          Topic.LOCKSPACE,
+          "the cluster's lockspace is not there, so no guest with a lease there can be started",
+          "mount the right storage");
+      return;
+    }
     try {
       known.requireShared();
       known.requireNew();
@@ -118,7 +130,14 @@ final class LockspaceCheck {
 
   private void look(BlockStore store) throws LeaseException {
     LeaderRecord first = record(store, 0);
-    first.verifyDelta(LOCKSPACE);
+    String there = first.spaceName().toString();
+    if (!there.equals(place.lockspace()) && (Place.isFurther(there) || !place.isFirst())) {
+      unusable(
+          path + " is that of another place",
+          "do not remove it; \"leasehold places\" on the other hosts says which is the first");
+      return;
+    }
+    first.verifyDelta(Name.of(place.lockspace()));
     Geometry geometry = Geometry.ofLeader(first.flags(), first.sectorSize());
     Set<Integer> timeouts = new TreeSet<>();
     List<Name> hosts = new ArrayList<>();
@@ -129,7 +148,10 @@ final class LockspaceCheck {
       }
       try {
         known.requireShared();
-        known.requireSame(LockspaceIdentity.decode(area.bytes(), geometry.identityOffset()));
+        Optional<LockspaceIdentity> identity =
+            LockspaceIdentity.decode(area.bytes(), geometry.identityOffset());
+        known.requireSame(identity);
+        requireAgreed(identity);
       } catch (LeaseFailure e) {
         found.unsafe(Topic.LOCKSPACE, e.words(), NO_GUEST);
         return;
@@ -167,6 +189,16 @@ final class LockspaceCheck {
             why ->
                 found.warning(
                     Topic.LOCKSPACE, "fence_command does not switch off every host", why));
+  }
+
+  private void requireAgreed(Optional<LockspaceIdentity> identity) throws LeaseFailure {
+    try {
+      if (place.equals(config.first())) {
+        PlaceList.read(directory).requireAgreed(config, identity, host.state());
+      }
+    } catch (IOException e) {
+      // The look at the further places says so.
+    }
   }
 
   private LeaderRecord record(BlockStore store, long offset) throws LeaseException {

@@ -90,7 +90,7 @@ public final class Cleaner {
     this.disks = disks;
     this.clock = clock;
     this.ioTimeout = ioTimeout;
-    this.removal = new LeaseRemoval(storage, Name.of(LeaseholdConfig.LOCKSPACE), ioTimeout);
+    this.removal = new LeaseRemoval(storage, Name.of(options.place().lockspace()), ioTimeout);
   }
 
   /**
@@ -170,6 +170,9 @@ public final class Cleaner {
   }
 
   private void lease(Seen file, BasicFileAttributes status, LeasePeek peek) {
+    if (peek.isSignpostIn(options.place())) {
+      return; // it stays for as long as its place does
+    }
     if (peek.content() == LeasePeek.Content.LEASE) {
       leaseOf(file, peek.owned());
     } else if (peek.content() == LeasePeek.Content.UNFINISHED && mayBecomeALease()) {
@@ -288,7 +291,7 @@ public final class Cleaner {
     try {
       claim.take(
           ResourceLocation.of(
-              ResourceId.of(LeaseholdConfig.LOCKSPACE, file.name()), DiskLocation.of(path)));
+              ResourceId.of(options.place().lockspace(), file.name()), DiskLocation.of(path)));
     } catch (LeaseException e) {
       if (e.code().isInUse()) {
         tell(file, Outcome.IN_USE, e.detail());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.cleanup;
 
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -23,9 +24,10 @@ import java.util.Set;
  *
  * @param content what it seems to be
  * @param owned whether the leader names an owner
+ * @param lockspace that its leader names, empty if it has none
  * @param disk the path in the last exclusive holder's note, empty if there is none
  */
-public record LeasePeek(Content content, boolean owned, String disk) {
+public record LeasePeek(Content content, boolean owned, String lockspace, String disk) {
   private static final int SECTOR = 4096;
   private static final int PART = 1 << 16;
 
@@ -44,12 +46,17 @@ public record LeasePeek(Content content, boolean owned, String disk) {
     OTHER
   }
 
+  /** Whether it stands in this place for a lease that lies in another one. */
+  public boolean isSignpostIn(Place place) {
+    return place.isFirst() && Place.isFurther(lockspace);
+  }
+
   /** Looks at a file. */
   public static LeasePeek at(Path file) throws IOException {
     // Looked at first: merely opening a device can have effects, such as arming a watchdog.
     if (!Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS)
         .isRegularFile()) {
-      return new LeasePeek(Content.OTHER, false, "");
+      return new LeasePeek(Content.OTHER, false, "", "");
     }
     try (FileChannel channel =
         FileChannel.open(file, StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS)) {
@@ -57,13 +64,19 @@ public record LeasePeek(Content content, boolean owned, String disk) {
       if (head.length == SECTOR) {
         LeaderRecord leader = LeaderRecord.decode(MemorySegment.ofArray(head), 0);
         if (leader.magic() == LeaderRecord.PAXOS_MAGIC) {
-          return new LeasePeek(Content.LEASE, !leader.isFree(), noted(channel, leader));
+          return new LeasePeek(
+              Content.LEASE,
+              !leader.isFree(),
+              leader.spaceName().toString(),
+              noted(channel, leader));
         }
         if (leader.isCleared()) {
-          return new LeasePeek(Content.CLEARED, false, noted(channel, leader));
+          return new LeasePeek(
+              Content.CLEARED, false, leader.spaceName().toString(), noted(channel, leader));
         }
       }
-      return new LeasePeek(isUnfinished(channel) ? Content.UNFINISHED : Content.OTHER, false, "");
+      return new LeasePeek(
+          isUnfinished(channel) ? Content.UNFINISHED : Content.OTHER, false, "", "");
     }
   }
 

@@ -2,9 +2,8 @@
 package dev.leasehold.libvirt.cleanup;
 
 import dev.leasehold.engine.resource.LeaseSnapshot;
-import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.naming.LeaseName;
-import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -23,7 +22,6 @@ import java.util.regex.Pattern;
  */
 public record RunningGuest(String name, int pid, List<String> disks) {
   private static final String SUFFIX = ".xml";
-  private static final Name DISKS = Name.of(LeaseholdConfig.LOCKSPACE);
   private static final Pattern RUNS =
       Pattern.compile("<domstatus state='running'[^>]* pid='([0-9]+)'");
   private static final Pattern LIVES =
@@ -52,7 +50,7 @@ public record RunningGuest(String name, int pid, List<String> disks) {
 
   /** The key of a {@code <lease>}, in a lockspace of its own, may look like the name for a disk. */
   private static boolean isOfDisk(LeaseSnapshot lease) {
-    return lease.where().id().lockspace().sameName(DISKS) && LeaseName.is(name(lease));
+    return Place.isOfDisks(lease.where().id().lockspace().toString()) && LeaseName.is(name(lease));
   }
 
   /** By another lease_identity it has another name, but is noted with the disk's path. */

@@ -114,9 +114,10 @@ final class ConfParser {
       throw fault("lists in lists in lists", "at most " + DEEPEST + " deep");
     }
     take(OPENING);
+    List<ConfValue> values = new ArrayList<>();
     boolean more = at < content.length();
     while (more && !isNext("]")) {
-      ConfValue _ = value(depth + 1);
+      values.add(value(depth + 1));
       take(LINES);
       more = at < content.length() && !isNext("]");
       if (more) {
@@ -128,7 +129,7 @@ final class ConfParser {
       throw fault("list is not closed with ]", "] or a comma");
     }
     moveTo(at + 1);
-    return new ConfValue.Items();
+    return new ConfValue.Items(List.copyOf(values));
   }
 
   private boolean isNext(String text) {

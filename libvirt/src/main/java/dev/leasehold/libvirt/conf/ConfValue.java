@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.conf;
 
+import java.util.List;
+
 /** A value of a {@code .conf} file. */
 public sealed interface ConfValue {
   /** For messages. */
@@ -24,6 +26,6 @@ public sealed interface ConfValue {
   /** A string; there are no escapes. */
   record Text(String value) implements ConfValue {}
 
-  /** A list; no key takes one. */
-  record Items() implements ConfValue {}
+  /** A list. */
+  record Items(List<ConfValue> values) implements ConfValue {}
 }

@@ -120,6 +120,13 @@ public final class ConfigFiles {
         remarks.add(place + name + " does not count: the key is set already in line " + before);
       } else if (key.isPresent() && original && found.containsKey(key.get())) {
         remarks.add(place + name + " does not count: " + place(key.get()).orElse("") + " does");
+      } else if (key.filter(Key.DISK_LEASE_DIR::equals).isPresent()
+          && original
+          && setting.value() instanceof ConfValue.Items) {
+        throw ConfException.at(
+            file.name(),
+            setting.line(),
+            name + " = a list: libvirt's plugin knows one place; a list belongs in leasehold.conf");
       } else if (key.isPresent()) {
         found.put(key.get(), new Found(file.name(), setting));
       } else if (!original) {

@@ -9,6 +9,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -61,27 +62,29 @@ final class ConfigValues {
       }
     }
     for (Map.Entry<Key, Form> one : FORMS.entrySet()) {
-      String text = text(one.getKey()).orElse("");
       Form form = one.getValue();
-      if (!text.isEmpty()
-          && (text.getBytes(StandardCharsets.UTF_8).length > form.longest()
-              || !Pattern.compile(form.pattern(), Pattern.DOTALL).matcher(text).matches())) {
-        throw fault(one.getKey(), "\"" + text + "\": expected " + form.expected());
+      for (String text : texts(one.getKey())) {
+        if (!text.isEmpty()
+            && (text.getBytes(StandardCharsets.UTF_8).length > form.longest()
+                || !Pattern.compile(form.pattern(), Pattern.DOTALL).matcher(text).matches())) {
+          throw fault(one.getKey(), "\"" + text + "\": expected " + form.expected());
+        }
       }
     }
-    if (Place.isBelowDev(directory()) && !word(Key.RESTART_GUESTS, "none").equals("NONE")) {
+    List<String> places = places();
+    if (Place.isBelowDev(places.getFirst()) && !word(Key.RESTART_GUESTS, "none").equals("NONE")) {
       throw fault(
           Key.RESTART_GUESTS,
           ("\"%s\": the records of guests need a directory, and disk_lease_dir is a device, %s;"
                   + " expected \"none\"")
-              .formatted(text(Key.RESTART_GUESTS).orElse(""), directory()));
+              .formatted(text(Key.RESTART_GUESTS).orElse(""), places.getFirst()));
     }
     boolean auto = flag(Key.AUTO_DISK_LEASES, true);
     int fire = number(Key.WATCHDOG_FIRE_TIMEOUT).orElse(60);
     int maxHosts = number(Key.MAX_HOSTS).orElse(2000);
     return new LeaseholdConfig(
         auto,
-        directory(),
+        places.getFirst(),
         set(Key.HOST_ID),
         flag(Key.REQUIRE_LEASE_FOR_DISKS, !auto),
         set(Key.IO_TIMEOUT).orElse(USUAL_IO_TIMEOUT),
@@ -109,7 +112,7 @@ final class ConfigValues {
             RestartPolicy.Which.valueOf(word(Key.RESTART_GUESTS, "none")),
             words(Key.RESTART_FIRST),
             number(Key.RESTART_RESERVE).orElse(RestartPolicy.USUAL.reserve())),
-        List.of());
+        places.subList(1, places.size()));
   }
 
   private int gracePeriod(int fire) throws ConfException {
@@ -131,10 +134,30 @@ final class ConfigValues {
     return hosts;
   }
 
-  private String directory() {
-    String path = text(Key.DISK_LEASE_DIR).orElse(LeaseholdConfig.USUAL_DIRECTORY);
-    String shorter = path.replaceAll("/+$", "");
-    return shorter.isEmpty() ? "/" : shorter;
+  private List<String> places() throws ConfException {
+    List<String> places =
+        texts(Key.DISK_LEASE_DIR).stream().map(path -> path.replaceAll("(?<=.)/+$", "")).toList();
+    if (Set.copyOf(places).size() < places.size()) {
+      throw fault(Key.DISK_LEASE_DIR, "a list that names a place twice; name each once");
+    }
+    if (places.size() > 1 && !word(Key.RESTART_GUESTS, "none").equals("NONE")) {
+      throw fault(
+          Key.RESTART_GUESTS,
+          "\"%s\" does not work with several places in disk_lease_dir; set it to \"none\", or keep to one place"
+              .formatted(text(Key.RESTART_GUESTS).orElse("")));
+    }
+    return places.isEmpty() ? List.of(LeaseholdConfig.USUAL_DIRECTORY) : places;
+  }
+
+  /** The one that it is set to, or those of its list. */
+  private List<String> texts(Key key) {
+    return Stream.concat(
+            value(key, ConfValue.Text.class),
+            value(key, ConfValue.Items.class)
+                .flatMap(list -> list.values().stream())
+                .map(ConfValue.Text.class::cast))
+        .map(ConfValue.Text::value)
+        .toList();
   }
 
   /** Where something is served; "" for nowhere. */

@@ -14,7 +14,7 @@ import java.util.Set;
  */
 public enum Key {
   AUTO_DISK_LEASES(true, new KeyType.Bool()),
-  DISK_LEASE_DIR(true, new KeyType.AbsolutePath()),
+  DISK_LEASE_DIR(true, new KeyType.AbsolutePaths()),
   HOST_ID(true, new KeyType.Whole(0, 2000, Optional.of("auto"))),
   REQUIRE_LEASE_FOR_DISKS(true, new KeyType.Bool()),
   IO_TIMEOUT(true, new KeyType.Whole(0, 255)),

@@ -23,6 +23,9 @@ public sealed interface KeyType {
   /** The absolute path of a directory, file or socket. */
   record AbsolutePath() implements KeyType {}
 
+  /** One absolute path, or a list of them. */
+  record AbsolutePaths() implements KeyType {}
+
   /** One of some words. */
   record Choice(List<String> words) implements KeyType {
     /** Copies the list. */
@@ -43,6 +46,10 @@ public sealed interface KeyType {
           value instanceof ConfValue.Text(String path)
               && path.startsWith("/")
               && path.indexOf('\0') < 0;
+      case AbsolutePaths _ ->
+          value instanceof ConfValue.Items(List<ConfValue> paths)
+              ? !paths.isEmpty() && paths.stream().allMatch(new AbsolutePath()::accepts)
+              : new AbsolutePath().accepts(value);
       case Choice(List<String> words) ->
           value instanceof ConfValue.Text(String word) && words.contains(word);
     };
@@ -67,6 +74,7 @@ public sealed interface KeyType {
               + word.map(or -> ", or \"" + or + "\"").orElse("");
       case Text _ -> "a string";
       case AbsolutePath _ -> "an absolute path";
+      case AbsolutePaths _ -> "an absolute path, or a list of them";
       case Choice choice -> "\"" + String.join("\", \"", choice.words()) + "\"";
     };
   }

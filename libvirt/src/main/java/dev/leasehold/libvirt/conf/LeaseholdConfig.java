@@ -79,6 +79,12 @@ public record LeaseholdConfig(
   /** The lease directory if none is named. */
   public static final String USUAL_DIRECTORY = "/var/lib/libvirt/sanlock";
 
+  /** Why a host with {@code restart_guests} has no leases in further places. */
+  public static final String NO_RESTARTS =
+      "restart_guests does not work with several places, so this host starts no guest that has a"
+          + " lease in another place than the first; set restart_guests = \"none\" in"
+          + " leasehold.conf, or keep to one place";
+
   private static final int OWNER_ONLY = 0600;
   private static final int OWNER_AND_GROUP = 0660;
 

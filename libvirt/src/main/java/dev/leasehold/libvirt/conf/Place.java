@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.conf;
 
+import java.util.HexFormat;
 import java.util.UUID;
 import java.util.regex.Pattern;
 
@@ -25,6 +26,11 @@ public record Place(String path, String lockspace) {
     return new Place(path, FURTHER + identity.toString().replace("-", ""));
   }
 
+  /** That of a lockspace with this path and name. */
+  public static Place of(String lockspacePath, String lockspace) {
+    return new Place(lockspacePath.replaceFirst("/[^/]*$", ""), lockspace);
+  }
+
   /** Whether a lockspace of this name is that of a further place. */
   public static boolean isFurther(String lockspace) {
     return FURTHER_NAME.matcher(lockspace).matches();
@@ -38,6 +44,14 @@ public record Place(String path, String lockspace) {
   /** Whether hosts with libvirt's plugin can share it. */
   public boolean isFirst() {
     return lockspace.equals(LeaseholdConfig.LOCKSPACE);
+  }
+
+  /** Of a further place: the identity that it is called after. */
+  public UUID identity() {
+    String digits = lockspace.substring(FURTHER.length());
+    return new UUID(
+        HexFormat.fromHexDigitsToLong(digits, 0, 16),
+        HexFormat.fromHexDigitsToLong(digits, 16, 32));
   }
 
   /** Path of the lockspace: its file has one name in all places. */

@@ -18,7 +18,9 @@ import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -176,13 +178,22 @@ public record DirectoryChange(
     Geometry geometry = DeltaRecords.probe(store, 0, 0, TIMEOUT);
     Map<Long, LeaderRecord> members = new HashMap<>();
     try (Block area = new LeaseArea(store, 0, geometry).read(0, geometry.alignSize(), TIMEOUT)) {
-      for (long id = 1; id <= geometry.maxHosts(); id++) {
-        LeaderRecord record = LeaderRecord.decode(area.bytes(), geometry.deltaOffset(id));
-        if (record.ownerId() == id && !record.isFree() && !former.isOwn(record)) {
-          members.put(id, record);
-        }
-      }
+      members(area, geometry).stream()
+          .filter(record -> !former.isOwn(record))
+          .forEach(record -> members.put(record.ownerId(), record));
       return new Look(LockspaceIdentity.decode(area.bytes(), geometry.identityOffset()), members);
     }
+  }
+
+  /** The records of the hosts that have not left a lockspace. */
+  static List<LeaderRecord> members(Block area, Geometry geometry) {
+    List<LeaderRecord> members = new ArrayList<>();
+    for (long id = 1; id <= geometry.maxHosts(); id++) {
+      LeaderRecord record = LeaderRecord.decode(area.bytes(), geometry.deltaOffset(id));
+      if (record.ownerId() == id && !record.isFree()) {
+        members.add(record);
+      }
+    }
+    return members;
   }
 }

@@ -22,10 +22,10 @@ import java.util.stream.Stream;
 /**
  * The leases of guests' disks: what libvirt's lock manager asks for, in terms of leases.
  *
- * <p>The lockspace of the lease directory is joined in the background from {@link #start} on; who
- * asks for a lease meanwhile waits for it. Leases belong to the guest's process and end with it.
- * What a guest has already is granted again. Thread-safe; a call may block for as long as the
- * engine needs to find out that a dead host is dead.
+ * <p>The lockspace of each place is joined in the background from {@link #start} on; who asks for a
+ * lease meanwhile waits for it. Leases belong to the guest's process and end with it. What a guest
+ * has already is granted again. Thread-safe; a call may block for as long as the engine needs to
+ * find out that a dead host is dead.
  */
 public final class DiskLeases implements AutoCloseable {
   /** How long an image's storage may take to answer. */
@@ -36,7 +36,7 @@ public final class DiskLeases implements AutoCloseable {
 
   private final LeaseManager manager;
   private final LeaseholdConfig config;
-  private final LockspaceKeeper keeper;
+  private final Places places;
   private final Planner planner;
   private final TimedCalls files = new TimedCalls(LOOK);
   private final GuestHolders holders;
@@ -88,7 +88,7 @@ public final class DiskLeases implements AutoCloseable {
     this.world = world;
     this.memory = new OldMemory(manager, world.clock());
     this.log = log;
-    this.keeper = new LockspaceKeeper(manager, world, config, config.first(), log);
+    this.places = new Places(manager, world, config, log);
     this.planner = new Planner(config, new LeaseNaming(config.leaseIdentity()));
     this.holders = new GuestHolders(manager, world, new LossProgram(config), log);
   }
@@ -99,7 +99,7 @@ public final class DiskLeases implements AutoCloseable {
    */
   public void start() {
     holders.goOn(config.creation());
-    keeper.start();
+    places.start();
     if (config.protectBackingFiles()) {
       world.tasks().start("what libvirt notes of guests", this::follow);
     }
@@ -109,10 +109,10 @@ public final class DiskLeases implements AutoCloseable {
   private void follow() {
     while (!closed) {
       world.tasks().sleep(FOLLOWS);
-      if (keeper.isJoined()) {
+      if (places.isAnyJoined()) {
         for (GuestHolder holder : holders.all()) {
           GuestStatus.changed(world.guests(), holder.guest())
-              .ifPresent(noted -> holder.follow(noted, () -> replan(holder.guest())));
+              .ifPresent(noted -> holder.follow(noted, () -> replan(holder)));
         }
       }
     }
@@ -183,31 +183,63 @@ public final class DiskLeases implements AutoCloseable {
       withoutLease(holder, wanted);
       return;
     }
-    awaitLockspaces(wanted);
+    List<Need> located = locate(holder, wanted, needs, status);
     if (witnessed) {
       files.run("the record of " + guest, () -> witness.asks(guest));
     }
     try {
-      holder.acquire(
-          wanted,
-          needs,
-          asks,
-          (process, saved) -> {
-            if (status.isPresent() && wanted instanceof Wanted.Disk disk) {
-              requireNewMemory(guest, process, saved, disk, needs.getFirst(), status.get());
-              // A snapshot or a copy of a paused guest would carry its old memory to a new disk.
-              if (status.get().phase() == GuestStatus.Phase.RUNS
-                  && status.get().disk(disk.path()).isEmpty()) {
-                requireNewMemory(holder, process, saved, status.get());
-              }
-            }
-          });
+      holder.acquire(wanted, located, asks, newMemory(holder, wanted, located, status));
     } catch (LeaseFailure e) {
-      if (manager.lockspaces().find(Name.of(LeaseholdConfig.LOCKSPACE)).isEmpty()) {
-        awaitLockspaces(wanted); // left meanwhile, since its file is gone: this says so
+      if (e.kind() == LeaseFailure.Kind.ELSEWHERE && places.areSeveralByNow()) {
+        // Another host has moved it in this moment, or to a place that is new to this one.
+        located = locate(holder, wanted, needs, status);
+        holder.acquire(wanted, located, asks, newMemory(holder, wanted, located, status));
+        return;
+      }
+      if (located.stream()
+          .anyMatch(need -> manager.lockspaces().find(need.id().lockspace()).isEmpty())) {
+        // Left meanwhile, since its file is gone: this says so.
+        List<Need> _ = locate(holder, wanted, needs, status);
       }
       throw e;
     }
+  }
+
+  /** Where the leases are, in lockspaces that are joined; free ones go to their disks' storage. */
+  private List<Need> locate(
+      GuestHolder holder, Wanted wanted, List<Need> needs, Optional<GuestStatus> status)
+      throws LeaseFailure {
+    if (wanted instanceof Wanted.Element element) {
+      awaitLockspace(element);
+      return needs;
+    }
+    return places.locate(
+        needs,
+        holder,
+        () -> {
+          holder.require(wanted, newMemory(holder, wanted, needs, status));
+          return true;
+        });
+  }
+
+  /** The leases of a disk where they are; none is moved. */
+  private List<Need> located(GuestHolder holder, Wanted.Disk disk, Optional<GuestStatus> status)
+      throws LeaseFailure {
+    return places.find(files.get(disk.described(), () -> planner.needs(disk, status)), holder);
+  }
+
+  private GuestHolder.Condition newMemory(
+      GuestHolder holder, Wanted wanted, List<Need> needs, Optional<GuestStatus> status) {
+    return (process, saved) -> {
+      if (status.isPresent() && wanted instanceof Wanted.Disk disk) {
+        requireNewMemory(holder.guest(), process, saved, disk, needs.getFirst(), status.get());
+        // A snapshot or a copy of a paused guest would carry its old memory to a new disk.
+        if (status.get().phase() == GuestStatus.Phase.RUNS
+            && status.get().disk(disk.path()).isEmpty()) {
+          requireNewMemory(holder, process, saved, status.get());
+        }
+      }
+    };
   }
 
   /** Of each disk whose lease the guest has given back. */
@@ -217,8 +249,7 @@ public final class DiskLeases implements AutoCloseable {
     for (GuestDisk known : status.disks()) {
       Wanted.Disk disk = new Wanted.Disk(known.path(), known.shared());
       if (!holder.has(disk.key())) {
-        Need lease =
-            files.get(disk.described(), () -> planner.needs(disk, Optional.empty())).getFirst();
+        Need lease = located(holder, disk, Optional.empty()).getFirst();
         requireNewMemory(holder.guest(), process, saved, disk, lease, status);
       }
     }
@@ -263,19 +294,14 @@ public final class DiskLeases implements AutoCloseable {
     }
   }
 
-  private void awaitLockspaces(Wanted wanted) throws LeaseFailure {
-    switch (wanted) {
-      case Wanted.Disk _ -> keeper.await();
-      case Wanted.Element element -> {
-        if (element.lockspace().equals(LeaseholdConfig.LOCKSPACE)) {
-          keeper.await();
-        } else if (manager.lockspaces().find(Name.of(element.lockspace())).isEmpty()) {
-          throw LeaseFailure.unavailable(
-              ("%s: the lockspace is not joined on this host; join it first (sanlock client"
-                      + " add_lockspace -s %s:HOST_ID:PATH:OFFSET)")
-                  .formatted(element.described(), element.lockspace()));
-        }
-      }
+  private void awaitLockspace(Wanted.Element element) throws LeaseFailure {
+    if (element.lockspace().equals(LeaseholdConfig.LOCKSPACE)) {
+      places.first().await();
+    } else if (manager.lockspaces().find(Name.of(element.lockspace())).isEmpty()) {
+      throw LeaseFailure.unavailable(
+          ("%s: the lockspace is not joined on this host; join it first (sanlock client"
+                  + " add_lockspace -s %s:HOST_ID:PATH:OFFSET)")
+              .formatted(element.described(), element.lockspace()));
     }
   }
 
@@ -288,20 +314,25 @@ public final class DiskLeases implements AutoCloseable {
    */
   public boolean release(Guest guest, Wanted.Key key) throws LeaseFailure {
     Optional<GuestHolder> holder = holders.find(guest);
-    return holder.isPresent() && holder.get().release(key, replan(guest));
+    return holder.isPresent() && holder.get().release(key, replan(holder.get()));
   }
 
-  private GuestHolder.Replan replan(Guest guest) {
+  private GuestHolder.Replan replan(GuestHolder holder) {
+    Guest guest = holder.guest();
     Optional<GuestStatus> status =
         config.protectBackingFiles() ? GuestStatus.read(world.guests(), guest) : Optional.empty();
     return (wanted, before, gone) ->
         status.isPresent() && wanted instanceof Wanted.Disk disk
-            ? replanned(disk, before, gone, status.get())
+            ? replanned(holder, disk, before, gone, status.get())
             : before;
   }
 
   private List<Need> replanned(
-      Wanted.Disk wanted, List<Need> before, List<Need> gone, GuestStatus status) {
+      GuestHolder holder,
+      Wanted.Disk wanted,
+      List<Need> before,
+      List<Need> gone,
+      GuestStatus status) {
     if (status.isOnlyBelow(wanted.path())) {
       // What was to be committed into it is there. Now it goes with the disk above it.
       List<ResourceId> freed = gone.stream().map(Need::id).toList();
@@ -315,7 +346,7 @@ public final class DiskLeases implements AutoCloseable {
       return Stream.concat(before.stream(), gone.stream().map(Need::shared)).distinct().toList();
     }
     try {
-      return files.get(wanted.described(), () -> planner.needs(wanted, Optional.of(status)));
+      return located(holder, wanted, Optional.of(status));
     } catch (LeaseFailure e) {
       log.warn(wanted.described() + ": " + e.words());
       return before;
@@ -324,12 +355,25 @@ public final class DiskLeases implements AutoCloseable {
 
   /** What keeps this host out of the lease directory, if an attempt to join it has failed. */
   public Optional<Obstacle> obstacle() {
-    return keeper.obstacle();
+    return places.obstacle();
+  }
+
+  /**
+   * Something that is wrong with a further place.
+   *
+   * @param words for people, with what to do
+   * @param urgent whether guests cannot be started that could before
+   */
+  public record Trouble(String words, boolean urgent) {}
+
+  /** What is wrong with the further places of the cluster. */
+  public List<Trouble> troubles() {
+    return places.troubles();
   }
 
   /** When the lease directory will be joined at the latest, while it is being joined. */
   public Optional<Instant> joinedBy() {
-    return keeper.joinedBy();
+    return places.first().joinedBy();
   }
 
   /** Which other guest of this host has this, if one has. */
@@ -348,13 +392,13 @@ public final class DiskLeases implements AutoCloseable {
    * @return whether it is left
    */
   public boolean retire() {
-    return keeper.retire();
+    return places.retire();
   }
 
   /** Joins no more. Gives up no lease. */
   @Override
   public void close() {
     closed = true;
-    keeper.close();
+    places.close();
   }
 }

@@ -13,11 +13,13 @@ import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.cleanup.Claim;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -175,6 +177,28 @@ final class GuestHolder {
         .equals(Optional.of(HoldMode.EXCLUSIVE));
   }
 
+  /** Where the lease of a disk is that it has under this name now. */
+  Optional<ResourceLocation> held(Name lease) {
+    return wants.values().stream()
+        .flatMap(entry -> entry.needs().stream())
+        .filter(need -> need.disk().isPresent() && need.id().resource().sameName(lease))
+        .filter(need -> manager.leases().modeOf(id, need.id()).isPresent())
+        .map(Need::where)
+        .findFirst();
+  }
+
+  /** Checks the condition of getting something, unless it has that. */
+  void require(Wanted wanted, Condition condition) throws LeaseFailure {
+    turn.lock();
+    try {
+      if (!has(wanted.key())) {
+        condition.require(process.id(), saved);
+      }
+    } finally {
+      turn.unlock();
+    }
+  }
+
   /** Where its process gets its memory from, which is older than the process. */
   void restoredFrom(Optional<SavedMemory> file) {
     turn.lock();
@@ -206,9 +230,7 @@ final class GuestHolder {
     turn.lock();
     try {
       Map<ResourceId, HoldMode> held = held();
-      if (!has(wanted.key())) {
-        condition.require(process.id(), saved);
-      }
+      require(wanted, condition);
       Map<Wanted.Key, Entry> wantedBefore = Map.copyOf(wants);
       Map<Wanted.Key, Repeats.Uses> usesBefore = repeats.all();
       wants.merge(wanted.key(), new Entry(wanted, needs), Entry::again);

@@ -14,7 +14,9 @@ public final class LeaseFailure extends Exception {
     /** It cannot be had as things are set up, or not at the moment. */
     UNAVAILABLE,
     /** The same, because storage does not answer. */
-    HANGS
+    HANGS,
+    /** The same, because the file is of another lockspace: the lease may have moved. */
+    ELSEWHERE
   }
 
   private final Kind kind;

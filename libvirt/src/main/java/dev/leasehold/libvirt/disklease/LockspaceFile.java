@@ -69,8 +69,8 @@ final class LockspaceFile {
       throw new LeaseFailure(
           LeaseFailure.Kind.HANGS,
           ("the storage of the lease directory %s does not answer; look at that storage: until it"
-                  + " answers no guest can be started on this host")
-              .formatted(place.path()));
+                  + " answers no guest %scan be started on this host")
+              .formatted(place.path(), place.isFirst() ? "" : "with a lease there "));
     }
   }
 

@@ -6,6 +6,7 @@ import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceOnDisk;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
@@ -17,11 +18,14 @@ import dev.leasehold.lease.Predecessor;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.Place;
+import dev.leasehold.libvirt.naming.DiskFacts;
 import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Storage;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,7 +33,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Keeps the lockspace of the lease directory joined: makes it, joins it, and joins it again
+ * Keeps the lockspace of a place joined: makes it if it is the first, joins it, and joins it again
  * whenever it was lost, for as long as it takes (docs/spec/libvirt-sanlock.md 8, rows 1, 5, 6). Who
  * needs it waits for it here. Thread-safe.
  */
@@ -80,6 +84,10 @@ final class LockspaceKeeper implements AutoCloseable {
   private boolean refused;
   private volatile boolean closed;
   private volatile boolean retired;
+  private volatile boolean wasMember;
+
+  /** Of a further place, as {@link DiskFacts#storage} has it, once its lockspace was found. */
+  private volatile Optional<String> lyingOn = Optional.empty();
 
   /** What is remembered of the lockspace. */
   private record Cluster(LockspaceIdentity identity, List<String> hosts) {}
@@ -91,7 +99,8 @@ final class LockspaceKeeper implements AutoCloseable {
     this.place = place;
     this.name = Name.of(place.lockspace());
     this.file = new LockspaceFile(config, place, world.storage());
-    this.directory = new KnownDirectory(world.stateDirectory(), place.path());
+    this.directory =
+        new KnownDirectory(PlaceList.stateOf(place, world.stateDirectory()), place.path());
     this.storage = world.storage();
     this.tasks = world.tasks();
     this.clock = world.clock();
@@ -110,14 +119,19 @@ final class LockspaceKeeper implements AutoCloseable {
     this.log = log;
   }
 
-  /** Begins to join; returns at once. */
-  void start() {
+  /**
+   * Begins to join; returns at once.
+   *
+   * @param admission the last condition of each join
+   */
+  void start(TimedCalls.Work admission) {
     manager.addListener(listener);
-    tasks.start("libvirt lockspace", this::run);
+    tasks.start("libvirt lockspace", () -> run(admission));
   }
 
-  private void run() {
+  private void run(TimedCalls.Work admission) {
     Duration pause = FIRST_PAUSE;
+    wasMember = !place.isFirst() && directory.hostId().isPresent();
     while (!closed) {
       long seen = wanted.version();
       Optional<LockspaceView> joined = joined();
@@ -128,7 +142,7 @@ final class LockspaceKeeper implements AutoCloseable {
         continue;
       }
       try {
-        if (join()) {
+        if (join(admission)) {
           succeeded();
         } else {
           tasks.sleep(FIRST_PAUSE);
@@ -151,7 +165,7 @@ final class LockspaceKeeper implements AutoCloseable {
    *
    * @return false if somebody else's join or leave, through another door, is not over yet
    */
-  private boolean join() throws LeaseFailure {
+  private boolean join(TimedCalls.Work admission) throws LeaseFailure {
     Optional<LockspaceView> known = known();
     if (known.isPresent() && !known.get().spec().path().equals(place.lockspacePath())) {
       if (known.get().state() == LockspaceState.REMOVING) {
@@ -172,13 +186,19 @@ final class LockspaceKeeper implements AutoCloseable {
     if (known.isPresent()) {
       return awaitOther(known.get());
     }
-    provide();
+    if (place.isFirst()) {
+      provide();
+    } else {
+      find();
+    }
+    admission.run();
+    overcome();
     Optional<KnownDirectory> former = directory.former();
     try {
       LockspaceView view = add();
       unwritten = rememberMember(view);
       former.ifPresent(last -> changedOver(last, view.identity()));
-      if (view.identity().isEmpty()) {
+      if (place.isFirst() && view.identity().isEmpty()) {
         identify();
       }
       return true;
@@ -237,16 +257,75 @@ final class LockspaceKeeper implements AutoCloseable {
               directory.requireNotLeft(storage);
               return true;
             });
-    overcome();
+  }
+
+  /** A further place is made by who adds it, and is known by its name. */
+  private void find() throws LeaseFailure {
+    file.requireAnswer();
+    requireOpen();
+    looks.run(
+        "the lockspace " + place.lockspacePath(),
+        () -> {
+          boolean _ = file.isReady();
+          directory.requireSame(identity());
+          lyingOn = new DiskFacts().storage(place.path());
+        });
+  }
+
+  /**
+   * Checks that a further place is there, and is not being removed. Who removes it changes its
+   * identity first, and then waits for all members: so a member that finds it open is waited for.
+   */
+  private void requireOpen() throws LeaseFailure {
+    Optional<LockspaceIdentity> found;
+    try {
+      found = read().identity();
+    } catch (LeaseException e) {
+      if (e.code() == ErrorCode.AIO_TIMEOUT) {
+        throw refused(e);
+      }
+      throw LeaseFailure.unavailable(
+          ("the cluster's lockspace is not found in %s: %s. Mount the right storage there; if it is"
+                  + " gone for good: leasehold places remove --gone %s")
+              .formatted(place.path(), e.detail(), ShellWord.of(place.path())));
+    }
+    if (found.filter(this::isOpen).isEmpty()) {
+      throw LeaseFailure.unavailable(
+          "%s is being removed; to finish that: leasehold places remove %s"
+              .formatted(place.path(), ShellWord.of(place.path())));
+    }
+  }
+
+  private boolean isOpen(LockspaceIdentity identity) {
+    return place.isFirst() || place.equals(Place.further(place.path(), identity.id()));
+  }
+
+  /**
+   * Checks that its path still leads to the lockspace that is joined.
+   *
+   * @return its sizes
+   */
+  Geometry requireInPlace() throws LeaseFailure {
+    Optional<LockspaceIdentity> there = identity();
+    return joined()
+        .filter(view -> !view.missing())
+        .filter(view -> view.identity().isEmpty() || view.identity().equals(there))
+        .flatMap(LockspaceView::geometry)
+        .orElseThrow(
+            () ->
+                LeaseFailure.unavailable(
+                    "the lockspace that this host has joined is not in %s any more; mount the right storage"
+                        .formatted(place.path())));
+  }
+
+  private LockspaceOnDisk read() throws LeaseException {
+    return manager.lockspaces().readLockspace(place.lockspacePath(), 0, 0, Optional.of(name));
   }
 
   /** That of the lockspace that is there. */
-  private Optional<LockspaceIdentity> identity() throws LeaseFailure {
+  Optional<LockspaceIdentity> identity() throws LeaseFailure {
     try {
-      return manager
-          .lockspaces()
-          .readLockspace(place.lockspacePath(), 0, 0, Optional.of(name))
-          .identity();
+      return read().identity();
     } catch (LeaseException e) {
       throw refused(e);
     }
@@ -267,11 +346,15 @@ final class LockspaceKeeper implements AutoCloseable {
    * more: then it is looked for anew, its storage can be unmounted, and what is wrong can be said.
    */
   private void tend(LockspaceView view) {
-    if (view.missing()) {
+    if (view.missing() || !view.identity().map(this::isOpen).orElse(true)) {
       Optional<LeaseException> _ = leave();
       return;
     }
+    wasMember = true;
     try {
+      if (!place.isFirst() && lyingOn.isEmpty()) { // it went on from the daemon before this one
+        lyingOn = looks.get(place.path(), () -> new DiskFacts().storage(place.path()));
+      }
       List<String> hosts =
           HostNames.ofHosts(
               manager.lockspaces().hostStatus(name).stream().map(HostView::ownerName));
@@ -386,6 +469,34 @@ final class LockspaceKeeper implements AutoCloseable {
     return joined().isPresent();
   }
 
+  Place place() {
+    return place;
+  }
+
+  Optional<String> storage() {
+    return lyingOn;
+  }
+
+  /** Whether this host has ever joined this further place. */
+  boolean wasMember() {
+    return wasMember;
+  }
+
+  /** Whether it is joined, and its storage has answered the last renewal. */
+  boolean isWell() {
+    return joined().filter(view -> !view.missing() && view.lastResult().isEmpty()).isPresent();
+  }
+
+  /** Whether it is known that nothing can be had there now; not so while it is being joined. */
+  boolean isAway() {
+    return isJoined() ? !isWell() : isLost() || obstacle().isPresent();
+  }
+
+  /** Whether this host is out of it by now. */
+  boolean leaveIfUnused() {
+    return leave().isEmpty();
+  }
+
   private boolean isLost() {
     return manager.lockspaces().find(name).filter(LockspaceView::dead).isPresent();
   }
@@ -444,6 +555,13 @@ final class LockspaceKeeper implements AutoCloseable {
    * may rightly take; if an attempt that began after the call fails, it says why.
    */
   void await() throws LeaseFailure {
+    awaitJoin();
+    if (!place.isFirst()) {
+      requireOpen();
+    }
+  }
+
+  private void awaitJoin() throws LeaseFailure {
     if (isJoined()) {
       return;
     }

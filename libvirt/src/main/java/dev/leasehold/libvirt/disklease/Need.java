@@ -2,10 +2,12 @@
 package dev.leasehold.libvirt.disklease;
 
 import dev.leasehold.engine.resource.CreatePolicy;
+import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.libvirt.conf.Place;
 import java.util.Optional;
 
 /**
@@ -21,6 +23,22 @@ record Need(
 
   ResourceId id() {
     return where.id();
+  }
+
+  /** Of the lease, and of its file. */
+  String name() {
+    return id().resource().toString();
+  }
+
+  /** The lease of the same name in this place. */
+  Need in(Place place) {
+    return at(
+        ResourceLocation.of(
+            ResourceId.of(place.lockspace(), name()), DiskLocation.of(place.leasePath(name()))));
+  }
+
+  Need at(ResourceLocation other) {
+    return new Need(other, mode, create, disk);
   }
 
   /** The same lease, of something that is only read. */

@@ -25,7 +25,11 @@ final class Refusals {
     if (isBusy(refusal.code())) {
       return new LeaseFailure(LeaseFailure.Kind.BUSY, refusal.message() + below(refusal, disk));
     }
-    return LeaseFailure.unavailable(withRemedy(refusal.message(), refusal.code()));
+    return new LeaseFailure(
+        refusal.code() == ErrorCode.LEADER_LOCKSPACE
+            ? LeaseFailure.Kind.ELSEWHERE
+            : LeaseFailure.Kind.UNAVAILABLE,
+        withRemedy(refusal.message(), refusal.code()));
   }
 
   /** Whoever reads it may not know that the disks of the two guests have to do with each other. */

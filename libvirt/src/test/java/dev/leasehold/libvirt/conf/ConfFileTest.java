@@ -44,7 +44,13 @@ class ConfFileTest {
             new ConfFile.Setting("a", new ConfValue.Whole(3, false), 1),
             new ConfFile.Setting("b", new ConfValue.Text("it\"s"), 3),
             new ConfFile.Setting("c", new ConfValue.Text("\"u\nv"), 3),
-            new ConfFile.Setting("d", new ConfValue.Items(), 5),
+            new ConfFile.Setting(
+                "d",
+                new ConfValue.Items(
+                    List.of(
+                        new ConfValue.Whole(-1, true),
+                        new ConfValue.Items(List.of(new ConfValue.Text("ä"))))),
+                5),
             new ConfFile.Setting("e", new ConfValue.Whole(7, false), 6));
   }
 

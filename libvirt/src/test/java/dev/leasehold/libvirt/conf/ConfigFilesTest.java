@@ -182,9 +182,11 @@ class ConfigFilesTest {
         "host_id = -1 | host_id = -1: expected a number from 0 to 2000, or \"auto\"",
         "host_id = \"3\" | host_id = \"3\": expected a number from 0 to 2000, or \"auto\"",
         "io_timeout = 256 | io_timeout = 256: expected a number from 0 to 255",
-        "disk_lease_dir = 3 | disk_lease_dir = 3: expected an absolute path",
-        "disk_lease_dir = \"l\" | disk_lease_dir = \"l\": expected an absolute path",
-        "disk_lease_dir = [\"/l\"] | disk_lease_dir = a list: expected an absolute path",
+        "disk_lease_dir = 3 | disk_lease_dir = 3: expected an absolute path, or a list of them",
+        "disk_lease_dir = \"l\" | disk_lease_dir = \"l\": expected an absolute path, or a list of"
+            + " them",
+        "disk_lease_dir = [\"l\"] | disk_lease_dir = a list: expected an absolute path, or a list"
+            + " of them",
         "user = \"nobody2\" | user = \"nobody2\": this host has no such user; expected a name,"
             + " \"+NUMBER\" or a number in quotes",
         "group = \"+x\" | group = \"+x\": this host has no such group; expected a name, \"+NUMBER\""

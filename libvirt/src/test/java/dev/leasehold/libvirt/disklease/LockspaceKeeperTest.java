@@ -168,7 +168,7 @@ class LockspaceKeeperTest {
     try (LockspaceKeeper keeper =
         new LockspaceKeeper(
             faulty(), world(tasks), config, config.first(), (_, line) -> log.add(line))) {
-      keeper.start();
+      keeper.start(() -> {});
       assertThat(attempts.await(2, TimeUnit.MINUTES)).as("%s", log).isTrue();
     }
     assertThat(log).anyMatch(line -> line.contains("internal error") && line.contains("a fault"));
@@ -205,7 +205,7 @@ class LockspaceKeeperTest {
     try (LockspaceKeeper keeper =
         new LockspaceKeeper(
             (LeaseManager) manager, world(tasks), config, config.first(), (_, _) -> {})) {
-      keeper.start();
+      keeper.start(() -> {});
       LockspaceView joined = joining(config.lockspacePath(), 10);
       listeners.getFirst().joining(joined.spec(), new Member(3, 0));
       assertThat(known.hostId()).hasValue(3);

@@ -300,6 +300,14 @@ public enum Scenes {
         return stage.violation().or(() -> stage.holds(second) ? Optional.empty() : NOBODY);
       }
     }
+  },
+
+  /** A cluster with two places, whose storages fail each for itself. */
+  TWO_PLACES {
+    @Override
+    Optional<String> play(long seed) {
+      return TwoPlaces.play(seed);
+    }
   };
 
   private static final long HOUR = 3600 * Stage.SECOND;

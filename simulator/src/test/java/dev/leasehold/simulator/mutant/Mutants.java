@@ -386,6 +386,22 @@ final class Mutants {
                 "HostBitmap sharers = disks.sharers(Math.max(found.numHosts(), ours.numHosts()));",
                 "HostBitmap sharers = HostBitmap.EMPTY;")
             .with(COMPARE_AND_WRITE)
+            .causing("two-holders"),
+        Mutant.of("the loss of one place stops the guests of all")
+            .patch(
+                "engine",
+                "resource.ResourceTable",
+                "new TreeSet<>(); for (Resource resource : in(lockspace)) {",
+                "new TreeSet<>(); for (Resource resource : resources(_ -> true)) {")
+            .inScene(Scenes.TWO_PLACES)
+            .causing("stopped"),
+        Mutant.of("a lease is guarded by the lockspace of another place")
+            .patch(
+                "engine",
+                "lockspace.LockspaceTable",
+                "Optional<MemberLockspace> member = joined(name);",
+                "Optional<MemberLockspace> member = joined().stream().findFirst();")
+            .inScene(Scenes.TWO_PLACES)
             .causing("two-holders"));
   }
 }

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.json.Json;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A further place of the cluster, open for looking.
+ *
+ * @param view empty if it cannot be looked at
+ * @param fault why not
+ */
+record PlaceLook(LeaseDirectory place, Optional<View> view, Optional<String> fault) {
+  /**
+   * All beside the first; to be closed.
+   *
+   * @param wait whether hosts are watched until it is known which are alive
+   */
+  static List<PlaceLook> all(LocalHost first, Terminal terminal, boolean wait) {
+    return first.further().stream().map(place -> of(place, terminal, wait)).toList();
+  }
+
+  private static PlaceLook of(LeaseDirectory place, Terminal terminal, boolean wait) {
+    Optional<View> view = Optional.empty();
+    try {
+      view = Optional.of(View.ofPlace(place, terminal));
+      if (wait) {
+        view.get().observeAll();
+      }
+      return new PlaceLook(place, view, Optional.empty());
+    } catch (Failure e) {
+      view.ifPresent(View::close);
+      return new PlaceLook(place, Optional.empty(), e.words().lines().findFirst());
+    }
+  }
+
+  /** Its part of {@code status}. */
+  String text(boolean all) {
+    return "\n"
+        + StatusText.line("further place", place.shown())
+        + view.map(
+                known ->
+                    StatusText.line("this host", StatusText.daemon(known.daemon(), place))
+                        + StatusText.text(known, all))
+            .orElseGet(() -> StatusText.line("lockspace", "NOT READ: " + fault.orElse("")));
+  }
+
+  /** The same as docs/cli.md promises it. */
+  Json json(boolean all) {
+    return new Json.Members()
+        .put("lease_dir", place.path())
+        .put("lockspace", place.lockspace())
+        .put(
+            "hosts",
+            Json.array(
+                HostsCommand.shown(view.map(View::hosts).orElse(List.of()), all), ViewJson::host))
+        .put(
+            "leases",
+            view.<Json>map(
+                    known -> Json.array(known.leases(all), one -> ViewJson.lease(one, known)))
+                .orElseGet(() -> new Json.Array(List.of())))
+        .putText("fault", fault);
+  }
+
+  void close() {
+    view.ifPresent(View::close);
+  }
+}

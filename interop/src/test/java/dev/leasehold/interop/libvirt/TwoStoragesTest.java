@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.leasehold.interop.FaultFs;
+import dev.leasehold.interop.Programs;
+import dev.leasehold.libvirt.naming.LeaseName;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.ResourceLock;
+
+/** Two hosts with real guests, and a place on each of two storages; one fails for good. */
+@Tag("lab")
+@ResourceLock(LibvirtLab.FEW_GUESTS)
+class TwoStoragesTest {
+  private static final Path SOURCE =
+      Path.of(System.getProperty("leasehold.root"), "testdata", "faultfs", "faultfs.c");
+  private static final Duration LONG = Duration.ofMinutes(5);
+  private static final List<String> HOSTS = List.of("a", "b");
+
+  private LibvirtLab lab;
+  private String far;
+
+  @BeforeEach
+  void up() throws Exception {
+    LibvirtLab.require();
+    assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
+    lab = LibvirtLab.up(Map.of("CONF_LINES", "watchdog_fire_timeout = 5\ngrace_period = 2"));
+    Path backing =
+        Files.createDirectories(lab.leases().resolveSibling("backing/leases")).getParent();
+    far = Files.createDirectory(lab.leases().resolveSibling("far")).toString();
+    String mount = FaultFs.compiled(SOURCE) + " " + backing + " " + far;
+    for (String host : HOSTS) {
+      lab.on(host, "sh", "-c", "setsid " + mount + " </dev/null >/dev/null 2>&1 &").succeeded();
+      eventually(
+          "it is mounted", LONG, () -> lab.on(host, "test", "-e", far + "/.fault").code() == 0);
+    }
+  }
+
+  @AfterEach
+  void down() {
+    if (lab != null) {
+      storage("ok");
+      lab.close();
+    }
+  }
+
+  private void storage(String how) {
+    String each = "for kind in read write open stat; do echo $kind %s >%s/.fault; done";
+    HOSTS.forEach(host -> lab.on(host, "sh", "-c", each.formatted(how, far)));
+  }
+
+  private String farDisk(String name) {
+    lab.on("a", "truncate", "-s", "1M", far + "/" + name).succeeded();
+    lab.on("a", "chmod", "666", far + "/" + name).succeeded();
+    return far + "/" + name;
+  }
+
+  private String awaitStatus(String host, String words) {
+    String[] last = {""};
+    eventually(
+        "status says " + words,
+        LONG,
+        () -> {
+          LibvirtLab.pause(1000);
+          last[0] = lab.leasehold(host, "status", "--no-wait").output();
+          return last[0].contains(words);
+        });
+    return last[0];
+  }
+
+  @Test
+  void guestsOfTheOtherStorageRunOn() throws Exception {
+    lab.explained(this::play);
+  }
+
+  private void play() {
+    String place = far + "/leases";
+    String near = lab.disk("near.raw");
+    String moves = farDisk("moves.raw");
+    lab.define("a", "near", near);
+    lab.define("a", "moves", moves);
+    lab.define("a", "both", lab.disk("both.raw"), farDisk("both.raw"));
+    lab.start("a", "near").succeeded();
+    lab.start("a", "moves").succeeded();
+
+    lab.leasehold("a", "places", "add", "--accept", "shared", place).succeeded();
+    assertThat(lab.leasehold("b", "places").output()).endsWith("\n" + place + "\n");
+    HOSTS.forEach(host -> awaitStatus(host, place + "\nthis host        host id"));
+    lab.start("a", "both").succeeded();
+    lab.run("migrate", "a", "moves").succeeded();
+
+    String status = lab.leasehold("b", "status", "--no-wait").output();
+    assertThat(status.substring(status.indexOf("further place")))
+        .contains(moves)
+        .doesNotContain(near);
+    assertThat(status).contains("protected").doesNotContain("damaged");
+    assertThat(lab.leasehold("a", "who", moves).succeeded().output()).contains("on host labb");
+    assertThat(lab.leasehold("b", "who", "both").succeeded().output().lines()).hasSize(2);
+    assertThat(lab.leasehold("b", "why", "both").output()).startsWith("guest both runs");
+    assertThat(lab.leasehold("a", "check").output()).contains(place + ": the lockspace is sound");
+    assertThat(lab.leasehold("a", "cleanup", "--older-than", "0").succeeded().output())
+        .contains(place + ": Removed 0 leases, 0 MiB, 2 in use");
+
+    // All or none: the lease that it got first is free again.
+    String spare = lab.disk("spare.raw");
+    lab.define("a", "greedy", spare, moves);
+    assertThat(lab.start("a", "greedy").failed().output()).contains("is in use by guest moves");
+    lab.define("b", "spare", spare);
+    lab.startSoon("b", "spare");
+
+    // What sanlock says, which knows the first place alone.
+    String lease = LeaseName.ofPath(moves);
+    String resource = "__LIBVIRT__DISKS__:" + lease + ":" + lab.leases().resolve(lease) + ":0";
+    assertThat(
+            lab.on(
+                    "a",
+                    "/usr/sbin/sanlock",
+                    "direct",
+                    "acquire",
+                    "-i",
+                    "9",
+                    "-g",
+                    "1",
+                    "-r",
+                    resource)
+                .output())
+        .contains("acquire done -226");
+
+    storage("hang");
+    assertThat(awaitStatus("a", "guest both was stopped")).contains("(in " + place + " only)");
+    awaitStatus("b", "guest moves was stopped");
+    assertThat(lab.state("a", "near")).isEqualTo("running");
+    assertThat(lab.state("b", "spare")).isEqualTo("running");
+    lab.run("migrate", "a", "near").succeeded();
+  }
+}
