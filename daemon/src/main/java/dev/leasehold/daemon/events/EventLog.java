@@ -17,6 +17,7 @@ import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
@@ -214,7 +215,12 @@ public final class EventLog implements LeaseListener {
     if (isKnownBad(lockspace.toString())) {
       log.accept(System.Logger.Level.WARNING, why + "; it is tried again and again");
     } else {
-      add(EventName.JOIN_FAILED, lockspace, NO_FACTS, "no guest can be started here: " + why);
+      String which = Place.isFurther(lockspace.toString()) ? " with a lease in that place" : "";
+      add(
+          EventName.JOIN_FAILED,
+          lockspace,
+          NO_FACTS,
+          "no guest" + which + " can be started here: " + why);
     }
   }
 
