@@ -111,7 +111,8 @@ public record DaemonStanding(
     if (others.isEmpty() || !disks.isElsewhere()) {
       all.add(ofDisks(now));
     }
-    others.forEach(other -> all.add(other.verdictByName(now)));
+    boolean isFurther = disks.here().filter(space -> Place.isFurther(space.name())).isPresent();
+    others.forEach(other -> all.add(other.verdictByName(now, isFurther)));
     List<StatusVerdict> matters = new ArrayList<>();
     for (String words : troubles) {
       if (words.startsWith(StatusVerdict.NOT_PROTECTED)) {

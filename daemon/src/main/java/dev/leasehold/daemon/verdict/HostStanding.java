@@ -107,8 +107,12 @@ public record HostStanding(
             StatusVerdict.PROTECTED + (holders.isEmpty() ? "" : ": " + holders.words()), "");
   }
 
-  /** The same of a lockspace that is not that of the lease directory, and that others join. */
-  StatusVerdict verdictByName(Instant now) {
+  /**
+   * The same of a lockspace that is not that of the lease directory, and that others join.
+   *
+   * @param besideFurther whether it is looked at from a further place: the first is the daemon's
+   */
+  StatusVerdict verdictByName(Instant now, boolean besideFurther) {
     StatusVerdict verdict = verdict(now);
     if (verdict.level() == StatusVerdict.Level.OK) {
       return verdict;
@@ -116,7 +120,7 @@ public record HostStanding(
     Optional<LossReport> loss = openLoss(losses);
     String name = here.map(DaemonSpace::name).or(() -> loss.map(LossReport::lockspace)).orElse("");
     boolean isOver = loss.filter(lost -> !stillRuns(lost)).isPresent();
-    if (Place.isFurther(name)) {
+    if (Place.isFurther(name) || (besideFurther && Place.isOfDisks(name))) {
       String path = here.map(DaemonSpace::path).or(() -> loss.map(LossReport::path)).orElse("");
       return new StatusVerdict(
           verdict.level(),

@@ -66,17 +66,8 @@ class TwoStoragesTest {
     return far + "/" + name;
   }
 
-  private String awaitStatus(String host, String words) {
-    String[] last = {""};
-    eventually(
-        "status says " + words,
-        LONG,
-        () -> {
-          LibvirtLab.pause(1000);
-          last[0] = lab.leasehold(host, "status", "--no-wait").output();
-          return last[0].contains(words);
-        });
-    return last[0];
+  private void awaitLog(String host, String words) {
+    eventually("host " + host + " says " + words, LONG, () -> lab.log(host).contains(words));
   }
 
   @Test
@@ -96,7 +87,7 @@ class TwoStoragesTest {
 
     lab.leasehold("a", "places", "add", "--accept", "shared", place).succeeded();
     assertThat(lab.leasehold("b", "places").output()).endsWith("\n" + place + "\n");
-    HOSTS.forEach(host -> awaitStatus(host, place + "\nthis host        host id"));
+    HOSTS.forEach(host -> awaitLog(host, "has joined " + place));
     lab.start("a", "both").succeeded();
     lab.run("migrate", "a", "moves").succeeded();
 
@@ -138,8 +129,12 @@ class TwoStoragesTest {
         .contains("acquire done -226");
 
     storage("hang");
-    assertThat(awaitStatus("a", "guest both was stopped")).contains("(in " + place + " only)");
-    awaitStatus("b", "guest moves was stopped");
+    // They cannot end: unlike NFS, this file system cannot be cut off.
+    awaitLog("a", "guest both is killed");
+    awaitLog("b", "guest moves is killed");
+    assertThat(lab.leasehold("a", "status", "--no-wait").failed().output())
+        .startsWith("LOST since")
+        .contains("(in " + place + " only)", near);
     assertThat(lab.state("a", "near")).isEqualTo("running");
     assertThat(lab.state("b", "spare")).isEqualTo("running");
     lab.run("migrate", "a", "near").succeeded();

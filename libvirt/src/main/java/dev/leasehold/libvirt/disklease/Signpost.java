@@ -59,17 +59,17 @@ public sealed interface Signpost {
         Block head = new LeaseArea(store, 0, Geometry.SECTOR_512).read(0, 4096, timeout)) {
       return of(LeaderRecord.decode(head.bytes(), 0), lease);
     } catch (StorageException e) {
-      return unread(path, e.toLeaseException());
+      return unread(e.toLeaseException());
     } catch (LeaseException e) {
-      return unread(path, e);
+      return unread(e);
     }
   }
 
-  private static Signpost unread(String path, LeaseException e) throws LeaseFailure {
+  private static Signpost unread(LeaseException e) throws LeaseFailure {
     return switch (e.code()) {
       case ENOENT, ESTALE -> new Missing();
       case EMSGSIZE -> new Here();
-      default -> throw Refusals.unavailable(path, e);
+      default -> throw Refusals.unavailable("the first place does not tell where the lease is", e);
     };
   }
 
@@ -91,7 +91,8 @@ public sealed interface Signpost {
       case Publication.Created created -> created.store().close();
       case Publication.NameTaken _ -> {}
       case Publication.Failed failed ->
-          throw Refusals.unavailable(path, failed.error().toLeaseException());
+          throw Refusals.unavailable(
+              "the first place takes no signpost", failed.error().toLeaseException());
       case Publication.Unknown _ ->
           throw new LeaseFailure(
               LeaseFailure.Kind.HANGS,

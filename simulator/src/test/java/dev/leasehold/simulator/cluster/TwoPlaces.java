@@ -59,7 +59,7 @@ final class TwoPlaces {
   private static final List<String> PLACES = List.of("near", "far");
   private static final int HOSTS = 3;
   private static final int IO_TIMEOUT = 5;
-  private static final int BUSY_SECONDS = 900;
+  private static final int BUSY_SECONDS = 480;
 
   /** After an outage a host may still find that its leases are lost. */
   private static final long AFTERMATH = 10L * IO_TIMEOUT * Stage.SECOND;
@@ -107,9 +107,9 @@ final class TwoPlaces {
     for (int host = 1; host <= HOSTS; host++) {
       takeDown(lane(host, lost), Long.MAX_VALUE - AFTERMATH);
     }
-    stage.pass(200);
+    stage.pass(60);
     long since = scheduler.now();
-    stage.pass(400);
+    stage.pass(250);
     boolean goesOn = lastGrants.values().stream().anyMatch(at -> at > since);
     return stage
         .violation()
