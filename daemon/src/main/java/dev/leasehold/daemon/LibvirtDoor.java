@@ -7,6 +7,7 @@ import dev.leasehold.libvirt.check.Finding;
 import dev.leasehold.libvirt.check.LeaseStorage;
 import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.DiskLeases;
 import dev.leasehold.libvirt.disklease.Log;
 import dev.leasehold.libvirt.virtlockd.VirtlockdServer;
@@ -92,6 +93,12 @@ public final class LibvirtDoor implements Door {
     @Override
     public void cannotJoin(Name lockspace, String why) {
       context.events().cannotJoin(lockspace, why);
+    }
+
+    @Override
+    public void removed(Place place) {
+      Log.super.removed(place);
+      context.restart().removed(Name.of(place.lockspace()));
     }
   }
 

@@ -156,6 +156,10 @@ public final class LossBook implements LeaseListener {
 
   synchronized void joined(Name lockspace, Place place) {
     places.put(lockspace.toString(), place);
+    over(lockspace);
+  }
+
+  synchronized void over(Name lockspace) {
     change(lockspace, loss -> loss.over(clock.wallTime()));
   }
 

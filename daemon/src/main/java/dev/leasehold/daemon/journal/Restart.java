@@ -218,6 +218,11 @@ public final class Restart {
     return resumed;
   }
 
+  /** A lockspace is never joined again, and nobody has leases in it: its loss is over. */
+  public void removed(Name lockspace) {
+    losses.over(lockspace);
+  }
+
   /** The losses of leases on this host, oldest first. */
   public List<LossReport> losses() {
     return losses.losses();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.disklease;
 
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.ondisk.Name;
 
 /** Where an administrator reads what happens. Thread-safe. */
@@ -22,6 +23,11 @@ public interface Log {
   /** This host cannot join its lease directory, so no guest can be started; it is tried again. */
   default void cannotJoin(Name lockspace, String why) {
     warn(why + "; it is tried again and again");
+  }
+
+  /** A place is none of the cluster any more, and this host is out of it. */
+  default void removed(Place place) {
+    info(place.path() + " is no place of the cluster any more");
   }
 
   /** Something for who looks for a fault. */

@@ -220,7 +220,7 @@ public record PlaceChange(
       }
     } catch (IOException | StorageException | LeaseException e) {
       throw LeaseFailure.unavailable(
-          "the removal of %s is not finished: %s; put that right, and do it again"
+          "the removal of %s is not finished: %s; put that right and do it again, or say --gone if that storage is gone for good"
               .formatted(path, Reason.of(e)));
     }
   }

@@ -95,7 +95,12 @@ final class Places implements AutoCloseable {
       } catch (LeaseFailure e) {
         log.debug(e.words()); // what was known stays the best that is known
       }
-      leaving.removeIf(LockspaceKeeper::leaveIfUnused);
+      for (LockspaceKeeper keeper : List.copyOf(leaving)) {
+        if (keeper.leaveIfUnused()) {
+          leaving.remove(keeper);
+          log.removed(keeper.place());
+        }
+      }
       world.tasks().sleep(FOLLOWS);
     }
   }
