@@ -199,13 +199,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   /** Why this host's daemon would refuse its definition, if it would. */
   Optional<String> olderThanLastRun() {
     return lastRun()
-        .flatMap(last -> last.refusal(operand, GuestFiles.definedDisks(operand), below()));
-  }
-
-  private List<String> below() {
-    return KnownDisks.ofGuest(operand).orElse(List.of()).stream()
-        .flatMap(disk -> disk.below().stream())
-        .toList();
+        .flatMap(last -> GuestFiles.definitionOf(operand).flatMap(it -> last.refusal(operand, it)));
   }
 
   /** Whether a disk that is wanted has no lease yet. */

@@ -7,6 +7,7 @@ import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.disklease.DiskLeases;
 import dev.leasehold.libvirt.disklease.Guest;
@@ -98,8 +99,7 @@ final class GuestKeeper implements DiskLeases.Witness {
             && member().equals(Optional.of(last.get().run().member())))) {
       return;
     }
-    Optional<String> older =
-        last.get().refusal(guest.name(), files.orElseThrow().disks(), files.orElseThrow().below());
+    Optional<String> older = last.get().refusal(guest.name(), files.orElseThrow().domain());
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
     }
@@ -273,6 +273,7 @@ final class GuestKeeper implements DiskLeases.Witness {
         files.autostart(),
         files.memory(),
         files.disks(),
+        KnownDisks.networkDisks(files.domain()),
         files.below(),
         before.map(record -> record.leftFor(files.disks())).orElse(List.of()),
         GuestFiles.devices(files.disks()),

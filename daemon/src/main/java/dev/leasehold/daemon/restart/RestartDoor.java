@@ -233,7 +233,8 @@ public final class RestartDoor implements Door {
     }
 
     private boolean keepRecords() throws IOException {
-      if (keeper.member().isPresent()) {
+      Optional<Member> me = keeper.member();
+      if (me.isPresent()) {
         keeper.follow();
         if (offered.filter(at -> nanos() - at < OFFER.toNanos()).isEmpty() && !retired) {
           if (offered.isEmpty()) {
@@ -243,6 +244,7 @@ public final class RestartDoor implements Door {
               new GuestStore.Offer(
                   machine.id(),
                   machine.name(),
+                  me.get(),
                   now(),
                   room(),
                   ThisMachine.networks(),
@@ -474,6 +476,14 @@ public final class RestartDoor implements Door {
     @Override
     public Optional<Instant> pausedUntil(GuestRecord guest) throws IOException {
       return store.pausedUntil(now(), guest.uuid().toString(), guest.run().machine(), machine.id());
+    }
+
+    @Override
+    public Optional<Member> lastAs(String host) throws IOException {
+      return store.offers().stream()
+          .filter(offer -> offer.machine().equals(host))
+          .map(GuestStore.Offer::member)
+          .findAny();
     }
 
     @Override

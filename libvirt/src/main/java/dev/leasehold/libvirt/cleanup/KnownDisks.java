@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
@@ -42,6 +43,8 @@ public final class KnownDisks {
 
   private static final Pattern ATTRIBUTE =
       Pattern.compile("\\s(file|dev|dir|pool|volume)=(?:'([^']*)'|\"([^\"]*)\")");
+
+  private static final Pattern NETWORK = Pattern.compile("protocol='([a-z]+)'(?: name='([^']*)')?");
 
   /** Of pools whose volumes are files or devices in one directory. */
   private static final Pattern POOL =
@@ -107,6 +110,18 @@ public final class KnownDisks {
                         Stream.of(withoutMirrors(disk)),
                         MIRROR.matcher(disk).results().map(MatchResult::group))
                     .flatMap(part -> disk(part, disk.contains("<shareable"), directory).stream()))
+        .toList();
+  }
+
+  /** The network disks that a guest writes to, as in {@code rbd:pool/web}. They have no leases. */
+  public static List<String> networkDisks(String guest) {
+    return DISK.matcher(withoutMirrors(guest))
+        .results()
+        .map(MatchResult::group)
+        .filter(disk -> !disk.contains("<readonly"))
+        .flatMap(disk -> SOURCE.matcher(disk).results().limit(1))
+        .flatMap(source -> NETWORK.matcher(source.group()).results())
+        .map(source -> source.group(1) + ":" + unescaped(Objects.toString(source.group(2), "")))
         .toList();
   }
 

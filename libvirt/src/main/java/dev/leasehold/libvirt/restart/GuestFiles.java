@@ -115,8 +115,13 @@ public record GuestFiles(
 
   /** The UUID of the guest that is defined under a name. */
   public static Optional<UUID> uuidOf(String name) {
+    return definitionOf(name).flatMap(domain -> first(ID, domain)).map(UUID::fromString);
+  }
+
+  /** The definition of the guest of a name, if it has one that this user may read. */
+  public static Optional<String> definitionOf(String name) {
     try {
-      return first(ID, Files.readString(defined(name))).map(UUID::fromString);
+      return Optional.of(Files.readString(defined(name)));
     } catch (IOException e) {
       return Optional.empty();
     }
@@ -176,6 +181,10 @@ public record GuestFiles(
 
   /** The images below these. */
   public List<String> below() {
+    return belowIn(domain);
+  }
+
+  static List<String> belowIn(String domain) {
     return own(domain).flatMap(disk -> disk.below().stream()).toList();
   }
 

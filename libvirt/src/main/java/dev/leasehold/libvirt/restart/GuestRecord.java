@@ -2,6 +2,7 @@
 package dev.leasehold.libvirt.restart;
 
 import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.ondisk.ShellWord;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,7 +45,8 @@ public record GuestRecord(
    * @param wanted whether {@code restart_guests} of its host wants it to be started again
    * @param memory MiB that it takes of a host's free memory
    * @param disks that it alone writes to
-   * @param below the images that these are based on
+   * @param network disks that it writes to, and that have no leases
+   * @param below the images that its disks are based on
    * @param former disks that it had before these, the latest first
    * @param devices see {@link GuestFiles#devices}
    * @param bound what it has that no other host has; empty if there is nothing
@@ -58,6 +60,7 @@ public record GuestRecord(
       boolean autostart,
       long memory,
       List<String> disks,
+      List<String> network,
       List<String> below,
       List<String> former,
       List<String> devices,
@@ -119,7 +122,7 @@ public record GuestRecord(
   public GuestRecord forgotten() {
     List<String> none = List.of();
     return new GuestRecord(
-        new Traits(uuid(), guest.name(), false, false, 0, none, none, none, none, "", "", 0),
+        new Traits(uuid(), guest.name(), false, false, 0, none, none, none, none, none, "", "", 0),
         new Run("", "", run.member(), false, 0, 0, run.since(), run.noted()),
         List.of(),
         List.of(),
@@ -147,10 +150,10 @@ public record GuestRecord(
    * place of this run's. Blocks for as long as the disks' storage does.
    *
    * @param name of the guest here
-   * @param disks that the definition writes to
-   * @param below the images that these are based on
+   * @param domain that definition
    */
-  public Optional<String> refusal(String name, List<String> disks, List<String> below) {
+  public Optional<String> refusal(String name, String domain) {
+    List<String> disks = GuestFiles.disksIn(domain);
     List<String> leased = leases.stream().map(Held::disk).toList();
     List<String> coming =
         leased.stream()
@@ -168,11 +171,13 @@ public record GuestRecord(
     }
     List<String> newer =
         newerThan(
-                disks.stream().filter(disk -> !coming.contains(disk)).toList(),
-                below,
+                Stream.concat(disks.stream(), KnownDisks.networkDisks(domain).stream())
+                    .filter(disk -> !coming.contains(disk))
+                    .toList(),
+                GuestFiles.belowIn(domain),
                 GuestFiles.changed(GuestFiles.defined(name)).filter(_ -> isCalled(name)))
             .stream()
-            .filter(disk -> !Files.notExists(Path.of(disk)))
+            .filter(disk -> guest.network().contains(disk) || !Files.notExists(Path.of(disk)))
             .toList();
     return newer.isEmpty()
         ? Optional.empty()
@@ -191,7 +196,8 @@ public record GuestRecord(
    *     meant if it was put in after this run began
    */
   List<String> newerThan(List<String> disks, List<String> below, Optional<Instant> edited) {
-    List<String> others = disks.stream().filter(disk -> !guest.disks().contains(disk)).toList();
+    List<String> had = Stream.concat(guest.disks().stream(), guest.network().stream()).toList();
+    List<String> others = disks.stream().filter(disk -> !had.contains(disk)).toList();
     boolean hasAll =
         Stream.concat(disks.stream(), below.stream()).toList().containsAll(guest.disks());
     // A snapshot of an older definition makes it no newer.
@@ -205,6 +211,6 @@ public record GuestRecord(
                 || others.stream()
                     .anyMatch(disk -> guest.below().contains(disk) || guest.former().contains(disk))
                 || edited.filter(run.noted()::isAfter).isPresent());
-    return guest.disks().stream().filter(disk -> isOlder && !disks.contains(disk)).toList();
+    return had.stream().filter(disk -> isOlder && !disks.contains(disk)).toList();
   }
 }

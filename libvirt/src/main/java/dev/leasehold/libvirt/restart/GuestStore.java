@@ -91,6 +91,7 @@ public final class GuestStore {
   public record Offer(
       String machine,
       String host,
+      Member member,
       Instant at,
       long room,
       List<String> networks,
@@ -153,6 +154,7 @@ public final class GuestStore {
             .put("autostart", guest.autostart())
             .put("memory", guest.memory())
             .putAll("disks", guest.disks().stream())
+            .putAll("network", guest.network().stream())
             .putAll("below", guest.below().stream())
             .putAll("former", guest.former().stream())
             .putAll("devices", guest.devices().stream())
@@ -188,6 +190,7 @@ public final class GuestStore {
             Boolean.parseBoolean(head.get("autostart")),
             Long.parseLong(head.get("memory")),
             head.list("disks"),
+            head.values().containsKey("network") ? head.list("network") : List.of(), // not in 0.1.0
             head.list("below"),
             head.list("former"),
             head.list("devices"),
@@ -239,6 +242,7 @@ public final class GuestStore {
             new Offer(
                 head.get("machine"),
                 head.get("host"),
+                member(head.get("member")),
                 Instant.parse(head.get("at")),
                 Long.parseLong(head.get("room")),
                 head.list("networks"),
@@ -253,6 +257,7 @@ public final class GuestStore {
         new Fields()
             .put("machine", offer.machine())
             .put("host", offer.host())
+            .put("member", text(offer.member()))
             .put("at", offer.at())
             .put("room", offer.room())
             .putAll("networks", offer.networks().stream())

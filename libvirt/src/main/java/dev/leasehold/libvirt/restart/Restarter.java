@@ -105,6 +105,9 @@ public final class Restarter {
     /** Until when restarts of this guest, from its host or on this one are paused. */
     Optional<Instant> pausedUntil(GuestRecord guest) throws IOException;
 
+    /** As who a machine has joined last, if it has said so. */
+    Optional<Member> lastAs(String machine) throws IOException;
+
     /**
      * Whether somebody here has ended or suspended its last run, or has changed its disks since.
      */
@@ -371,17 +374,29 @@ public final class Restarter {
   }
 
   /**
-   * After an outage that all had, hosts come back one after the other. And a host whose watchdog
-   * fires later than ours is not reset yet when we count it as dead.
+   * After an outage that all had, hosts come back one after the other; one that is a virtual
+   * machine under another host id. And a host whose watchdog fires later than ours is not reset yet
+   * when we count it as dead.
    */
-  private boolean isLeftToItsHost(GuestRecord record, Down guest, Cluster hosts, long now) {
+  private boolean isLeftToItsHost(GuestRecord record, Down guest, Cluster hosts, long now)
+      throws IOException {
     Life life = hosts.life(record.run().member());
+    if (record.isAtHome(machine, hosts.me()) || record.tried() || life == Life.OFF) {
+      return false;
+    }
     Duration later = Duration.ofSeconds((long) record.run().fireTimeout() - site.fireTimeout());
-    long since = life == Life.REPLACED ? Math.max(guest.since, joinedAt) : joinedAt;
-    return !record.isAtHome(machine, hosts.me())
-        && !record.tried()
-        && life != Life.OFF
-        && (now - since < HOME_FIRST.toNanos() || now - guest.since < later.toNanos());
+    if (now - guest.since < later.toNanos()) {
+      return true;
+    }
+    if (isOfThisMachine(record)) {
+      return false;
+    }
+    return now - joinedAt < HOME_FIRST.toNanos()
+        || (now - guest.since < HOME_FIRST.toNanos()
+            && (life == Life.REPLACED
+                || site.lastAs(record.run().machine())
+                    .filter(back -> hosts.life(back) == Life.LIVES)
+                    .isPresent()));
   }
 
   /** Why a lost guest may not be started here now, and what to do. */

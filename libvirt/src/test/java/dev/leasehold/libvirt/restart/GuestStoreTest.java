@@ -5,7 +5,9 @@ import static dev.leasehold.libvirt.restart.Records.THEN;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.check.Finding;
+import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import java.io.IOException;
@@ -17,6 +19,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -74,10 +79,50 @@ class GuestStoreTest {
   void aGuestThatWasLostInASnapshotDoesNotStartOnTheImageBelow() throws IOException {
     String overlay = Files.createFile(leases.resolve("overlay")).toString();
     GuestRecord web = Records.of("web", 1, "", 0, "/web", overlay);
-    assertThat(web.refusal("web", List.of("/web"), List.of()).orElseThrow())
+    assertThat(web.refusal("web", domain("file='/web'")).orElseThrow())
         .contains("getting " + overlay);
-    assertThat(web.refusal("web", List.of(overlay), List.of())).isEmpty();
-    assertThat(web.forgotten().refusal("web", List.of("/web"), List.of())).isEmpty();
+    assertThat(web.refusal("web", domain("file='" + overlay + "'"))).isEmpty();
+    assertThat(web.forgotten().refusal("web", domain("file='/web'"))).isEmpty();
+  }
+
+  @Test
+  void aGuestThatHasMovedToANetworkDiskDoesNotStartOnItsOldFile() throws IOException {
+    String rbd = "protocol='rbd' name='pool/web'";
+    List<String> none = List.of();
+    List<String> network = KnownDisks.networkDisks(domain(rbd));
+    store.keep(
+        new GuestRecord(
+            new GuestRecord.Traits(
+                WEB.uuid(),
+                "web",
+                true,
+                false,
+                1,
+                none,
+                network,
+                none,
+                List.of("/web"),
+                none,
+                "",
+                "",
+                0),
+            WEB.run(),
+            WEB.leases(),
+            List.of(),
+            false,
+            Optional.empty()),
+        Map.of());
+    GuestRecord moved = store.record(WEB.uuid()).orElseThrow();
+    assertThat(moved.refusal("web", domain(rbd))).isEmpty();
+    assertThat(moved.refusal("web", domain(rbd, "file='/web'"))).isEmpty();
+    assertThat(moved.refusal("web", domain("file='/web'")).orElseThrow())
+        .contains("OLDER", "with rbd:pool/web;");
+  }
+
+  private static String domain(String... sources) {
+    return Stream.of(sources)
+        .map(source -> "<disk><source " + source + "/></disk>")
+        .collect(Collectors.joining("", "<domain >", "</domain>"));
   }
 
   @Test
@@ -101,12 +146,14 @@ class GuestStoreTest {
         new GuestStore.Offer(
             "m2",
             "kvm2",
+            new Member(2, 1),
             THEN,
             1000,
             List.of("network default"),
             List.of(Records.uuid("a") + " a", Records.uuid("x") + " twin")));
     store.offer(
-        new GuestStore.Offer("m3", "old", THEN.minusSeconds(600), 9999, List.of(), List.of()));
+        new GuestStore.Offer(
+            "m3", "old", new Member(3, 1), THEN.minusSeconds(600), 9999, List.of(), List.of()));
     assertThat(new Rehearsal(config, store, new ThisMachine("m1", "kvm1"), THEN).play(guests))
         .extracting(Finding::words)
         .containsExactly(

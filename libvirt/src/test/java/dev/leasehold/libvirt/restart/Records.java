@@ -30,6 +30,7 @@ final class Records {
             false,
             memory,
             disks,
+            List.of(),
             List.of("/base"),
             List.of("/left"),
             List.of(),

@@ -29,6 +29,7 @@ class RestarterTest implements Restarter.Site {
       new RestartPolicy(RestartPolicy.Which.ALL, List.of("dns", "db*"), 0);
   private final Restarter restarter = new Restarter(this, "m2", policy::rank);
   private Optional<String> failure = Optional.empty();
+  private Member kvm1IsNow = KVM1;
   private long second;
   private long room = 100;
 
@@ -81,6 +82,29 @@ class RestarterTest implements Restarter.Site {
     assertThat(told).isEmpty();
     pass(1, Life.DEAD);
     assertThat(told).containsExactly("web runs");
+  }
+
+  /** Its old host id is dead only long after it has joined. */
+  @Test
+  void aHostThatIsBackUnderAnotherIdHasItsMinuteToo() throws IOException {
+    ran(Records.of("web"));
+    kvm1IsNow = new Member(3, 1);
+    pass(140, Life.SILENT);
+    told.clear();
+    pass(60, Life.DEAD);
+    assertThat(told).isEmpty();
+    pass(1, Life.DEAD);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  @Test
+  void underAnotherIdAHostTakesItsOwnBeforeOthersDo() throws IOException {
+    ran(Records.of("web"));
+    Restarter home = new Restarter(this, "m1", _ -> 0);
+    Restarter.Cluster hosts = new Restarter.Cluster(new Member(3, 1), Map.of(KVM1, Life.DEAD));
+    assertThat(home.look(hosts)).isEmpty(); // its watchdog had 30 s more
+    second += 30;
+    assertThat(home.look(hosts)).hasSize(1);
   }
 
   @Test
@@ -167,6 +191,7 @@ class RestarterTest implements Restarter.Site {
             false,
             1,
             List.of("/web", "/plugged"),
+            List.of(),
             base,
             base,
             List.of(),
@@ -255,6 +280,11 @@ class RestarterTest implements Restarter.Site {
   @Override
   public Optional<Instant> pausedUntil(GuestRecord guest) {
     return Optional.empty();
+  }
+
+  @Override
+  public Optional<Member> lastAs(String machine) {
+    return Optional.of(kvm1IsNow);
   }
 
   @Override

@@ -289,6 +289,7 @@ final class SimulatedCluster {
                   List.of(),
                   List.of(),
                   List.of(),
+                  List.of(),
                   "",
                   "",
                   0),
@@ -396,6 +397,12 @@ final class SimulatedCluster {
     @Override
     public Optional<Instant> pausedUntil(GuestRecord guest) {
       return Optional.empty();
+    }
+
+    @Override
+    public Optional<Member> lastAs(String machine) throws IOException {
+      call();
+      return Optional.of(hosts.get(Integer.parseInt(machine.substring(1)) - 1).member());
     }
 
     @Override
