@@ -22,6 +22,8 @@ public interface Tasks {
 
   /**
    * Runs jobs side by side and returns when all have ended. A single one runs on the calling task.
+   * The stacks of thousands would fill the heap, so after each 128 it waits for the last one; but
+   * only for a second, since that may hang.
    *
    * @param jobs each bounded by its own deadlines
    */
@@ -34,6 +36,9 @@ public interface Tasks {
     try {
       for (Runnable job : jobs) {
         started.add(start(name, job));
+        if (started.size() % 128 == 0) {
+          boolean _ = started.getLast().join(Duration.ofSeconds(1));
+        }
       }
     } finally {
       // Even if not all could be started: none goes on behind the caller's back.
