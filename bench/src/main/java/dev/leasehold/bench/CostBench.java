@@ -16,6 +16,9 @@ final class CostBench {
   private static final int IO_TIMEOUT = 10;
   private static final int TURNS = 10;
 
+  /** Who needs more processor time than this in 100 ms is at work. */
+  private static final long BUSY_NANOS = 5_000_000;
+
   /** As many as fit into a line for the client. */
   private static final int LINE = 1000;
 
@@ -125,8 +128,19 @@ final class CostBench {
     SanlockDaemon next =
         workshop.keep(SanlockDaemon.start(side.daemon.socket().resolveSibling(""), command));
     double seconds = (System.nanoTime() - begin) / 1e9;
+    // Clients are let in after 10 s. What is left to take up then is no cost of their commands.
+    long cpu = 0;
+    for (long before = -1; before < 0 || cpu - before > BUSY_NANOS; ) {
+      before = cpu;
+      Thread.sleep(100);
+      cpu = side.client.call("cpu " + next.process().pid())[0];
+    }
+    double all = (System.nanoTime() - begin) / 1e9;
     long kept = next.client("status").output().lines().filter(one -> one.startsWith("r ")).count();
-    report.line("after kill -9 ours answers in %.2f s, with %d of %d leases", seconds, kept, held);
+    report.line(
+        "after kill -9 ours answers in %.2f s, and has taken up %d of %d leases after %.1f s (%.1f"
+            + " s of processor time)",
+        seconds, kept, held, all, cpu / 1e9);
     side.client.call("register");
     return new Side(side.name, next, side.client);
   }
