@@ -46,6 +46,8 @@
     <!-- Modules that may make native calls set this; the others warn if they do. -->
     <test.nativeAccess/>
     <test.jvmArgs/>
+    <!-- Most tests end before the second compiler has paid for its work. -->
+    <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
     <!--
       A module whose tests do not get in each other's way says so with test.parallel: its test classes
       run side by side (or, with test.classes=same_thread, only what has @Execution(CONCURRENT)).
@@ -284,7 +286,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>${plugin.surefire.version}</version>
         <configuration>
-          <argLine>${test.nativeAccess} -Dfile.encoding=UTF-8 -Djava.awt.headless=true ${test.jvmArgs}</argLine>
+          <argLine>${test.nativeAccess} ${test.compiler} -XX:+UseSerialGC -Dfile.encoding=UTF-8 -Djava.awt.headless=true ${test.jvmArgs}</argLine>
           <trimStackTrace>false</trimStackTrace>
           <systemPropertyVariables>
             <leasehold.root>${leasehold.root}</leasehold.root>

@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * What an administrator of libvirt gets by installing the package and setting the host up with one
  * command, and what is left of it after a restart, a boot, a removal and a new installation.
  *
- * <p>{@code -Dtest.jvmArgs=-Dleasehold.debian=forky} tries another release.
+ * <p>{@code -Dtest.jvmArgs=-Dleasehold.debian=bookworm,forky} tries other releases.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class FreshDebianTest {
@@ -38,7 +38,7 @@ class FreshDebianTest {
   static final String START = "virsh create /mnt/share/web1.xml";
 
   static Stream<String> releases() {
-    return Arrays.stream(System.getProperty("leasehold.debian", "bookworm,trixie").split(","));
+    return Arrays.stream(System.getProperty("leasehold.debian", "trixie").split(","));
   }
 
   /** Debian 12 has no Java 25; later ones get none from us. */

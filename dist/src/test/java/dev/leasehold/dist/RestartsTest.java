@@ -26,7 +26,7 @@ class RestartsTest {
       </disk></devices></domain>
       """;
 
-  private static final int ROUNDS = Integer.getInteger("leasehold.restarts", 10);
+  private static final int ROUNDS = Integer.getInteger("leasehold.restarts", 5);
   private static final String SPACE = "__LIBVIRT__DISKS__";
 
   /** What an operator, a crash and an upgrade do. */

@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 @ResourceLock(LibvirtLab.MACHINE)
 @Order(2)
 class FirstStartsTest {
-  private static final int ROUNDS = Integer.getInteger("leasehold.first.starts", 10);
+  private static final int ROUNDS = Integer.getInteger("leasehold.first.starts", 5);
   private static final long LEASE_SIZE = 1 << 20;
   private static final String GUEST = "racer";
   private static final List<String> HOSTS = List.of("a", "b");

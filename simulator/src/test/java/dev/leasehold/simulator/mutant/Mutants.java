@@ -123,7 +123,7 @@ final class Mutants {
             .with(SLOW_IO, FAILED_IO)
             .causing("two-holders"),
         Mutant.of("a release does not set RELEASED")
-            .from(43)
+            .from(51)
             .patch(
                 "lease",
                 "PaxosRelease",
@@ -133,7 +133,7 @@ final class Mutants {
             .within(150)
             .causing("liveness"),
         Mutant.of("whoever was written by another host counts as having released")
-            .from(10)
+            .from(18)
             .patch(
                 "ondisk",
                 "Dblock",
@@ -143,7 +143,7 @@ final class Mutants {
             .within(150)
             .causing("two-holders"),
         Mutant.of("a failed acquisition is not retracted")
-            .from(86)
+            .from(91)
             .patch(
                 "lease",
                 "Footprint",
@@ -153,7 +153,7 @@ final class Mutants {
             .within(300)
             .causing("liveness"),
         Mutant.of("a lease is trusted after a pause")
-            .from(1017)
+            .from(1137)
             .patch(
                 "engine",
                 "lockspace.Membership",
@@ -163,7 +163,7 @@ final class Mutants {
             .within(400)
             .causing("two-holders"),
         Mutant.of("a write is sent after one that is still in flight")
-            .from(24)
+            .from(33)
             .patch(
                 "lease",
                 "LeaseArea",
@@ -172,7 +172,7 @@ final class Mutants {
             .with(LATE_IO, STUCK_IO, PATH_LOSS, GUEST_KILL)
             .within(200),
         Mutant.of("a new delta record is not read back")
-            .from(6)
+            .from(17)
             .patch(
                 "lease",
                 "DeltaAcquire",
@@ -190,7 +190,7 @@ final class Mutants {
                 "return true;")
             .causing("two-holders"),
         Mutant.of("our own name is always taken over at once, as sanlock does")
-            .from(4)
+            .from(10)
             .patch(
                 "lease",
                 "DeltaAcquire",
@@ -220,7 +220,7 @@ final class Mutants {
             .within(100)
             .causing("two-holders"),
         Mutant.of("a lockspace is joined again while a write to our record hangs (bug 1)")
-            .from(58)
+            .from(106)
             .patch("engine", "lockspace.LockspaceLife", "settle(store, failure);", "")
             .patch(
                 "lease",
@@ -242,7 +242,7 @@ final class Mutants {
             .with(DAEMON_KILL, JOURNAL_LOST, TWIN_ID)
             .within(100),
         Mutant.of("a leader record that was set back is believed")
-            .from(53)
+            .from(74)
             .patch("lease", "PaxosAcquire", "raiseTo(highestLver);", "")
             .patch(
                 "lease",
@@ -362,6 +362,7 @@ final class Mutants {
             .with(CLEANUP, SLOW_IO)
             .causing("not-on-disk"),
         Mutant.of("a host that is said to be off is not looked at")
+            .from(150)
             .patch(
                 "lease",
                 "FencedHost",
@@ -372,6 +373,7 @@ final class Mutants {
             .within(150)
             .causing("two-holders"),
         Mutant.of("a leader record that is to be compared is just written")
+            .from(4)
             .patch(
                 "lease",
                 "LeaseArea",
@@ -380,6 +382,7 @@ final class Mutants {
             .with(COMPARE_AND_WRITE, SLOW_IO)
             .causing("two-holders"),
         Mutant.of("sharers are not looked for where there are no ballots")
+            .from(4)
             .patch(
                 "lease",
                 "PaxosAcquire",
