@@ -18,6 +18,7 @@ import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.libvirt.conf.ConfException;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.libvirt.restart.GuestFiles;
 import dev.leasehold.libvirt.restart.GuestRecord;
 import dev.leasehold.libvirt.restart.GuestStore;
@@ -31,17 +32,19 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.stream.Collectors;
 
 /** {@code leasehold guests}. */
 public final class GuestsCommand implements Command {
+  private static final String MISSING = "GUEST is missing: which one is meant?";
   private static final long LONGEST_PAUSE = 366L * 86_400;
 
   @Override
   public CommandSpec spec() {
     return new CommandSpec(
         "guests",
-        "show where guests live; pause their restarts, or forget one",
+        "show where guests live; pause their restarts; lease their network disks",
         List.of(
             "With restart_guests in leasehold.conf, the definition of each guest is kept beside"
                 + " the leases, and the guests of a dead host are started on the others. This shows"
@@ -58,6 +61,10 @@ public final class GuestsCommand implements Command {
                 "Remove what is kept of GUEST, until it runs again: it is not started by itself,"
                     + " and no definition of it is refused as older."),
             Option.flag("xml", "Print the definition that GUEST ran with last, for virsh define."),
+            Option.flag(
+                "lease",
+                "Print a <lease> element for GUEST, which protects its network disks (RBD, iSCSI,"
+                    + " NBD): libvirt asks for no leases of those. Needs no restart_guests."),
             ViewOptions.JSON),
         List.of("[GUEST]"),
         Optional.empty(),
@@ -67,18 +74,27 @@ public final class GuestsCommand implements Command {
                 "leasehold guests --pause 2h", "Before work on this host: no restarts for now."),
             new CommandSpec.Example(
                 "leasehold guests web1 --xml | virsh define /dev/stdin",
-                "Gives this host the newest definition of web1.")));
+                "Gives this host the newest definition of web1."),
+            new CommandSpec.Example(
+                "leasehold guests web1 --lease | virsh attach-device web1 /dev/stdin --persistent",
+                "Gives web1 a lease for its network disks, also while it runs.")));
   }
 
   @Override
   public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
     List<String> asked =
-        List.of("pause", "forget", "xml", "json").stream().filter(arguments::flag).toList();
+        List.of("pause", "forget", "xml", "lease", "json").stream()
+            .filter(arguments::flag)
+            .toList();
     if (asked.size() > 1) {
       throw new UsageException("give only one of --" + String.join(", --", asked));
     }
     try {
       LeaseholdConfig config = ConfigFiles.readUsual().config();
+      if (arguments.flag("lease")) {
+        terminal.print(lease(arguments.operands().stream().findFirst(), config));
+        return ExitCode.OK.number();
+      }
       try {
         carryOut(arguments, config, terminal);
       } catch (IOException e) {
@@ -92,6 +108,31 @@ public final class GuestsCommand implements Command {
       throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
     }
     return ExitCode.OK.number();
+  }
+
+  /** Our daemon goes by the key; the path is for libvirt's sanlock plugin. */
+  private static String lease(Optional<String> name, LeaseholdConfig config)
+      throws UsageException, Failure {
+    String guest = name.orElseThrow(() -> new UsageException(MISSING));
+    Optional<UUID> uuid =
+        GuestFiles.of(guest).map(GuestFiles::uuid).or(() -> GuestFiles.uuidOf(guest));
+    if (uuid.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "libvirt has no guest %s on this host%nRun this as root, where \"virsh list --all\" shows it."
+              .formatted(Printable.line(guest)));
+    }
+    String key = new GuestLease(uuid.get()).key();
+    return "<lease><lockspace>%s</lockspace><key>%s</key><target path='%s'/></lease>\n"
+        .formatted(
+            LeaseholdConfig.LOCKSPACE,
+            key,
+            config
+                .first()
+                .leasePath(key)
+                .replace("&", "&amp;")
+                .replace("<", "&lt;")
+                .replace("'", "&apos;"));
   }
 
   private static void carryOut(Arguments arguments, LeaseholdConfig config, Terminal terminal)
@@ -144,7 +185,7 @@ public final class GuestsCommand implements Command {
   private static GuestRecord one(Optional<String> name, List<GuestRecord> guests)
       throws UsageException {
     if (name.isEmpty()) {
-      throw new UsageException("GUEST is missing: which one is meant?");
+      throw new UsageException(MISSING);
     }
     if (guests.size() > 1) {
       throw new UsageException(

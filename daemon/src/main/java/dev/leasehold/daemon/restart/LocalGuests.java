@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.restart;
 
 import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.restart.GuestFiles;
 import dev.leasehold.storage.Reason;
@@ -49,7 +50,7 @@ final class LocalGuests {
         hasEnded(seen.guest());
       }
     }
-    for (String name : GuestFiles.names(ConfigFiles.RUNNING_GUESTS)) {
+    for (String name : KnownDisks.names(ConfigFiles.RUNNING_GUESTS)) {
       Optional<Instant> noted = GuestFiles.noted(name);
       if (!guests.containsKey(name) || !guests.get(name).noted().equals(noted)) {
         GuestFiles.of(name).ifPresent(guest -> guests.put(name, new Seen(guest, noted)));

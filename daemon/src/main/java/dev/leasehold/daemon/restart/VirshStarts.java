@@ -4,6 +4,7 @@ package dev.leasehold.daemon.restart;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
+import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.restart.GuestFiles;
@@ -159,7 +160,7 @@ record VirshStarts(
   /** A guest that was renamed keeps the file of its old name. */
   private static void requireUnused(Path variables, String guest) throws IOException {
     for (Path directory : List.of(GuestFiles.DEFINITIONS, ConfigFiles.RUNNING_GUESTS)) {
-      for (String other : GuestFiles.names(directory)) {
+      for (String other : KnownDisks.names(directory)) {
         if (!other.equals(guest)
             && GuestFiles.variables(Files.readString(directory.resolve(other + ".xml")))
                 .equals(Optional.of(variables))) {
@@ -209,7 +210,7 @@ record VirshStarts(
     }
     try {
       Files.write(
-          AUTOSTARTED, GuestFiles.names(GuestFiles.AUTOSTART), StandardOpenOption.CREATE_NEW);
+          AUTOSTARTED, KnownDisks.names(GuestFiles.AUTOSTART), StandardOpenOption.CREATE_NEW);
     } catch (FileAlreadyExistsException e) {
       // libvirt's, which is empty, or that of a daemon before this one.
     }

@@ -8,7 +8,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.leasehold.interop.FaultFs;
 import dev.leasehold.interop.Programs;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -48,7 +50,7 @@ class GuestsRunAgainTest {
     LibvirtLab.require();
     assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
     Path source = Path.of(System.getProperty("leasehold.root"), "testdata", "faultfs", "faultfs.c");
-    stories.begin("dead", () -> play(Map.of("WDMD_FIRE", "30"), GuestsRunAgainTest::dead));
+    stories.begin("dead", () -> play(Map.of("WDMD_FIRE", "30"), GuestsRunAgainTest::deadBesideNbd));
     stories.begin("power", () -> play(Map.of(), GuestsRunAgainTest::power));
     stories.begin(
         "storage",
@@ -90,6 +92,42 @@ class GuestsRunAgainTest {
     }
   }
 
+  private static void deadBesideNbd(LibvirtLab lab) throws Exception {
+    Path image = lab.image(lab.disk("net.raw"));
+    Path socket = image.resolveSibling("nbd");
+    Process server =
+        new ProcessBuilder("qemu-nbd", "-t", "-e", "4", "-f", "raw", "-k", socket + "", image + "")
+            .redirectError(ProcessBuilder.Redirect.DISCARD)
+            .start();
+    try {
+      await(() -> Files.exists(socket));
+      Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-rw-rw-"));
+      networkDisk(lab, socket);
+      dead(lab);
+    } finally {
+      server.destroyForcibly().waitFor();
+    }
+  }
+
+  /** Guest net gets its lease while it runs, is refused on the other host, and migrates to a. */
+  private static void networkDisk(LibvirtLab lab, Path socket) {
+    String disk =
+        "<disk type='network'><source protocol='nbd' name=''><host transport='unix' socket='%s'/></source><target dev='vda'/></disk>"
+            .formatted(socket);
+    String uuid = new UUID(1, 1).toString();
+    lab.define(Map.of("DOMUUID", uuid, "LEASE_XML", disk), "b", "net");
+    virsh(lab, "b", "start net");
+    String remedy = "guests net --lease | virsh attach-device net /dev/stdin --persistent";
+    assertThat(lab.leasehold("b", "check").output()).contains("guest net writes to nbd:", remedy);
+    lab.on("b", "sh", "-c", lab.leasehold() + " " + remedy).succeeded();
+    String lease = lab.leasehold("b", "guests", "net", "--lease").succeeded().output();
+    lab.define(Map.of("DOMUUID", uuid, "LEASE_XML", disk + lease), "a", "net");
+    assertThat(lab.start("a", "net").failed().output())
+        .contains("disk network:" + uuid + " is in use by guest net", "on host labb");
+    lab.run("migrate", "b", "net").succeeded();
+    assertThat(lab.leasehold("b", "why", "net").output()).contains("guest net runs on host laba");
+  }
+
   private static void dead(LibvirtLab lab) {
     String older = guest(lab, "snap", "", "a", "b");
     String newer = older.replace(".raw", ".qcow2");
@@ -105,7 +143,8 @@ class GuestsRunAgainTest {
     virsh(lab, "a", "start snap; autostart snap; start off; destroy off; start held");
     lab.leasehold("a", "guests", "held", "--pause", "1h").succeeded();
     assertThat(lab.leasehold("a", "check").output())
-        .contains("if this host died now, 2 of its 3 guests would run again")
+        .contains("if this host died now, 3 of its 4 guests would run again")
+        .doesNotContain("network disk")
         .contains("guest held would not run again: restarts are paused");
     virsh(
         lab, "a", "snapshot-create-as snap --disk-only --no-metadata --diskspec vda,file=" + newer);
@@ -115,7 +154,8 @@ class GuestsRunAgainTest {
     lab.run("cut", "a").succeeded();
     awaitLog(lab, "b", "guest snap runs again, on host labb; it was lost with host laba, and down");
     awaitLog(lab, "b", "guest saved runs again");
-    assertThat(running(lab, "b")).containsExactly("saved", "snap");
+    awaitLog(lab, "b", "guest net runs again");
+    assertThat(running(lab, "b")).containsExactly("net", "saved", "snap");
     assertThat(virsh(lab, "b", "domblklist snap")).contains(newer, plugged);
     assertThat(virsh(lab, "b", "domblklist snap --inactive"))
         .contains(newer)
@@ -148,7 +188,7 @@ class GuestsRunAgainTest {
         "a",
         "guest snap is marked to start at boot, and was not started here: it lives on host labb");
     assertThat(running(lab, "a")).isEmpty();
-    assertThat(running(lab, "b")).containsExactly("held", "saved");
+    assertThat(running(lab, "b")).containsExactly("held", "net", "saved");
     assertThat(lab.leasehold("a", "who", "snap").output()).contains("it lives on host labb since");
 
     // A snapshot at its new home: the definition here has the image below.

@@ -2,9 +2,12 @@
 package dev.leasehold.libvirt.check;
 
 import dev.leasehold.libvirt.check.Finding.Topic;
+import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfException;
 import dev.leasehold.libvirt.conf.ConfFile;
+import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -67,6 +70,27 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
     found.ok(Topic.LIBVIRT, "libvirt asks through its lockd driver");
     lockdDriver();
     lockdAnswers();
+    networkDisks();
+  }
+
+  private void networkDisks() {
+    for (String name : KnownDisks.names(host.file(ConfigFiles.RUNNING_GUESTS.toString()))) {
+      try {
+        String guest =
+            Files.readString(host.file(ConfigFiles.RUNNING_GUESTS + "/" + name + ".xml"));
+        List<String> disks = KnownDisks.networkDisks(guest);
+        if (!disks.isEmpty() && !guest.contains("<lease>")) {
+          found.warning(
+              Topic.LEASES,
+              "guest %s writes to %s, and libvirt asks for no lease of a network disk"
+                  .formatted(name, String.join(", ", disks)),
+              "leasehold guests %s --lease | virsh attach-device %1$s /dev/stdin --persistent"
+                  .formatted(ShellWord.of(name)));
+        }
+      } catch (IOException e) {
+        // It has ended, or only root may know.
+      }
+    }
   }
 
   /** What is wrong with the driver, whether libvirt uses it or not. */

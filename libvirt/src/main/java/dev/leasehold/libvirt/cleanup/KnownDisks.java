@@ -2,6 +2,7 @@
 package dev.leasehold.libvirt.cleanup;
 
 import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.libvirt.naming.LeaseName;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -10,11 +11,13 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -45,6 +48,9 @@ public final class KnownDisks {
       Pattern.compile("\\s(file|dev|dir|pool|volume)=(?:'([^']*)'|\"([^\"]*)\")");
 
   private static final Pattern NETWORK = Pattern.compile("protocol='([a-z]+)'(?: name='([^']*)')?");
+
+  private static final Pattern ID =
+      Pattern.compile("<uuid>(\\p{XDigit}{8}(?:-\\p{XDigit}{4}){3}-\\p{XDigit}{12})</uuid>");
 
   /** Of pools whose volumes are files or devices in one directory. */
   private static final Pattern POOL =
@@ -93,24 +99,53 @@ public final class KnownDisks {
   }
 
   /**
-   * The disks that a guest writes to; the target of a block job is one of its own.
+   * The disks that a guest writes to; the target of a block job is one of its own, and so is its
+   * {@link GuestLease}.
    *
    * @param guest libvirt's XML
    * @param directory where that is
    */
   public static List<GuestDisk> disks(String guest, Path directory) {
     // Block jobs have chains of disks of their own, which stand before it.
-    return DISK.matcher(guest.substring(Math.max(0, guest.indexOf("<domain "))))
-        .results()
-        .map(MatchResult::group)
-        .filter(disk -> !disk.contains("<readonly") && !disk.contains(VDPA))
-        .flatMap(
-            disk ->
-                Stream.concat(
-                        Stream.of(withoutMirrors(disk)),
-                        MIRROR.matcher(disk).results().map(MatchResult::group))
-                    .flatMap(part -> disk(part, disk.contains("<shareable"), directory).stream()))
-        .toList();
+    String domain = guest.substring(Math.max(0, guest.indexOf("<domain ")));
+    Stream<GuestDisk> files =
+        DISK.matcher(domain)
+            .results()
+            .map(MatchResult::group)
+            .filter(disk -> !disk.contains("<readonly") && !disk.contains(VDPA))
+            .flatMap(
+                disk ->
+                    Stream.concat(
+                            Stream.of(withoutMirrors(disk)),
+                            MIRROR.matcher(disk).results().map(MatchResult::group))
+                        .flatMap(
+                            part -> disk(part, disk.contains("<shareable"), directory).stream()));
+    Stream<GuestDisk> network =
+        uuid(domain).map(GuestLease::new).stream()
+            .filter(own -> domain.contains("<key>" + own.key() + "</key>"))
+            .map(own -> new GuestDisk(own.disk(), false, List.of()));
+    return Stream.concat(files, network).toList();
+  }
+
+  /** The names of the guests or networks in a directory of libvirt; none if there is none. */
+  public static List<String> names(Path directory) {
+    List<String> names = new ArrayList<>();
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*.xml")) {
+      for (Path file : files) {
+        String name = String.valueOf(file.getFileName());
+        if (name.indexOf('\uFFFD') < 0) { // no letter of this locale: no path can be made of it
+          names.add(name.substring(0, name.length() - ".xml".length()));
+        }
+      }
+    } catch (IOException e) {
+      // libvirt has not run yet.
+    }
+    return names.stream().sorted().toList();
+  }
+
+  /** Of a guest's definition. */
+  public static Optional<UUID> uuid(String domain) {
+    return ID.matcher(domain).results().findFirst().map(found -> UUID.fromString(found.group(1)));
   }
 
   /** The network disks that a guest writes to, as in {@code rbd:pool/web}. They have no leases. */

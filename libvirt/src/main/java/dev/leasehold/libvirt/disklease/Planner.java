@@ -6,6 +6,7 @@ import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.libvirt.naming.LeaseNaming;
 import dev.leasehold.libvirt.naming.UnsafeIdentityException;
@@ -43,7 +44,7 @@ final class Planner {
     Map<ResourceId, Need> needs = new LinkedHashMap<>();
     switch (wanted) {
       case Wanted.Disk disk -> {
-        if (config.autoDiskLeases()) {
+        if (config.autoDiskLeases() || GuestLease.is(disk.path())) {
           disk(needs, disk.path(), disk.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE);
           if (config.protectBackingFiles()) {
             status.flatMap(known -> known.disk(disk.path())).stream()
@@ -96,7 +97,7 @@ final class Planner {
   }
 
   private static void checkPath(String path) throws LeaseFailure {
-    if (!path.startsWith("/") || path.indexOf('\0') >= 0) {
+    if (!(path.startsWith("/") || GuestLease.is(path)) || path.indexOf('\0') >= 0) {
       throw LeaseFailure.unavailable("a disk has an absolute path, not \"" + path + "\"");
     }
   }

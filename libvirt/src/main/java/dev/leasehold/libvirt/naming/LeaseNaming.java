@@ -33,7 +33,7 @@ public record LeaseNaming(LeaseIdentity identity, DiskFacts facts) {
     String remedy;
     try {
       String more =
-          switch (identity) {
+          switch (GuestLease.is(path) ? LeaseIdentity.PATH : identity) {
             case PATH -> path;
             case CANONICAL -> canonical(path);
             case DEVICE -> new DeviceKey(facts).of(Target.of(Path.of(path)));

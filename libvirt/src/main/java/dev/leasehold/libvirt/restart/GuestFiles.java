@@ -10,7 +10,6 @@ import dev.leasehold.libvirt.naming.LeaseNaming;
 import dev.leasehold.libvirt.naming.UnsafeIdentityException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
@@ -18,7 +17,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -58,7 +56,6 @@ public record GuestFiles(
   private static final Pattern STATUS =
       Pattern.compile("<domstatus state='([a-z]+)'[^>]* pid='([0-9]{1,9})'");
   private static final Pattern MIGRATES = Pattern.compile("<job [^>]*async='migration ");
-  private static final Pattern ID = Pattern.compile("<uuid>([0-9a-f-]{36})</uuid>");
   private static final Pattern MEMORY = Pattern.compile("<memory [^>]*unit='KiB'>([0-9]{1,15})<");
   private static final Pattern UEFI =
       Pattern.compile("<nvram[^>]*>(?:\\s*<source file=')?(/[^<']*)");
@@ -79,33 +76,17 @@ public record GuestFiles(
     int begin = text.indexOf("<domain ");
     int end = text.lastIndexOf("</domain>");
     Matcher status = STATUS.matcher(text);
-    Matcher id = ID.matcher(text);
-    return begin < 0 || end < begin || !status.find() || !id.find(begin)
+    Optional<UUID> id = KnownDisks.uuid(text.substring(Math.max(0, begin)));
+    return begin < 0 || end < begin || !status.find() || id.isEmpty()
         ? Optional.empty()
         : Optional.of(
             new GuestFiles(
-                UUID.fromString(id.group(1)),
+                id.get(),
                 name,
                 Integer.parseInt(status.group(2)),
                 status.group(1).equals("paused"),
                 MIGRATES.matcher(text).find(),
                 text.substring(begin, end) + "</domain>\n"));
-  }
-
-  /** The names of the guests or networks in a directory of libvirt; none if there is none. */
-  public static List<String> names(Path directory) {
-    List<String> names = new ArrayList<>();
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*" + XML)) {
-      for (Path file : files) {
-        String name = String.valueOf(file.getFileName());
-        if (name.indexOf('\uFFFD') < 0) { // no letter of this locale: no path can be made of it
-          names.add(name.substring(0, name.length() - XML.length()));
-        }
-      }
-    } catch (IOException e) {
-      // libvirt has not run yet.
-    }
-    return names.stream().sorted().toList();
   }
 
   /** Where the guest of a name is defined, if it is. */
@@ -115,14 +96,14 @@ public record GuestFiles(
 
   /** The UUID of the guest that is defined under a name. */
   public static Optional<UUID> uuidOf(String name) {
-    return definitionOf(name).flatMap(domain -> first(ID, domain)).map(UUID::fromString);
+    return definitionOf(name).flatMap(KnownDisks::uuid);
   }
 
   /** The definition of the guest of a name, if it has one that this user may read. */
   public static Optional<String> definitionOf(String name) {
     try {
       return Optional.of(Files.readString(defined(name)));
-    } catch (IOException e) {
+    } catch (IOException | InvalidPathException e) {
       return Optional.empty();
     }
   }

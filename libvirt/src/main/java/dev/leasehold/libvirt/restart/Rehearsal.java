@@ -4,6 +4,7 @@ package dev.leasehold.libvirt.restart;
 import dev.leasehold.libvirt.check.Finding;
 import dev.leasehold.libvirt.check.Finding.Level;
 import dev.leasehold.libvirt.check.Finding.Topic;
+import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.restart.GuestStore.Offer;
@@ -53,7 +54,7 @@ public final class Rehearsal {
       return new Rehearsal(
               config, new GuestStore(config.diskLeaseDir()), ThisMachine.of(state, config), now)
           .play(
-              GuestFiles.names(ConfigFiles.RUNNING_GUESTS).stream()
+              KnownDisks.names(ConfigFiles.RUNNING_GUESTS).stream()
                   .flatMap(name -> GuestFiles.of(name).stream())
                   .toList());
     } catch (IOException e) {

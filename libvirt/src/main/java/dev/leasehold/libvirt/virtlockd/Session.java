@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.virtlockd;
 
+import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.disklease.Asks;
 import dev.leasehold.libvirt.disklease.DiskLeases;
 import dev.leasehold.libvirt.disklease.Guest;
 import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.libvirt.disklease.Log;
 import dev.leasehold.libvirt.disklease.Wanted;
+import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.libvirt.rpc.LockCall;
 import dev.leasehold.libvirt.rpc.RpcError;
 import java.util.Optional;
@@ -109,27 +111,14 @@ final class Session implements RpcConversation.Calls {
               + " and hides which disk it is for, so other hosts could not be kept off it; "
               + REMEDY);
     }
-    int slash = Math.max(0, call.path().lastIndexOf('/'));
-    leases.acquire(
-        owner,
-        call.path().isEmpty()
-            ? new Wanted.Disk(call.name(), call.shared())
-            : new Wanted.Element(
-                call.path().substring(0, slash),
-                lockspace(call.path()),
-                call.name(),
-                call.shared()),
-        asks);
+    leases.acquire(owner, wanted(owner, call.path(), call.name(), call.shared()), asks);
     return SUCCESS;
   }
 
   private Optional<RpcError> release(Guest owner, LockCall.ReleaseResource call)
       throws LeaseFailure {
     asks = new Asks();
-    Wanted.Key key =
-        call.path().isEmpty()
-            ? new Wanted.DiskKey(call.name())
-            : new Wanted.ElementKey(lockspace(call.path()), call.name());
+    Wanted.Key key = wanted(owner, call.path(), call.name(), false).key();
     boolean isOthers =
         !leases.release(owner, key)
             && leases.ownerOf(key).filter(other -> other.pid() != owner.pid()).isPresent();
@@ -140,7 +129,15 @@ final class Session implements RpcConversation.Calls {
   }
 
   /** A {@code <lease>} element comes as {@code FILE/LOCKSPACE}, a disk with an empty path. */
-  private static String lockspace(String path) {
-    return path.substring(path.lastIndexOf('/') + 1);
+  private static Wanted wanted(Guest owner, String path, String name, boolean shared) {
+    if (path.isEmpty()) {
+      return new Wanted.Disk(name, shared);
+    }
+    int slash = path.lastIndexOf('/');
+    String lockspace = path.substring(slash + 1);
+    GuestLease own = new GuestLease(owner.uuid());
+    return lockspace.equals(LeaseholdConfig.LOCKSPACE) && name.equals(own.key())
+        ? new Wanted.Disk(own.disk(), shared)
+        : new Wanted.Element(path.substring(0, Math.max(0, slash)), lockspace, name, shared);
   }
 }
