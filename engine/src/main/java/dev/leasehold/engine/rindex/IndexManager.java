@@ -97,7 +97,8 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
         return;
       } catch (LeaseException e) {
         if (!e.code().isInUse()) {
-          throw e;
+          // Not as it is: the caller would take back an acquisition of the guard as his own.
+          throw new LeaseException(e.code(), e.detail(), e);
         }
         if (ports.clock().bootNanos() >= end || !wait.sleep(pause(most))) {
           // Not its own code: that would say that the disk is in use.

@@ -224,6 +224,20 @@ class LeaseDeviceTest {
     assertThat(dying.take("/a")).contains("in use");
   }
 
+  @Test
+  void aBallotForTheGuardThatFailedIsNotTakenBackAsOneForTheDisk() throws Exception {
+    hosts(1, 1);
+    Host host = hosts.getFirst();
+    host.gate.writes = offset -> offset / MIB != DeviceLayout.guardOffset(0) / MIB;
+
+    assertThat(host.take("/a")).contains("failed");
+
+    assertThat(host.manager.leases().snapshot().leases())
+        .noneMatch(lease -> lease.where().id().resource().sameName(lease("/a")));
+    host.gate.writes = _ -> true;
+    assertThat(host.take("/a")).isEqualTo(GRANTED);
+  }
+
   // ---- slow hosts ----
 
   @Test
