@@ -17,6 +17,8 @@ import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.libvirt.check.Finding.Topic;
 import dev.leasehold.libvirt.check.Surroundings;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.conf.Place;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.libvirt.disklease.PlaceChange;
 import dev.leasehold.linux.HostName;
@@ -42,6 +44,8 @@ public final class PlacesCommand implements Command {
                 + " there when its guest is next started, resumed or migrated. From then on"
                 + " sanlock, libvirt's plugin, former versions and \"leasehold run\" are refused"
                 + " that disk.",
+            "In its place a logical volume serves the disks in its volume group. It is formatted"
+                + " if it is all zero; one that holds anything else is refused.",
             "remove: no guest may have a lease there. Its disks get new leases at their next"
                 + " start."),
         List.of(
@@ -113,17 +117,26 @@ public final class PlacesCommand implements Command {
   private static void add(
       LeaseholdConfig config, String path, Set<Topic> accepted, Terminal terminal)
       throws Failure, LeaseFailure {
-    if (!Files.isDirectory(Path.of(path))) {
+    Optional<String> missing = LeaseDevices.missing(path);
+    if (missing.isPresent()) {
+      throw new Failure(ExitCode.NO_INPUT, Printable.line(missing.get()));
+    } else if (Place.isBelowDev(path)) {
+      terminal.progress("reading " + path + ": a new volume must be all zero");
+    } else if (Files.isDirectory(Path.of(path))) {
+      Surroundings host =
+          Surroundings.here(
+              StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> 0);
+      SetupCommand.requireGood(host, config, Path.of(path), accepted, terminal);
+    } else {
       throw new Failure(
           ExitCode.NO_INPUT,
           Printable.line(path) + " is no directory\nMount its storage, and make it there.");
     }
-    Surroundings host =
-        Surroundings.here(StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> 0);
-    SetupCommand.requireGood(host, config, Path.of(path), accepted, terminal);
+    boolean isNew = change(config).add(path);
+    terminal.endProgress();
     terminal.print(
         Printable.line(path)
-            + (change(config).add(path)
+            + (isNew
                 ? " is a place of the cluster now. The lease of a disk on its storage moves there"
                     + " when its guest is next started, resumed or migrated.\n"
                 : " is a place of the cluster already.\n"));

@@ -15,6 +15,7 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
@@ -23,6 +24,7 @@ import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -64,8 +66,8 @@ public record PlaceChange(
   // ---- adding ----
 
   /**
-   * Makes a directory a place of the cluster. One that has been a place keeps its leases: the first
-   * place may have been made anew.
+   * Makes a directory or a logical volume a place of the cluster. One that has been a place keeps
+   * its leases: the first place may have been made anew.
    *
    * @param path absolute
    * @return false if it is one already
@@ -81,9 +83,16 @@ public record PlaceChange(
       Look first = first();
       UUID cluster = first.identity().orElseThrow().id();
       PlaceList list = PlaceList.read(config.diskLeaseDir());
-      Optional<Look> found = look(path);
+      boolean isDevice = !Files.isDirectory(Path.of(path));
+      boolean isBare =
+          isDevice
+              && Files.exists(Path.of(path))
+              && new LeaseDevices(storage, path).layout().isEmpty();
+      Optional<Look> found = isBare ? Optional.empty() : look(path);
       requireNoOther(path, found, list);
-      if (found.isEmpty()) {
+      if (isBare) {
+        format(path, cluster, list);
+      } else if (found.isEmpty()) {
         new NewLockspace(storage, path)
             .makeFurther(
                 config.ioTimeout(),
@@ -99,6 +108,23 @@ public record PlaceChange(
     } catch (IOException | StorageException | LeaseException e) {
       throw LeaseFailure.unavailable(path + " was not added: " + Reason.of(e));
     }
+  }
+
+  /**
+   * Hosts that do it at once, or after an interruption, must write the same name; a place that was
+   * removed must not come back by it.
+   */
+  private void format(String device, UUID cluster, PlaceList list) throws LeaseFailure {
+    long removed = list.entries().stream().filter(PlaceList.Entry::removed).count();
+    String seed = cluster + " " + removed + " " + new DiskFacts().key(device).orElse(device);
+    UUID id = UUID.nameUUIDFromBytes(seed.getBytes(StandardCharsets.UTF_8));
+    new LeaseDevices(storage, device)
+        .format(
+            Name.of(Place.further(device, id).lockspace()),
+            new LockspaceIdentity(id, clock.wallTime().getEpochSecond()),
+            new Timing(config.ioTimeout(), config.watchdogFireTimeout()),
+            clock,
+            _ -> {});
   }
 
   private Look first() throws LeaseFailure, StorageException, LeaseException {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.engine.LockspaceState;
+import dev.leasehold.lease.DeviceStorage;
 import dev.leasehold.libvirt.cleanup.Cleaner;
 import dev.leasehold.libvirt.cleanup.CleanupOptions;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
@@ -20,6 +21,7 @@ import dev.leasehold.libvirt.disklease.Signpost;
 import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.io.LinuxStorage;
+import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -44,7 +46,7 @@ class PlacesTest {
   private static final Duration PATIENCE = Duration.ofMinutes(3);
 
   private final List<TestDoor> hosts = new ArrayList<>();
-  private final LinuxStorage storage = new LinuxStorage();
+  private final Storage storage = new DeviceStorage(new LinuxStorage());
   private Path near;
   private Path far;
   private Path first;
@@ -260,6 +262,30 @@ class PlacesTest {
       assertThat(Path.of(second)).isEmptyDirectory();
       assertThat(web.acquire(disk)).isEmpty();
       assertThat(inFirst()).isInstanceOf(Signpost.Here.class);
+    }
+  }
+
+  /** A file stands for the logical volume, and its file system for the volume group. */
+  @Test
+  void aFurtherPlaceMayBeADevice() throws Exception {
+    second = Files.write(far.resolve("volume"), new byte[5 << 20]).toString();
+    TestDoor a = withBoth();
+    TestDoor b = host("b", usual());
+    try (LibvirtClient web = guest(a, "web")) {
+      assertThat(web.acquire(disk)).isEmpty();
+      assertThat(inFirst()).isInstanceOf(Signpost.To.class);
+      assertThat(storage.list(second, PATIENCE)).hasSize(2);
+      assertThat(refusal(b, "twin")).contains("is in use by guest web");
+      assertThat(change().add(second)).isFalse();
+
+      assertThat(web.release(disk)).isEmpty();
+      change().remove(second, false);
+      assertThat(web.acquire(disk)).isEmpty();
+      assertThat(inFirst()).isInstanceOf(Signpost.Here.class);
+      assertThatThrownBy(() -> change().add(second)).hasMessageContaining("that was removed");
+
+      Files.write(Path.of(second), new byte[5 << 20]);
+      assertThat(change().add(second)).isTrue();
     }
   }
 
