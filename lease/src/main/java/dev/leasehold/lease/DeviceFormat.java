@@ -100,8 +100,7 @@ public record DeviceFormat(
     // Look and write together take less than the 2N for which a host waits when it joins.
     ValidityCheck fresh =
         new ValidityDeadline(clock, clock.bootNanos() + timing.io().toNanos() / 2);
-    int size = layout.geometry().sectorSize();
-    if (LeaderRecord.decode(LeaseDevice.read(store, 0, size, timing.io()), 0).magic() == 0) {
+    if (LeaseDevice.on(store, timing.io()).isEmpty()) {
       int length = (int) content.byteSize();
       whole().write(offset, length, to -> to.copyFrom(content), timing.io(), timing.io(), fresh);
     }

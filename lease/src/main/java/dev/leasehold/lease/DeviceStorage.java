@@ -48,7 +48,8 @@ public final class DeviceStorage implements Storage {
   /** The slots that are open for writing, or were, with writes still in flight. */
   private final Map<Slot, List<Area>> writers = new HashMap<>();
 
-  private record Slot(String device, int number) {}
+  /** By its lockspace, since a device may have several paths. */
+  private record Slot(Name lockspace, int number) {}
 
   /**
    * @param files the storage that has the devices, and all else
@@ -252,7 +253,7 @@ public final class DeviceStorage implements Storage {
     }
 
     Slot key() {
-      return new Slot(store.path(), slot);
+      return new Slot(layout.lockspace(), slot);
     }
 
     boolean isOver() {

@@ -63,10 +63,7 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
       }
       throw e;
     }
-    // The first sector of the lockspace is what a format writes last.
-    if (first.magic() != RindexHeader.MAGIC
-        || LeaderRecord.decode(read(store, 0, PAGE, timeout), 0).magic()
-            != LeaderRecord.DELTA_MAGIC) {
+    if (first.magic() != RindexHeader.MAGIC || !isFinished(store, timeout)) {
       return Optional.empty();
     }
     int slots = 0;
@@ -77,6 +74,21 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
     DeviceLayout layout =
         new DeviceLayout(first.lockspaceName().withoutResidue(), first.geometry(), slots);
     return Optional.of(new LeaseDevice(store, layout, timeout));
+  }
+
+  /** A format writes the first sector last. If that was wiped since, the others tell. */
+  private static boolean isFinished(BlockStore store, Duration timeout) throws LeaseException {
+    if (LeaderRecord.decode(read(store, 0, PAGE, timeout), 0).magic() == LeaderRecord.DELTA_MAGIC) {
+      return true;
+    }
+    MemorySegment lockspace = read(store, 0, DeviceLayout.AREA, timeout);
+    for (int at = 0; at < DeviceLayout.AREA; at += Geometry.SECTOR_512.sectorSize()) {
+      LeaderRecord record = LeaderRecord.decode(lockspace, at);
+      if (record.magic() == LeaderRecord.DELTA_MAGIC && record.ownerId() != 0) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** As {@link #on}, of what must be a lease device; else ENOTDIR. */
@@ -315,7 +327,7 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
   }
 
   /** A copy of bytes of a device. */
-  static MemorySegment read(BlockStore store, long offset, int length, Duration timeout)
+  private static MemorySegment read(BlockStore store, long offset, int length, Duration timeout)
       throws LeaseException {
     try (Block block = new LeaseArea(store, 0, Geometry.SECTOR_512).read(offset, length, timeout)) {
       return MemorySegment.ofArray(block.bytes().toArray(ValueLayout.JAVA_BYTE));

@@ -4,6 +4,8 @@ package dev.leasehold.console.hostdaemon;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.HostState;
+import dev.leasehold.libvirt.conf.Place;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.client.ClientTimeouts;
@@ -18,6 +20,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 
 /** Asks a daemon for its facts, in the words of STATUS (docs/spec/wire.md 4.21 – 4.23). */
@@ -124,9 +127,18 @@ public final class DaemonReader {
     String path = lockspace.lockspace().orElseThrow().disk().path().toString();
     try {
       return path.equals(ours)
-          || (!DaemonWords.hangs(lockspace) && Files.isSameFile(Path.of(path), Path.of(ours)));
+          || (!DaemonWords.hangs(lockspace) && isSameFile(Path.of(path), Path.of(ours)));
     } catch (IOException e) {
       return false;
     }
+  }
+
+  /** The lockspace of a lease device is no file: there the devices are compared. */
+  private static boolean isSameFile(Path theirs, Path ours) throws IOException {
+    String place = String.valueOf(ours.getParent());
+    return Place.isBelowDev(place)
+        ? Objects.equals(theirs.getFileName(), ours.getFileName())
+            && LeaseDevices.areOne(place, String.valueOf(theirs.getParent()))
+        : Files.isSameFile(theirs, ours);
   }
 }

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -68,6 +69,11 @@ public final class KnownDisks {
   /** The disks of the guests that are defined on this host. */
   public static KnownDisks ofThisHost() {
     return of(GUESTS);
+  }
+
+  /** Whether the path of one of them is like that. */
+  public boolean any(Predicate<String> like) {
+    return byLease.values().stream().anyMatch(like);
   }
 
   /**

@@ -93,13 +93,11 @@ public record DirectoryChange(
                   + " other's guests. Look at that storage; if it is gone for good: %s")
               .formatted(former.path(), next.path(), next.forget()));
     }
-    // A device that is there, and has no lockspace any more, has no hosts either.
-    if (Place.isBelowDev(former.path())
-        && (why != ErrorCode.ENOENT || !LeaseDevices.is(former.path()))) {
+    if (Place.isBelowDev(former.path())) {
       throw LeaseFailure.unavailable(
           ("the device %s cannot be read, where this host had its leases until now: other hosts may"
                   + " have theirs there, and with leases in %s each could start the other's guests."
-                  + " Activate it; if it is gone for good: %s")
+                  + " Activate it, or look at it; if it is gone for good: %s")
               .formatted(former.path(), next.path(), next.forget()));
     }
     Optional<ConfiguredMounts.Missing> missing = former.unmounted();

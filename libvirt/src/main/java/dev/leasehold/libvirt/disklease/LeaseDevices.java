@@ -8,6 +8,7 @@ import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.LeaseDevice;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.lease.ValidityCheck;
+import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.linux.Target;
 import dev.leasehold.ondisk.DeviceLayout;
@@ -70,6 +71,18 @@ public record LeaseDevices(Storage storage, String path) {
       ByteBuffer magic = ByteBuffer.allocate(Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN);
       return channel.read(magic, DeviceLayout.indexOffset(0)) == Integer.BYTES
           && magic.getInt(0) == RindexHeader.MAGIC;
+    }
+  }
+
+  /** Whether two paths below {@code /dev} lead to one block device. Waits for no storage. */
+  public static boolean areOne(String one, String other) {
+    try {
+      return Place.isBelowDev(one)
+          && Place.isBelowDev(other)
+          && Target.of(Path.of(one)) instanceof Target.Block device
+          && device.equals(Target.of(Path.of(other)));
+    } catch (IOException | InvalidPathException e) {
+      return false;
     }
   }
 
@@ -163,6 +176,10 @@ public record LeaseDevices(Storage storage, String path) {
   }
 
   private DeviceLayout layout(BlockStore store, Name lockspace) throws LeaseFailure {
+    if (KnownDisks.ofThisHost().any(disk -> areOne(disk, path))) {
+      throw LeaseFailure.unavailable(
+          path + " is a disk of a guest of this host, so it is left alone; check the name");
+    }
     DeviceLayout layout = DeviceLayout.of(lockspace, store.ioUnit(), size());
     if (layout.slots() == 0) {
       throw LeaseFailure.unavailable(

@@ -241,6 +241,12 @@ final class Places implements AutoCloseable {
    * @param needs of a disk, as if there was the first place alone
    */
   List<Need> locate(List<Need> needs, GuestHolder holder, Consent toMove) throws LeaseFailure {
+    for (String disk : needs.stream().flatMap(need -> need.disk().stream()).toList()) {
+      if (all().anyMatch(keeper -> LeaseDevices.areOne(keeper.place().path(), disk))) {
+        throw LeaseFailure.unavailable(
+            "disk " + disk + " has the leases of the cluster; give the guest another volume");
+      }
+    }
     if (isOne()) {
       first.await(); // before it joins it reads the list
     }

@@ -107,9 +107,13 @@ class LeaseDeviceTest {
   @Test
   void oneInUseIsNotFormattedAgainThoughItsBeginningWasWiped() throws Exception {
     hosts(2, 2);
+    hosts.removeFirst().manager.close();
     poke(0, new byte[512]);
 
-    assertThatThrownBy(() -> format(storage)).hasMessageContaining("holds data (at byte 512)");
+    format(storage);
+
+    assertThat(Arrays.copyOf(content(), 512)).containsOnly(0);
+    assertThat(hosts.getLast().take("/a")).isEqualTo(GRANTED);
   }
 
   @Test
