@@ -60,12 +60,12 @@ module Leasehold =
 
   (* Group: entries *)
   let entry_of (k:regexp) (v:lens) (e:lens) = [ indent . key k . eq . v . e ]
-  let strings (k:regexp) (e:lens) =
-      [ indent . key k . eq . nothing . e ]
-    | entry_of k plain e
+  let filled (k:regexp) (e:lens) =
+      entry_of k plain e
     | entry_of k single_inside e
     | entry_of k double_inside e
     | entry_of k triple e
+  let strings (k:regexp) (e:lens) = entry_of k nothing e | filled k e
 
   let bools    = /auto_disk_leases|require_lease_for_disks/
   let numbers  = /io_timeout/
@@ -86,8 +86,9 @@ module Leasehold =
     | entry_of /lost_lease_action/ (word /guest|kill|poweroff|pause/) e
     | entry_of /restart_guests/ (word /none|autostart|all/) e
     | entry_of /watchdog/ (word /auto|wdmd|device|none/) e
-    | entry_of /disk_lease_dir/ paths e
-    | strings own_texts e
+    | entry_of /disk_lease_dir/ (nothing | paths) e
+    | filled /disk_lease_dir/ e
+    | strings (own_texts - /disk_lease_dir/) e
 
   let lns = ( entry tail | comment | empty )*
 

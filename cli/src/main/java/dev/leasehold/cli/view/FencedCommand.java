@@ -74,31 +74,15 @@ public final class FencedCommand implements Command {
   public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
     String wanted = arguments.operands().getFirst();
     LeaseDirectory directory = LeaseDirectories.withHosts(arguments, DaemonInquiry::uses);
-    try (View view = View.open(LocalHost.ask(directory), terminal)) {
-      List<HostLine> named = named(view, wanted);
-      view.observe(id -> named.stream().anyMatch(host -> host.hostId() == id));
-      List<HostLine> hosts = named(view, wanted);
-      requireSilent(view, hosts);
-      String name = hosts.getFirst().seen().name();
-      List<PlaceLook> places = PlaceLook.all(view.host(), terminal, false);
+    try (View first = View.open(LocalHost.ask(directory), terminal)) {
+      List<PlaceLook> places = PlaceLook.all(first.host(), terminal, false);
       try {
-        Map<View, List<HostLine>> all = new LinkedHashMap<>();
-        all.put(view, hosts);
+        List<View> views = new ArrayList<>(List.of(first));
         for (PlaceLook place : places) {
           place.fault().ifPresent(why -> terminal.say(why + ": leases there stay as they are"));
-          if (place.view().isPresent()) {
-            all.put(place.view().get(), silent(place.view().get(), hosts));
-          }
+          place.view().ifPresent(views::add);
         }
-        all.values().removeIf(List::isEmpty);
-        all.forEach((where, those) -> terminal.print(shown(where, name, those)));
-        if (!arguments.flag("yes")) {
-          confirm(terminal, name);
-        }
-        for (Map.Entry<View, List<HostLine>> one : all.entrySet()) {
-          String which = places.isEmpty() ? name : name + " in " + one.getKey().directory().shown();
-          free(one.getKey(), which, one.getValue(), terminal);
-        }
+        fence(views, wanted, arguments.flag("yes"), terminal);
       } finally {
         places.forEach(PlaceLook::close);
       }
@@ -106,8 +90,40 @@ public final class FencedCommand implements Command {
     return ExitCode.OK.number();
   }
 
+  private static void fence(List<View> views, String wanted, boolean yes, Terminal terminal)
+      throws UsageException, Failure {
+    // It may have left the first place, or be marked there. A host id is one of the first place.
+    View view =
+        views.stream()
+            .filter(_ -> !wanted.matches("[0-9]+"))
+            .filter(
+                one ->
+                    one.hosts().stream()
+                        .anyMatch(it -> it.state() != SeenHost.State.LEFT && isNamed(it, wanted)))
+            .findFirst()
+            .orElse(views.getFirst());
+    List<HostLine> named = named(view, wanted);
+    view.observe(id -> named.stream().anyMatch(host -> host.hostId() == id));
+    List<HostLine> hosts = named(view, wanted);
+    requireSilent(view, hosts);
+    String name = hosts.getFirst().seen().name();
+    Map<View, List<HostLine>> all = new LinkedHashMap<>();
+    for (View place : views) {
+      all.put(place, place.equals(view) ? hosts : silent(place, hosts));
+    }
+    all.values().removeIf(List::isEmpty);
+    all.forEach((where, those) -> terminal.print(shown(where, name, those)));
+    if (!yes) {
+      confirm(terminal, name);
+    }
+    for (Map.Entry<View, List<HostLine>> one : all.entrySet()) {
+      String which = views.size() == 1 ? name : name + " in " + one.getKey().directory().shown();
+      free(one.getKey(), which, one.getValue(), terminal);
+    }
+  }
+
   /**
-   * The records of the same host in a further place, where it has other host ids. One that renews
+   * The records of the same host in another place, where it has other host ids. One that renews
    * there has lost a storage, and is not off.
    */
   private static List<HostLine> silent(View place, List<HostLine> first) throws Failure {

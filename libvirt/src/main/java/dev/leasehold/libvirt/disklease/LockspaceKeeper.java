@@ -497,6 +497,19 @@ final class LockspaceKeeper implements AutoCloseable {
     return leave().isEmpty();
   }
 
+  /** Begins to leave, and to kill whoever has leases; false if that is under way already. */
+  boolean abandon() {
+    Optional<LockspaceView> view = joined().filter(_ -> hasHolders());
+    try {
+      if (view.isPresent()) {
+        manager.lockspaces().startRemoveLockspace(view.get().spec(), false);
+      }
+      return view.isPresent();
+    } catch (LeaseException e) {
+      return false;
+    }
+  }
+
   private boolean isLost() {
     return manager.lockspaces().find(name).filter(LockspaceView::dead).isPresent();
   }

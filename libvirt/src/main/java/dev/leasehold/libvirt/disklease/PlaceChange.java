@@ -5,6 +5,7 @@ import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.libvirt.cleanup.LeasePeek;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.naming.DiskFacts;
@@ -267,6 +268,10 @@ public record PlaceChange(
     if (used.isPresent()) {
       if (gone) {
         requireGone(used.get());
+        if (isThere(used.get())) {
+          throw LeaseFailure.unavailable(
+              path + " is not gone: this host can read it. Nothing was changed; leave --gone out");
+        }
       } else if (list.entries().contains(new PlaceList.Entry(used.get(), cluster, false))) {
         close(used.get());
       } else {
@@ -285,7 +290,11 @@ public record PlaceChange(
     }
     if (!gone && Files.isDirectory(Path.of(path)) && isClosed(path, all)) {
       for (String lease : leases(path)) {
-        unlink(all.getFirst().leasePath(lease));
+        String file = all.getFirst().leasePath(lease);
+        // An image may have such a name, too.
+        if (all.contains(new Place(path, LeasePeek.at(Path.of(file)).lockspace()))) {
+          unlink(file);
+        }
       }
       unlink(all.getFirst().lockspacePath());
     }
@@ -309,6 +318,23 @@ public record PlaceChange(
           ("%s is not gone: a host renews its leases there. Nothing was changed; on that host"
                   + " (\"leasehold status\" tells): leasehold places remove %s")
               .formatted(place.path(), ShellWord.of(place.path())));
+    }
+  }
+
+  /** Of a place that was removed: whether it is there, and nobody can join it any more. */
+  boolean closeIfThere(Place place) throws StorageException, LeaseException {
+    Optional<Look> found = look(place.path()).filter(it -> it.place().equals(place));
+    if (found.filter(Look::isOpen).isPresent()) {
+      identify(found.get(), new LockspaceIdentity(UUID.randomUUID(), 0));
+    }
+    return found.isPresent();
+  }
+
+  private boolean isThere(Place place) {
+    try {
+      return look(place.path()).filter(found -> found.place().equals(place)).isPresent();
+    } catch (StorageException | LeaseException e) {
+      return false;
     }
   }
 

@@ -28,8 +28,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 
@@ -65,6 +69,7 @@ final class Places implements AutoCloseable {
   private volatile List<LockspaceKeeper> further = List.of();
   private volatile Optional<String> disagreement = Optional.empty();
   private volatile Optional<String> unremembered = Optional.empty();
+  private volatile List<Place> removed = List.of();
   private volatile boolean listed;
   private volatile boolean closed;
 
@@ -84,6 +89,36 @@ final class Places implements AutoCloseable {
     keep(PlaceList.remembered(world.stateDirectory()).places());
     first.start(this::readList);
     world.tasks().start("places of the cluster", this::follow);
+    world.tasks().start("places that were removed", this::closeRemoved);
+  }
+
+  /**
+   * A storage that was said to be gone may come back. A host that was off, and cannot reach the
+   * first place, would use the old leases there: so whoever sees it closes it.
+   */
+  private void closeRemoved() {
+    Map<Place, LockspaceFile> files = new HashMap<>();
+    Set<Place> done = new HashSet<>();
+    PlaceChange change =
+        new PlaceChange(
+            config, world.storage(), world.stateDirectory(), world.clock(), world.tasks()::sleep);
+    while (!closed) {
+      for (Place place : removed) {
+        try {
+          if (!done.contains(place)) {
+            files
+                .computeIfAbsent(place, _ -> new LockspaceFile(config, place, world.storage()))
+                .requireAnswer();
+            if (change.closeIfThere(place)) {
+              done.add(place);
+            }
+          }
+        } catch (LeaseFailure | LeaseException | StorageException e) {
+          // It is still gone.
+        }
+      }
+      world.tasks().sleep(FOLLOWS);
+    }
   }
 
   private void follow() {
@@ -99,6 +134,11 @@ final class Places implements AutoCloseable {
         if (keeper.leaveIfUnused()) {
           leaving.remove(keeper);
           log.removed(keeper.place());
+        } else if (removed.contains(keeper.place()) && keeper.abandon()) {
+          log.warn(
+              keeper.place().path()
+                  + " was said to be gone, and other hosts can have its disks: guests that have"
+                  + " leases there are killed");
         }
       }
       world.tasks().sleep(FOLLOWS);
@@ -157,6 +197,11 @@ final class Places implements AutoCloseable {
                   .formatted(world.stateDirectory(), Reason.of(e)));
     }
     keep(list.used());
+    removed =
+        list.entries().stream()
+            .filter(PlaceList.Entry::removed)
+            .map(PlaceList.Entry::place)
+            .toList();
     disagreement = Optional.empty();
     listed = true;
   }
@@ -275,6 +320,9 @@ final class Places implements AutoCloseable {
       Optional<LockspaceKeeper> known = first.isAway() ? having(need) : Optional.empty();
       found = known.isPresent() ? known.get() : decided(need, holder, toMove);
     } catch (LeaseFailure e) {
+      if (e.kind() == LeaseFailure.Kind.BUSY) {
+        throw e; // the first place has answered
+      }
       found = having(need).orElseThrow(() -> e);
     }
     if (disagreement.isPresent()) {
@@ -327,14 +375,31 @@ final class Places implements AutoCloseable {
           Signpost.make(world.storage(), config, geometry, need.name(), to.get().place());
         }
         case Signpost.Here _ -> {
-          if (wished(need).isEmpty() || !toMove.isGiven() || !remove(need, holder.guest())) {
-            return first;
+          Optional<LockspaceKeeper> other = having(need);
+          boolean isToMove = other.or(() -> wished(need)).isPresent();
+          if (!isToMove || !toMove.isGiven() || !remove(need, holder.guest())) {
+            if (other.isEmpty()) {
+              return first;
+            }
+            requireMovedMeanwhile(need, other.get().place());
           }
         }
       }
     }
     throw LeaseFailure.unavailable(
         config.leasePath(need.name()) + " is made and removed again and again; try again");
+  }
+
+  /** Else the first place was put back from a backup, or somebody has removed the signpost. */
+  private void requireMovedMeanwhile(Need need, Place other) throws LeaseFailure {
+    if (Signpost.read(world.storage(), config.first(), need.name(), io) instanceof Signpost.Here) {
+      throw new LeaseFailure(
+          LeaseFailure.Kind.BUSY,
+          ("%s has two leases, %s and %s. End the guest that has the first, on whatever host; then:"
+                  + " leasehold cleanup --older-than 0")
+              .formatted(
+                  subject(need), config.leasePath(need.name()), other.leasePath(need.name())));
+    }
   }
 
   private LockspaceKeeper named(String lockspace, Need need) throws LeaseFailure {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.engine.LockspaceOnDisk;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.lease.DeviceStorage;
 import dev.leasehold.libvirt.cleanup.Cleaner;
@@ -17,20 +18,24 @@ import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.libvirt.disklease.PlaceChange;
+import dev.leasehold.libvirt.disklease.PlaceList;
 import dev.leasehold.libvirt.disklease.Signpost;
 import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.io.LinuxStorage;
+import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
@@ -173,6 +178,7 @@ class PlacesTest {
       awaitPlaces(b, 2);
       assertThat(refusal(b, "twin")).contains("is in use by guest web");
       assertThat(lease(second)).doesNotExist();
+      Path backup = Files.copy(lease(first), near.resolve("backup"));
 
       assertThat(web.release(disk)).isEmpty();
       assertThat(web.acquire(disk)).isEmpty();
@@ -193,6 +199,10 @@ class PlacesTest {
       Files.delete(lease(first));
       assertThat(refusal(b, "twin")).contains("is in use by guest web");
       assertThat(inFirst()).isInstanceOf(Signpost.To.class);
+
+      Files.move(backup, lease(first), StandardCopyOption.REPLACE_EXISTING);
+      assertThat(refusal(b, "twin")).contains("has two leases");
+      Files.delete(lease(first));
 
       TestDoor restarts = host("c", usual() + "restart_guests = 'all'");
       assertThat(refusal(restarts, "twin")).contains("restart_guests does not work with several");
@@ -258,8 +268,9 @@ class PlacesTest {
       assertThat(web.acquire(disk)).as("it is open again").isEmpty();
 
       assertThat(web.release(disk)).isEmpty();
+      Path image = Files.writeString(Path.of(second, "0".repeat(32)), "an image");
       change().remove(second, false);
-      assertThat(Path.of(second)).isEmptyDirectory();
+      assertThat(Path.of(second).toFile().listFiles()).containsExactly(image.toFile());
       assertThat(web.acquire(disk)).isEmpty();
       assertThat(inFirst()).isInstanceOf(Signpost.Here.class);
     }
@@ -306,6 +317,31 @@ class PlacesTest {
       change().remove(second, true);
       assertThat(web.acquire(disk)).isEmpty();
       assertThat(inFirst()).isInstanceOf(Signpost.Here.class);
+    }
+  }
+
+  /** The list as it is when no daemon could object. */
+  @Test
+  void aPlaceThatWasWronglySaidToBeGoneIsClosedAndItsGuestsAreKilled() throws Exception {
+    TestDoor a = withBoth();
+    Process process = a.guest();
+    try (LibvirtClient web = a.connect().register("web", process.pid())) {
+      assertThat(web.acquire(disk)).isEmpty();
+      Place place = PlaceList.read(first.toString()).used().getFirst();
+      Path entry = first.resolve("__LEASEHOLD_PLACES__").resolve(place.lockspace());
+      Files.writeString(entry, Files.readString(entry).replace("\nused\n", "\nremoved\n"));
+      until(() -> !process.isAlive());
+      until(() -> !isOpen(a, place));
+    }
+  }
+
+  private static boolean isOpen(TestDoor host, Place place) {
+    try {
+      LockspaceOnDisk found =
+          host.manager.lockspaces().readLockspace(place.lockspacePath(), 0, 0, Optional.empty());
+      return found.identity().orElseThrow().id().equals(place.identity());
+    } catch (LeaseException e) {
+      throw new AssertionError(e);
     }
   }
 }
