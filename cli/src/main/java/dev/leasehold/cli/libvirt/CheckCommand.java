@@ -97,7 +97,12 @@ public final class CheckCommand implements Command {
     Surroundings host =
         Surroundings.here(
             StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> hostId(leases));
-    List<Finding> found = Doctor.examine(host, files, directory);
+    List<Finding> found =
+        Doctor.examine(
+            host,
+            files,
+            directory,
+            place -> LocalHost.ask(leases.at(place)).storage() == DaemonInquiry.Answering.SOON);
     List<Finding> findings =
         Stream.of(
                 endangered(leases, found),

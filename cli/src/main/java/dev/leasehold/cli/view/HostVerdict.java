@@ -101,6 +101,9 @@ final class HostVerdict {
   /** The same together with what further places say. */
   static StatusVerdict with(StatusVerdict verdict, List<PlaceLook> places) {
     List<StatusVerdict> matters = new ArrayList<>();
+    places.stream()
+        .flatMap(place -> place.fault().stream())
+        .forEach(why -> matters.add(StatusVerdict.warning(why, "look at that storage")));
     places.forEach(place -> place.view().ifPresent(view -> matters.addAll(guestsDown(view))));
     return verdict.isAlarming() || matters.isEmpty() ? verdict : verdict.amid(matters);
   }

@@ -118,6 +118,9 @@ final class StatusText {
   static String watchdog(LeaseDirectory directory, DaemonAnswer daemon) {
     return switch (daemon) {
       case DaemonAnswer.Told told when told.joined().isPresent() -> told.facts().watchdog().words();
+      case DaemonAnswer.Told told
+          when told.facts().lockspaces().stream().anyMatch(it -> Place.isFurther(it.name())) ->
+          told.facts().watchdog().words();
       case DaemonAnswer.Told _ -> "not armed, since the daemon has not joined this directory";
       case DaemonAnswer.Mute _ ->
           isWatchdogKnown(directory, daemon) ? NOBODY : "not known, since the daemon was not heard";

@@ -18,6 +18,7 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.disklease.LeaseDevices;
+import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.libvirt.restart.GuestFiles;
 import dev.leasehold.libvirt.restart.GuestRecord;
 import dev.leasehold.libvirt.restart.GuestStore;
@@ -57,6 +58,9 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   static List<Subject> all(Arguments arguments, Terminal terminal) throws UsageException, Failure {
     String operand = arguments.operands().getFirst();
     LeaseDirectory named = LeaseDirectories.lookedAt(arguments, DaemonInquiry::uses);
+    if (GuestLease.is(operand)) {
+      return List.of(ofDisk(named, operand, operand));
+    }
     List<String> names = DiskArguments.allNames(OPERAND, operand);
     String path = names.getFirst();
     int slash = path.lastIndexOf('/');

@@ -31,6 +31,8 @@ public record DaemonStanding(
     List<LossReport> losses,
     List<String> troubles,
     Optional<Finding> unasked) {
+  private static final String NO_GUEST = StatusVerdict.NOT_PROTECTED + "no guest can be started: ";
+
   /** Copies the lists. */
   public DaemonStanding {
     troubles = List.copyOf(troubles);
@@ -144,11 +146,20 @@ public record DaemonStanding(
   private StatusVerdict ofDisks(Instant now) {
     StatusVerdict first = disks.verdict(now);
     HolderNames all = new HolderNames();
+    boolean anyIsWell = false;
     for (HostStanding other : others) {
       if (other.here().filter(space -> Place.isFurther(space.name())).isPresent()
           && other.verdict(now).level() == StatusVerdict.Level.OK) {
         all.addAll(other.holders());
+        anyIsWell = true;
       }
+    }
+    if (anyIsWell && first.words().startsWith(NO_GUEST)) {
+      return StatusVerdict.critical(
+          StatusVerdict.NOT_PROTECTED
+              + "no guest that needs the first place can be started: "
+              + first.words().substring(NO_GUEST.length()),
+          first.remedy());
     }
     if (all.isEmpty() || first.level() != StatusVerdict.Level.OK) {
       return first;

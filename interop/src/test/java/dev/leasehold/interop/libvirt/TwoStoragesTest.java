@@ -133,7 +133,6 @@ class TwoStoragesTest {
     awaitLog("a", "guest both is killed");
     awaitLog("b", "guest moves is killed");
     assertThat(lab.leasehold("a", "status", "--no-wait").failed().output())
-        .startsWith("LOST since")
         .contains("(in " + place + " only)", near);
     assertThat(lab.state("a", "near")).isEqualTo("running");
     assertThat(lab.state("b", "spare")).isEqualTo("running");

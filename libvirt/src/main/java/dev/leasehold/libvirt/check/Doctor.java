@@ -10,6 +10,7 @@ import dev.leasehold.libvirt.disklease.PlaceList;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.util.List;
+import java.util.function.Predicate;
 
 /** Looks at everything, in the order in which it is best put right. */
 public final class Doctor {
@@ -21,6 +22,17 @@ public final class Doctor {
    * @param directory the lease directory, absolute
    */
   public static List<Finding> examine(Surroundings host, ConfigFiles files, String directory) {
+    return examine(host, files, directory, _ -> true);
+  }
+
+  /**
+   * The same.
+   *
+   * @param answers whether the storage of a further place may be asked: who asks one that hangs,
+   *     hangs
+   */
+  public static List<Finding> examine(
+      Surroundings host, ConfigFiles files, String directory, Predicate<Place> answers) {
     LeaseholdConfig config = files.config();
     Findings found = new Findings();
     found.ok(Topic.CONFIGURATION, "the configuration can be read");
@@ -32,7 +44,7 @@ public final class Doctor {
           "set auto_disk_leases = 1, unless every guest has <lease> elements");
     }
     if (look(host, config, Place.first(directory), found)) {
-      further(host, config, directory, found);
+      further(host, config, directory, answers, found);
     }
     found.add(WatchdogCheck.of(host, config));
     new LibvirtCheck(host, config, found).look();
@@ -52,7 +64,11 @@ public final class Doctor {
   }
 
   private static void further(
-      Surroundings host, LeaseholdConfig config, String first, Findings found) {
+      Surroundings host,
+      LeaseholdConfig config,
+      String first,
+      Predicate<Place> answers,
+      Findings found) {
     try {
       List<Place> places = PlaceList.read(first).used();
       if (!places.isEmpty() && config.restarts().isOn()) {
@@ -60,7 +76,11 @@ public final class Doctor {
       }
       for (Place place : places) {
         Findings there = new Findings();
-        boolean _ = look(host, config, place, there);
+        if (answers.test(place)) {
+          boolean _ = look(host, config, place, there);
+        } else {
+          there.unsafe(Topic.DIRECTORY, "its storage does not answer", "look at that storage");
+        }
         there.all().forEach(finding -> found.add(finding.of(place)));
       }
     } catch (IOException e) {

@@ -150,6 +150,14 @@ final class LockspaceCheck {
         known.requireShared();
         Optional<LockspaceIdentity> identity =
             LockspaceIdentity.decode(area.bytes(), geometry.identityOffset());
+        if (!place.isFirst() && identity.filter(it -> it.id().equals(place.identity())).isEmpty()) {
+          found.warning(
+              Topic.LOCKSPACE,
+              "it is being removed, so no guest with a lease there can be started",
+              "finish that with \"leasehold places remove\", or keep it with \"leasehold places"
+                  + " add\"");
+          return;
+        }
         known.requireSame(identity);
         requireAgreed(identity);
       } catch (LeaseFailure e) {

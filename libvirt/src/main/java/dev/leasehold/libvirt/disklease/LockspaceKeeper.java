@@ -85,6 +85,7 @@ final class LockspaceKeeper implements AutoCloseable {
   private volatile boolean closed;
   private volatile boolean retired;
   private volatile boolean wasMember;
+  private volatile boolean beingRemoved;
 
   /** Of a further place, as {@link DiskFacts#storage} has it, once its lockspace was found. */
   private volatile Optional<String> lyingOn = Optional.empty();
@@ -289,9 +290,10 @@ final class LockspaceKeeper implements AutoCloseable {
                   + " gone for good: leasehold places remove --gone %s")
               .formatted(place.path(), e.detail(), ShellWord.of(place.path())));
     }
-    if (found.filter(this::isOpen).isEmpty()) {
+    beingRemoved = found.filter(this::isOpen).isEmpty();
+    if (beingRemoved) {
       throw LeaseFailure.unavailable(
-          "%s is being removed; to finish that: leasehold places remove %s"
+          "%s is being removed; to finish that: leasehold places remove %s; to keep it: leasehold places add %<s"
               .formatted(place.path(), ShellWord.of(place.path())));
     }
   }
@@ -477,9 +479,9 @@ final class LockspaceKeeper implements AutoCloseable {
     return lyingOn;
   }
 
-  /** Whether this host has ever joined this further place. */
-  boolean wasMember() {
-    return wasMember;
+  /** Whether this host has joined this further place before, and nobody is removing it. */
+  boolean isMissed() {
+    return wasMember && !beingRemoved;
   }
 
   /** Whether it is joined, and its storage has answered the last renewal. */
@@ -510,7 +512,7 @@ final class LockspaceKeeper implements AutoCloseable {
     }
   }
 
-  private boolean isLost() {
+  boolean isLost() {
     return manager.lockspaces().find(name).filter(LockspaceView::dead).isPresent();
   }
 

@@ -99,6 +99,9 @@ public record PlaceChange(
                 config.ioTimeout(),
                 image -> NewFile.of(image, config.fileMode(), config.uid(), config.gid()));
       }
+      if (found.filter(it -> !it.isOpen() && list.used().contains(it.place())).isPresent()) {
+        reopen(found.get());
+      }
       Place place = usable(path, list);
       for (String lease : leases(path)) {
         requireSignpost(lease, place, first.geometry());
@@ -126,6 +129,20 @@ public record PlaceChange(
             new Timing(config.ioTimeout(), config.watchdogFireTimeout()),
             clock,
             _ -> {});
+  }
+
+  /** Its removal was broken off before any signpost was removed. */
+  private void reopen(Look found)
+      throws LeaseFailure, IOException, StorageException, LeaseException {
+    Path turn = PlaceList.takeTurn(config.diskLeaseDir());
+    try {
+      if (PlaceList.read(config.diskLeaseDir()).used().contains(found.place())) {
+        long made = found.identity().map(LockspaceIdentity::madeAt).orElse(0L);
+        identify(found, new LockspaceIdentity(found.place().identity(), made));
+      }
+    } finally {
+      Files.deleteIfExists(turn);
+    }
   }
 
   private Look first() throws LeaseFailure, StorageException, LeaseException {
@@ -270,7 +287,9 @@ public record PlaceChange(
         requireGone(used.get());
         if (isThere(used.get())) {
           throw LeaseFailure.unavailable(
-              path + " is not gone: this host can read it. Nothing was changed; leave --gone out");
+              path
+                  + " is not gone: this host can read it. Nothing was changed; leave --gone out, or"
+                  + " unmount it");
         }
       } else if (list.entries().contains(new PlaceList.Entry(used.get(), cluster, false))) {
         close(used.get());

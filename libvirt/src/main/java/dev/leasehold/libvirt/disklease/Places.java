@@ -261,9 +261,10 @@ final class Places implements AutoCloseable {
       String what = "no guest with a lease in " + keeper.place().path() + " can be started: ";
       keeper
           .obstacle()
+          .filter(_ -> !keeper.isLost()) // the loss says more
           .ifPresent(
               // A host need not have all storages.
-              why -> troubles.add(new DiskLeases.Trouble(what + why.words(), keeper.wasMember())));
+              why -> troubles.add(new DiskLeases.Trouble(what + why.words(), keeper.isMissed())));
     }
     if (config.restarts().isOn() && !further.isEmpty()) {
       troubles.add(new DiskLeases.Trouble(LeaseholdConfig.NO_RESTARTS, false));

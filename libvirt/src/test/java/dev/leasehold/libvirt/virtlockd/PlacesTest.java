@@ -268,6 +268,22 @@ class PlacesTest {
       assertThat(web.acquire(disk)).as("it is open again").isEmpty();
 
       assertThat(web.release(disk)).isEmpty();
+      PlaceChange brokenOff =
+          new PlaceChange(
+              config(usual()),
+              storage,
+              near.resolve("a/state"),
+              new LinuxClock(),
+              _ -> {
+                throw new IllegalStateException("broken off");
+              });
+      assertThatThrownBy(() -> brokenOff.remove(second, false)).hasMessage("broken off");
+      assertThat(refusal(a, "twin")).contains("is being removed");
+      assertThat(change().add(second)).isFalse();
+      awaitPlaces(a, 2);
+      assertThat(web.acquire(disk)).isEmpty();
+
+      assertThat(web.release(disk)).isEmpty();
       Path image = Files.writeString(Path.of(second, "0".repeat(32)), "an image");
       change().remove(second, false);
       assertThat(Path.of(second).toFile().listFiles()).containsExactly(image.toFile());
