@@ -230,17 +230,22 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
   private int slotFor(Name lease, List<Name> names) throws LeaseException {
     int home = layout.home(lease);
     List<Integer> cleared = new ArrayList<>();
-    for (int i = 0; i < layout.slots() && cleared.size() < MOST_PASSED; i++) {
+    boolean hasRoom = names.stream().anyMatch(Name::isEmpty);
+    for (int i = 0; hasRoom && i < layout.slots() && cleared.size() < MOST_PASSED; i++) {
       int slot = (home + i) % layout.slots();
-      if (names.get(slot).isEmpty()) {
-        LeaderRecord leader = leader(slot);
-        if (leader.magic() == 0) {
-          return cleared.isEmpty() ? slot : cleared.getFirst(); // it has never been further on
-        } else if (isSound(leader) && leader.isCleared()) {
-          cleared.add(slot);
-        } else if (isSound(leader) && leader.resourceName().sameName(lease)) {
-          return slot;
+      LeaderRecord leader = leader(slot);
+      boolean isOwn =
+          isSound(leader) && !leader.isCleared() && leader.resourceName().sameName(lease);
+      if (!names.get(slot).isEmpty()) {
+        if (isOwn) {
+          requireUnheld(slot, lease, names.get(slot));
         }
+      } else if (leader.magic() == 0) {
+        return cleared.isEmpty() ? slot : cleared.getFirst(); // it has never been further on
+      } else if (isOwn) {
+        return slot;
+      } else if (isSound(leader) && leader.isCleared()) {
+        cleared.add(slot);
       }
     }
     if (cleared.isEmpty()) {
@@ -250,6 +255,42 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
               .formatted(store.path(), layout.slots()));
     }
     return cleared.getFirst();
+  }
+
+  /** A late write has set back the leader record, or the entry: then the lease may be in use. */
+  private void requireUnheld(int slot, Name lease, Name entry) throws LeaseException {
+    LeaseDisk area = new LeaseDisk(store, DeviceLayout.slotOffset(slot));
+    LeaseOwners owners =
+        LeaseOwners.read(area, layout.lockspace(), lease, Optional.empty(), timeout);
+    if ((owners.exclusive().isPresent() && !owners.givenBack()) || !owners.sharers().isEmpty()) {
+      throw ErrorCode.LEADER_RESOURCE.fault(
+          ("%s: the lease %s at %s is held, but the index has %s there; end the guest that has the"
+                  + " disk. If none has, on any host: leasehold check")
+              .formatted(store.path(), lease, area.offset(), entry));
+    }
+  }
+
+  /**
+   * Makes a lease whose removal was interrupted one that can be taken, and removed, again. The
+   * caller holds the guard, until this has returned: that is when its write has landed.
+   *
+   * @return false if its slot has the lease of another name, which is left alone
+   */
+  public boolean revive(Name lease, ValidityCheck validity) throws LeaseException {
+    OptionalInt slot = find(lease);
+    if (slot.isEmpty()) {
+      return true;
+    }
+    LeaderRecord leader = leader(slot.getAsInt());
+    try {
+      if (isSound(leader) && leader.isCleared()) {
+        writeLeader(slot.getAsInt(), renamed(leader, lease), validity);
+        return true;
+      }
+    } finally {
+      store.awaitWritesSettled();
+    }
+    return !isUnready(lease, leader);
   }
 
   private void prepare(int slot, Name lease, ValidityCheck validity) throws LeaseException {

@@ -38,7 +38,6 @@ import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.linux.ConfiguredMounts;
 import dev.leasehold.linux.HostName;
-import dev.leasehold.linux.Target;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
@@ -147,7 +146,7 @@ public final class SetupCommand implements Command {
               StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> 0);
       requireDriver(host, config, directory);
       List<Step> making;
-      if (Place.isBelowDev(leases.path()) || isBlockDevice(directory)) {
+      if (Place.isBelowDev(leases.path()) || LeaseDevices.isBlockDevice(leases.path())) {
         making = format(config, leases, terminal);
       } else {
         requireGood(host, config, directory, CheckCommand.accepted(arguments), terminal);
@@ -258,14 +257,6 @@ public final class SetupCommand implements Command {
       }
     }
     terminal.endProgress();
-  }
-
-  private static boolean isBlockDevice(Path path) {
-    try {
-      return Target.of(path) instanceof Target.Block;
-    } catch (IOException e) {
-      return false;
-    }
   }
 
   /** The step that makes a lease device, unless it is one. Nothing else ever does. */

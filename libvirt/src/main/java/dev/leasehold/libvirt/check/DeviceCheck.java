@@ -73,8 +73,16 @@ record DeviceCheck(Surroundings host, LeaseholdConfig config, String device, Fin
                           store.ioUnit()));
         }
       } catch (StorageException e) {
-        if (e.toLeaseException().code() != ErrorCode.ENOENT) { // else it is being removed
+        if (e.toLeaseException().code() != ErrorCode.ENOENT) {
           throw e;
+        }
+        if (host.storage().list(device, TIMEOUT).contains(name)) { // else it was just removed
+          return Finding.warning(
+              Topic.LEASES,
+              "the index of %s names the lease %s, and its slot has it no more"
+                  .formatted(device, name),
+              "\"leasehold cleanup\" finishes a removal that was interrupted. If that fails, a"
+                  + " write has landed late: make a new lease device, and change over to it");
         }
       }
     }

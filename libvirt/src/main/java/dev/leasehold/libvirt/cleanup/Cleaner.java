@@ -11,6 +11,7 @@ import dev.leasehold.libvirt.cleanup.Item.Outcome;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.naming.LeaseName;
+import dev.leasehold.ondisk.DeviceLayout;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
@@ -38,6 +39,8 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -63,6 +66,9 @@ public final class Cleaner {
 
   /** If the place is a device; known after the survey. */
   private Optional<DeviceRemoval> device = Optional.empty();
+
+  /** Listed on a device, and not there: their removal was interrupted, or is under way. */
+  private final Set<String> unready = ConcurrentHashMap.newKeySet();
 
   private final List<Item> items = Collections.synchronizedList(new ArrayList<>());
   private final List<Seen> candidates = Collections.synchronizedList(new ArrayList<>());
@@ -129,7 +135,12 @@ public final class Cleaner {
         leaseOf(lease, !leader.isFree());
       }
     } catch (StorageException | LeaseException e) {
-      if (!(e instanceof StorageException gone && gone.errno() == ENOENT)) {
+      if (e instanceof StorageException gone && gone.errno() == ENOENT) {
+        unready.add(name);
+        Seen lease =
+            new Seen(name, DeviceLayout.AREA, Instant.EPOCH, Optional.empty(), DiskState.UNKNOWN);
+        leaseOf(lease, false);
+      } else {
         String words = "cannot be looked at: " + e.getMessage();
         items.add(new Item(name, Outcome.FAILED, Optional.empty(), DiskState.UNKNOWN, 0, words));
       }
@@ -288,6 +299,15 @@ public final class Cleaner {
 
   private void remove(Seen file, long hostId, Claim claim) {
     String path = options.path(file.name());
+    try {
+      if (unready.contains(file.name()) && !device.orElseThrow().revive(file.name(), claim)) {
+        tell(file, Outcome.FAILED, "its slot has another lease; ask leasehold check");
+        return;
+      }
+    } catch (LeaseException | StorageException e) {
+      tell(file, Outcome.FAILED, String.valueOf(e.getMessage()));
+      return;
+    }
     try {
       claim.take(
           ResourceLocation.of(

@@ -26,6 +26,7 @@ final class DeviceRemoval {
   private final String device;
   private final Duration timeout;
   private int tries = TRIES;
+  private boolean failed;
 
   /**
    * @param timeout of each transfer
@@ -44,7 +45,29 @@ final class DeviceRemoval {
     try (BlockStore store = storage.open(device, timeout)) {
       LeaseDevice leases = LeaseDevice.required(store, timeout);
       guard(leases.layout().lockspace(), claim);
+      if (failed) {
+        throw ErrorCode.EIO.fault("not tried, since a removal from " + device + " has failed");
+      }
+      // A write that failed may yet be carried out, and would undo the next one.
+      failed = true;
       leases.remove(Name.of(name), hostId, claim::ensureValid);
+      failed = false;
+    }
+  }
+
+  /**
+   * Makes a lease that is listed, and cannot be opened, one that can be removed.
+   *
+   * @param claim has nothing, before and afterwards
+   * @return false if that cannot be done
+   */
+  boolean revive(String name, Claim claim) throws LeaseException, StorageException {
+    try (BlockStore store = storage.open(device, timeout)) {
+      LeaseDevice leases = LeaseDevice.required(store, timeout);
+      guard(leases.layout().lockspace(), claim);
+      return leases.revive(Name.of(name), claim::ensureValid);
+    } finally {
+      claim.drop();
     }
   }
 

@@ -66,6 +66,15 @@ public record LeaseDevices(Storage storage, String path) {
     }
   }
 
+  /** Whether it is a real one. */
+  public static boolean isBlockDevice(String place) {
+    try {
+      return Target.of(Path.of(place)) instanceof Target.Block;
+    } catch (IOException | InvalidPathException e) {
+      return false;
+    }
+  }
+
   private static boolean hasIndex(Path file) throws IOException {
     try (FileChannel channel = FileChannel.open(file)) {
       ByteBuffer magic = ByteBuffer.allocate(Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN);
@@ -86,8 +95,14 @@ public record LeaseDevices(Storage storage, String path) {
     }
   }
 
-  /** What is wrong with a place below {@code /dev} that is no device; empty for any other. */
+  /**
+   * What is wrong with a place below {@code /dev} that is no device, or with a device by a name
+   * elsewhere: while that is away, nobody could tell that it was one. Empty for any other.
+   */
   public static Optional<String> missing(String place) {
+    if (!Place.isBelowDev(place) && isBlockDevice(place)) {
+      return Optional.of(place + " leads to a block device; name that by its path below /dev");
+    }
     return !Place.isBelowDev(place) || is(place)
         ? Optional.empty()
         : Optional.of(

@@ -226,6 +226,11 @@ class LeaseDeviceTest {
     assertThat(dying.clean().count(Outcome.FAILED)).isOne();
     assertThat(next.take("/a")).isEqualTo(GRANTED);
     assertThat(dying.take("/a")).contains("in use");
+    next.releaseAll();
+
+    assertThat(dying.clean().count(Outcome.FAILED)).isOne();
+    assertThat(next.clean().count(Outcome.REMOVED)).isOne();
+    assertThat(next.take("/b")).isEqualTo(GRANTED);
   }
 
   @Test
@@ -305,6 +310,23 @@ class LeaseDeviceTest {
     poke(layout.entryOffset(0), new byte[512]);
 
     assertThat(hosts.getLast().take(disks.getLast())).contains("in use");
+  }
+
+  @Test
+  void aLateEntryOfTheFormerDiskGivesTheNextOneNoSecondLease() throws Exception {
+    hosts(2, 2);
+    DeviceLayout layout = new LeaseDevices(storage, device()).layout().orElseThrow();
+    List<String> disks = twoAt(layout, 0);
+    add(disks.getFirst());
+    int at = (int) layout.entryOffset(0);
+    byte[] former = Arrays.copyOfRange(content(), at, at + 512);
+    assertThat(hosts.getFirst().clean().count(Outcome.REMOVED)).isOne();
+    assertThat(hosts.getFirst().take(disks.getLast())).isEqualTo(GRANTED);
+
+    poke(at, former);
+
+    assertThat(hosts.getLast().clean().count(Outcome.FAILED)).isOne();
+    assertThat(hosts.getLast().take(disks.getLast())).contains("is held, but the index has");
   }
 
   @Test
