@@ -28,6 +28,7 @@ import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.ServiceManager;
 import dev.leasehold.linux.Signals;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.HandedOver;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.ondisk.LeaseException;
@@ -53,7 +54,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Supplier;
 
 /**
  * One daemon, from its start to its end, in the original's order (docs/spec/algorithms.md 7.4): run
@@ -124,7 +124,9 @@ final class Daemon {
       if (environment.isSubstitute()) {
         var _ = directory.offer(); // whoever starts the real one meanwhile is not refused
       }
-      soon(begun(this::provideForEvents)).filter(why -> !why.isEmpty()).ifPresent(log::warn);
+      soon(Threads.supply("leasehold-own-disk", this::provideForEvents))
+          .filter(why -> !why.isEmpty())
+          .ifPresent(log::warn);
       keepConfiguration();
       DaemonGuard guard = new DaemonGuard(environment, options.grace(), log::warn);
       if (environment.privileged() && isRoot(Account.current())) {
@@ -281,11 +283,6 @@ final class Daemon {
         () -> DaemonGuard.isAlive(environment.runDirectory()));
   }
 
-  private static <T> CompletableFuture<T> begun(Supplier<T> work) {
-    return CompletableFuture.supplyAsync(
-        work, task -> Thread.ofPlatform().daemon().name("leasehold-own-disk").start(task));
-  }
-
   /**
    * What comes from the host's own disk, unless that hangs: until this daemon renews, nobody does.
    */
@@ -302,7 +299,8 @@ final class Daemon {
 
   private EventLog events(Clock clock) {
     EventLog events = new EventLog(clock, log::say);
-    CompletableFuture<EventBook> book = begun(() -> new EventBook(environment.events(), log::warn));
+    CompletableFuture<EventBook> book =
+        Threads.supply("leasehold-own-disk", () -> new EventBook(environment.events(), log::warn));
     soon(book).ifPresent(found -> events.goOn(found.events()));
     events.handTo(
         new SlowQueue<>(

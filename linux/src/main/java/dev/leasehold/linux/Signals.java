@@ -56,7 +56,7 @@ public final class Signals {
       }
       first = false;
       if (number == 0) {
-        pause();
+        Threads.sleep(POLL_MILLIS);
       } else {
         act(number);
       }
@@ -69,14 +69,6 @@ public final class Signals {
       action.accept(number);
     } catch (RuntimeException e) {
       trouble.accept("internal error, signal " + number + " is not obeyed: " + e);
-    }
-  }
-
-  private static void pause() {
-    try {
-      Thread.sleep(POLL_MILLIS);
-    } catch (InterruptedException e) {
-      // Nobody does that, and there is nothing to do about it: signals go on being looked for.
     }
   }
 

@@ -16,6 +16,7 @@ import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
@@ -118,14 +119,14 @@ final class DaemonLeases implements RunLeases {
     DaemonSpace space = daemon.space();
     run.entry().change(record -> record.holding(space.hostId(), since));
     look();
-    Thread.ofPlatform().daemon().name("leases").start(this::watch);
-    Thread.ofPlatform().daemon().name("notes").start(() -> note(command, since));
+    Threads.start("leases", this::watch);
+    Threads.start("notes", () -> note(command, since));
   }
 
   /** After the daemon's own note, if it writes one: that knows this process only. */
   private void note(ProcessId command, long since) {
     for (long millis : NOTE_PAUSES) {
-      Waits.millis(millis);
+      Threads.sleep(millis);
       for (Disk disk : run.options().leasedDisks()) {
         if (!over) {
           beside.note(disk, command, since);
@@ -312,7 +313,7 @@ final class DaemonLeases implements RunLeases {
     long next = clock.bootNanos();
     long period = Duration.ofSeconds(Math.max(1, daemon.space().ioTimeout() / 2)).toNanos();
     while (!over && run.losses().lost().isEmpty()) {
-      Waits.millis(WATCH_MILLIS);
+      Threads.sleep(WATCH_MILLIS);
       long now = clock.bootNanos();
       boolean isDue = now >= next;
       next = isDue ? now + period : next;
@@ -424,7 +425,7 @@ final class DaemonLeases implements RunLeases {
       } catch (IOException | SanlockException e) {
         // None is there yet.
       }
-      Waits.millis(RETRY_MILLIS);
+      Threads.sleep(RETRY_MILLIS);
     }
   }
 

@@ -5,6 +5,7 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.GuardProcess;
 import dev.leasehold.linux.writes.KeptFiles;
 import dev.leasehold.run.local.RunProcesses;
@@ -73,10 +74,10 @@ final class Guard {
         () -> {
           while (!missing.isEmpty()) {
             missing.removeIf(files::keep);
-            Waits.millis(NEW_DISK_MILLIS);
+            Threads.sleep(NEW_DISK_MILLIS);
           }
         };
-    Thread.ofPlatform().daemon().name("disks").start(keep);
+    Threads.start("disks", keep);
   }
 
   /**

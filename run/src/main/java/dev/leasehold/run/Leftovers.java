@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.writes.KeptFiles.Watch;
 import dev.leasehold.run.local.DiskBarrier;
 import java.util.List;
@@ -44,11 +45,11 @@ final class Leftovers {
       if (lost) {
         kept.values().forEach(Watch::cutOff);
       }
-      Waits.millis(POLL_MILLIS);
+      Threads.sleep(POLL_MILLIS);
     }
     DiskBarrier barrier = new DiskBarrier(disks.stream().filter(disk -> !isCutOff(disk)).toList());
     while (!barrier.passed()) {
-      Waits.millis(POLL_MILLIS);
+      Threads.sleep(POLL_MILLIS);
     }
   }
 

@@ -12,6 +12,7 @@ import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.HostName;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunEntry;
 import dev.leasehold.run.local.RunRecord;
@@ -71,7 +72,7 @@ record LocalHolders(RunOptions options, Terminal terminal) {
       if (look == LOOKS && !patience.isZero() && !options.quiet()) {
         terminal.say(words(use.get()) + ": waiting until that ends");
       }
-      Waits.millis(
+      Threads.sleep(
           look >= LOOKS
               ? ThreadLocalRandom.current().nextLong(POLL_MILLIS / 2, POLL_MILLIS * 2)
               : ThreadLocalRandom.current().nextLong((long) SHORTEST_MILLIS << look));

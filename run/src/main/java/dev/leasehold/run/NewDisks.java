@@ -39,6 +39,10 @@ final class NewDisks {
             .redirectOutput(Redirect.DISCARD)
             .redirectError(Redirect.DISCARD)
             .start();
-    int _ = Waits.untilEnded(started);
+    try {
+      int _ = started.waitFor();
+    } catch (InterruptedException e) {
+      // It ends by itself in a moment.
+    }
   }
 }

@@ -15,6 +15,7 @@ import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.ChildProgram;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
@@ -152,7 +153,7 @@ public final class Reap {
         if (attempt == MOST_ATTEMPTS) {
           throw e;
         }
-        Waits.millis(POLL_MILLIS);
+        Threads.sleep(POLL_MILLIS);
       }
     }
   }

@@ -4,6 +4,7 @@ package dev.leasehold.run;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.run.local.DiskBarrier;
 import dev.leasehold.run.local.RunProcesses;
 import java.time.Duration;
@@ -85,7 +86,7 @@ final class RunWrites {
    */
   private static boolean endedUnseen(Handle handle) {
     for (int i = 0; i < END_POLLS && handle.alive() && handle.ending(); i++) {
-      Waits.millis(END_POLL_MILLIS);
+      Threads.sleep(END_POLL_MILLIS);
     }
     return !handle.alive() && handle.mayLandOn().isEmpty();
   }

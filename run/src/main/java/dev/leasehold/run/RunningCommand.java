@@ -6,6 +6,7 @@ import dev.leasehold.console.Failure;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.run.local.RunProcesses;
 import java.time.Duration;
 import java.util.List;
@@ -143,7 +144,7 @@ final class RunningCommand implements AutoCloseable {
       guard.keep(writes.disks());
     }
     if (writes.matter()) {
-      Thread.ofPlatform().daemon().name("writers").start(this::noteWriters);
+      Threads.start("writers", this::noteWriters);
     }
   }
 
@@ -153,13 +154,13 @@ final class RunningCommand implements AutoCloseable {
       try (RunProcesses.Found found = found()) {
         writes.note(found);
       }
-      Waits.millis(look < YOUNG_LOOKS ? LOOK_MILLIS : 10 * LOOK_MILLIS);
+      Threads.sleep(look < YOUNG_LOOKS ? LOOK_MILLIS : 10 * LOOK_MILLIS);
     }
   }
 
   /** Waits for the end of the command; its exit code, or 128 and the signal that killed it. */
   int awaitEnd() {
-    return Waits.untilEnded(gate.process());
+    return gate.process().ended().join();
   }
 
   /** Passes a signal on, unless the terminal has sent it to the command too. */
@@ -228,7 +229,7 @@ final class RunningCommand implements AutoCloseable {
           said = true;
         }
       }
-      Waits.millis(POLL_MILLIS);
+      Threads.sleep(POLL_MILLIS);
     }
   }
 
@@ -252,7 +253,7 @@ final class RunningCommand implements AutoCloseable {
                 + " elsewhere");
         givenUp = true;
       }
-      Waits.millis(POLL_MILLIS);
+      Threads.sleep(POLL_MILLIS);
     }
   }
 
@@ -277,7 +278,7 @@ final class RunningCommand implements AutoCloseable {
     ending = true;
     long killAt = Math.min(goodUntil, clock.bootNanos()) + grace.toNanos();
     guardUntil(killAt);
-    Thread.ofPlatform().daemon().name("ending").start(() -> end(killAt));
+    Threads.start("ending", () -> end(killAt));
   }
 
   private void end(long killAt) {
@@ -285,17 +286,17 @@ final class RunningCommand implements AutoCloseable {
     boolean nobody = false;
     while (!nobody && clock.bootNanos() < killAt) {
       writes.cutOff(false);
-      Waits.millis(POLL_MILLIS);
+      Threads.sleep(POLL_MILLIS);
       nobody = nobodyLives();
     }
     while (!nobody) {
       nobody = signalAll(SIGKILL);
       writes.cutOff(true);
-      Waits.millis(POLL_MILLIS);
+      Threads.sleep(POLL_MILLIS);
     }
     while (!writes.settled(true)) {
       writes.cutOff(true);
-      Waits.millis(POLL_MILLIS);
+      Threads.sleep(POLL_MILLIS);
     }
   }
 

@@ -14,6 +14,7 @@ import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.sanlock.client.ClientTimeouts;
 import dev.leasehold.sanlock.client.SanlockClient;
@@ -108,7 +109,7 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
             options.quiet(),
             () -> Optional.of("at most " + Clocks.secondsUntil(clock, end) + words))) {
       while (clock.bootNanos() < end) {
-        Waits.millis(POLL_MILLIS);
+        Threads.sleep(POLL_MILLIS);
         if (!isJoining(reader, options.directory())) {
           return true;
         }

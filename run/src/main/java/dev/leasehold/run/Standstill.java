@@ -2,6 +2,7 @@
 package dev.leasehold.run;
 
 import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.Threads;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -39,12 +40,12 @@ final class Standstill {
    * @param settled is told of each one as soon as it is known what became of the leases
    */
   void watch(Consumer<String> settled) {
-    Thread.ofPlatform().daemon().name("standstill").start(() -> look(settled));
+    Threads.start("standstill", () -> look(settled));
   }
 
   private void look(Consumer<String> settled) {
     while (true) {
-      Waits.millis(TICK_MILLIS);
+      Threads.sleep(TICK_MILLIS);
       settled().ifPresent(settled);
     }
   }

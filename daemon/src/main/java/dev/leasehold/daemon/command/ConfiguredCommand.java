@@ -15,6 +15,7 @@ import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.LeaseException;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -158,11 +159,8 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
   public Result run(long seconds, BooleanSupplier calledOff) throws IOException {
     process.getOutputStream().write((seconds + "\n").getBytes(StandardCharsets.US_ASCII));
     process.getOutputStream().flush();
-    CompletableFuture<Result> result = new CompletableFuture<>();
-    Thread.ofPlatform()
-        .daemon()
-        .name("leasehold-command")
-        .start(() -> result.complete(read(process.inputReader())));
+    CompletableFuture<Result> result =
+        Threads.supply("leasehold-command", () -> read(process.inputReader()));
     for (long second = 0; second < seconds + 2L * STOP_SECONDS; second++) {
       try {
         return result.get(1, TimeUnit.SECONDS);

@@ -2,6 +2,7 @@
 package dev.leasehold.linux.process;
 
 import dev.leasehold.linux.SystemProgram;
+import dev.leasehold.linux.Threads;
 import java.io.File;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -13,7 +14,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 
 /** Starts programs, which the JDK reaps. Thread-safe. */
 final class Launcher {
@@ -26,6 +26,9 @@ final class Launcher {
 
   /** How long a program may take that {@link #succeeds} waits for. */
   private static final int TRIAL_SECONDS = 10;
+
+  /** Each start has a thread: exec of a file on storage that hangs does not return. */
+  private static final String THREAD = "leasehold-launcher";
 
   private final Predicate<List<String>> starter;
 
@@ -53,7 +56,8 @@ final class Launcher {
     }
     List<String> key = List.copyOf(argv);
     Optional<CompletableFuture<Boolean>> late = Optional.ofNullable(overdue.get(key));
-    CompletableFuture<Boolean> started = late.orElseGet(() -> onThread(() -> starter.test(key)));
+    CompletableFuture<Boolean> started =
+        late.orElseGet(() -> Threads.supply(THREAD, () -> starter.test(key)));
     boolean _ =
         started.copy().completeOnTimeout(false, PATIENCE.toMillis(), TimeUnit.MILLISECONDS).join();
     if (!started.isDone()) {
@@ -67,16 +71,10 @@ final class Launcher {
   /** Runs a program that takes no time, and waits: whether it ended with 0 within some seconds. */
   boolean succeeds(List<String> argv) {
     SystemProgram trial = SystemProgram.within(TRIAL_SECONDS);
-    return onThread(() -> trial.run(argv.toArray(String[]::new)).isPresent())
+    return Threads.supply(THREAD, () -> trial.run(argv.toArray(String[]::new)).isPresent())
         // One that hangs on storage may not end even if it is killed.
         .completeOnTimeout(false, TRIAL_SECONDS + 1, TimeUnit.SECONDS)
         .join();
-  }
-
-  /** On a thread of its own: exec of a file on storage that hangs does not return. */
-  private static CompletableFuture<Boolean> onThread(Supplier<Boolean> work) {
-    return CompletableFuture.supplyAsync(
-        work, task -> Thread.ofPlatform().daemon().name("leasehold-launcher").start(task));
   }
 
   private static boolean startNow(List<String> argv) {

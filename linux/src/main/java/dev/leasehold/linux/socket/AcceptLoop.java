@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.socket;
 
+import dev.leasehold.linux.Threads;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
-import java.time.Duration;
 import java.util.function.Consumer;
 
 /**
@@ -17,7 +17,7 @@ import java.util.function.Consumer;
 public record AcceptLoop(
     StreamListener listener, Consumer<StreamConnection> admit, Consumer<String> trouble)
     implements Runnable {
-  private static final Duration PAUSE = Duration.ofMillis(100);
+  private static final long PAUSE_MILLIS = 100;
 
   /** Returns when the listener is closed. */
   @Override
@@ -29,19 +29,11 @@ public record AcceptLoop(
         return;
       } catch (IOException e) {
         trouble.accept("no connection can be accepted: " + e.getMessage());
-        pause();
+        Threads.sleep(PAUSE_MILLIS);
       } catch (RuntimeException e) {
         trouble.accept("a connection could not be served: " + e);
-        pause();
+        Threads.sleep(PAUSE_MILLIS);
       }
-    }
-  }
-
-  private static void pause() {
-    try {
-      Thread.sleep(PAUSE);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
     }
   }
 }

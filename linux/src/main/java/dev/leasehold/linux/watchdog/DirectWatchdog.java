@@ -3,6 +3,7 @@ package dev.leasehold.linux.watchdog;
 
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.Threads;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.Optional;
@@ -104,7 +105,7 @@ public final class DirectWatchdog implements Watchdog {
   private void keepLooking() {
     if (!running) {
       running = true;
-      Thread.ofPlatform().daemon().name("leasehold-watchdog").start(this::run);
+      Threads.start("leasehold-watchdog", this::run);
     }
   }
 
@@ -159,11 +160,7 @@ public final class DirectWatchdog implements Watchdog {
 
   private void run() {
     while (true) {
-      try {
-        Thread.sleep((isFailing() ? 1 : interval(fireTimeout)) * MILLIS);
-      } catch (InterruptedException e) {
-        // Nobody does that; a look too early does no harm.
-      }
+      Threads.sleep((isFailing() ? 1 : interval(fireTimeout)) * MILLIS);
       if (!step()) {
         return;
       }

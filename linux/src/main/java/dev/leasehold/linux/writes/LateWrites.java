@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.toSet;
 
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.Mounts.Mount;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.ffi.SocketCalls;
 import java.util.HashMap;
 import java.util.List;
@@ -65,7 +66,7 @@ public final class LateWrites {
     Writer writer = new Writer(this, pid, () -> false, !files.isEmpty());
     watched.put(writer, 0);
     if (!files.isEmpty()) {
-      start("leasehold-names-" + pid, () -> writer.named(files));
+      Threads.start("leasehold-names-" + pid, () -> writer.named(files));
     }
     keepLooking();
     return writer;
@@ -97,17 +98,13 @@ public final class LateWrites {
   private synchronized void keepLooking() {
     if (!looking) {
       looking = true;
-      start("leasehold-writes", this::lookOn);
+      Threads.start("leasehold-writes", this::lookOn);
     }
   }
 
   private void lookOn() {
     while (true) {
-      try {
-        Thread.sleep(TICK_MILLIS);
-      } catch (InterruptedException e) {
-        // Nobody does that; and whoever did could not want that nothing is known any more.
-      }
+      Threads.sleep(TICK_MILLIS);
       synchronized (this) {
         if (watched.isEmpty()) {
           looking = false;
@@ -137,11 +134,6 @@ public final class LateWrites {
     watched.remove(writer);
   }
 
-  /** Runs it on a thread that may hang. */
-  static void start(String name, Runnable body) {
-    Thread _ = Thread.ofPlatform().daemon().name(name).start(body);
-  }
-
   /** The mount that a file is on, once it is kept for that. */
   synchronized Optional<ServerMount> mount(OpenFile file) {
     return Optional.ofNullable(mounts.get(file.device()));
@@ -161,7 +153,7 @@ public final class LateWrites {
   /** Cuts a server off, in the background, for all whose leases are lost. */
   void cut(ServerMount mount) {
     if (mount.beginCut()) {
-      start("leasehold-cut", () -> mount.cut(() -> hasDrained(mount)));
+      Threads.start("leasehold-cut", () -> mount.cut(() -> hasDrained(mount)));
     }
   }
 

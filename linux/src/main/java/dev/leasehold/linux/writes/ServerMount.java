@@ -4,6 +4,7 @@ package dev.leasehold.linux.writes;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.ProcFile;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
 import java.io.IOException;
@@ -90,7 +91,7 @@ final class ServerMount {
       int last = pin;
       pin = -1;
       // After "umount -l" this is the real end of the mount, and hangs if its server does.
-      LateWrites.start("leasehold-unpin", () -> FileSystemCalls.close(last));
+      Threads.start("leasehold-unpin", () -> FileSystemCalls.close(last));
     }
     return true;
   }
@@ -112,7 +113,7 @@ final class ServerMount {
     if (askedSince == 0) {
       askedSince = now;
       int asked = pin;
-      LateWrites.start("leasehold-ask", () -> ask(asked));
+      Threads.start("leasehold-ask", () -> ask(asked));
     }
     return now - askedSince > ANSWER_NANOS;
   }
@@ -212,7 +213,7 @@ final class ServerMount {
     }
     endRequests(drained);
     connections.destroy();
-    sleep(NEIGHBOUR_MILLIS);
+    Threads.sleep(NEIGHBOUR_MILLIS);
     synchronized (this) {
       unclear = false;
     }
@@ -233,7 +234,7 @@ final class ServerMount {
       }
       int _ = FileSystemCalls.forceUnmount(mount.point());
       rounds++;
-      sleep(ROUND_MILLIS);
+      Threads.sleep(ROUND_MILLIS);
       empty = drained.getAsBoolean();
     }
   }
@@ -250,13 +251,5 @@ final class ServerMount {
     return ServerConnections.to(
         mount.option("addr").orElseThrow(),
         mount.option("port").map(Integer::parseInt).filter(port -> port != 0).orElse(2049));
-  }
-
-  private static void sleep(long millis) {
-    try {
-      Thread.sleep(millis);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
   }
 }

@@ -3,6 +3,7 @@ package dev.leasehold.linux.writes;
 
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Target.Device;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.ffi.AccountCalls;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
@@ -179,7 +180,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     file.missed++;
     if (file.missed > 1 && file.descriptor >= 0) {
       // May hang, and whoever looks must not.
-      LateWrites.start("leasehold-writes-" + pid, () -> close(file.descriptor));
+      Threads.start("leasehold-writes-" + pid, () -> close(file.descriptor));
     }
     return file.missed > 1;
   }
@@ -294,7 +295,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     // Before it is known which files, there would seem to be nothing to wait for.
     if (!atWork && !closed && !toBeNamed) {
       atWork = true;
-      LateWrites.start("leasehold-writes-" + pid, this::workNow);
+      Threads.start("leasehold-writes-" + pid, this::workNow);
     }
   }
 
@@ -527,7 +528,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       owner.forget(this);
       if (!closed && !atWork) {
         // Closing a file of a server that does not answer may hang.
-        LateWrites.start("leasehold-writes-" + pid, this::closeFiles);
+        Threads.start("leasehold-writes-" + pid, this::closeFiles);
       }
       closed = true;
     }

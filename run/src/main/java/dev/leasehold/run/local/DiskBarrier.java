@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run.local;
 
+import dev.leasehold.linux.Threads;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -32,13 +33,13 @@ public final class DiskBarrier {
 
   /** Begins at once. No process that wrote to the disks may live any more. */
   public DiskBarrier(List<String> disks) {
-    this.thread = Thread.ofPlatform().daemon().name("late writes").start(() -> pass(disks));
+    this.thread = Threads.start("late writes", () -> pass(disks));
   }
 
   private void pass(List<String> disks) {
     for (String disk : disks) {
       while (!pass(Path.of(disk))) {
-        Pauses.millis(500);
+        Threads.sleep(500);
       }
     }
     passed = true;
@@ -50,14 +51,14 @@ public final class DiskBarrier {
       if (Files.isRegularFile(disk)) {
         int _ = file.read(ByteBuffer.allocate(1), 0);
       } else {
-        Pauses.millis(DEVICE.toMillis());
+        Threads.sleep(DEVICE.toMillis());
         file.force(true);
       }
       return true;
     } catch (NoSuchFileException e) {
       return true;
     } catch (AccessDeniedException e) {
-      Pauses.millis(UNREADABLE.toMillis());
+      Threads.sleep(UNREADABLE.toMillis());
       return true;
     } catch (IOException e) {
       return false;

@@ -3,6 +3,7 @@ package dev.leasehold.run.local;
 
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.ProcFile;
+import dev.leasehold.linux.Threads;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -62,7 +63,7 @@ final class ProcessEnvironment {
         if (answer.isPresent()) {
           return answer.get();
         }
-        Pauses.millis(TRY_MILLIS);
+        Threads.sleep(TRY_MILLIS);
       }
     } catch (NoSuchFileException | AccessDeniedException e) {
       return false;

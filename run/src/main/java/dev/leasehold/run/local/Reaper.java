@@ -5,6 +5,7 @@ import dev.leasehold.console.Failure;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.port.Processes;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.InheritedLock;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
@@ -80,7 +81,7 @@ public final class Reaper {
     RunProcesses.Found found = marked.of(run);
     // A process of somebody else that is about to end cannot be looked at for a moment.
     for (int i = 1; i < LOOKS && found.alive().isEmpty() && found.doubt().isPresent(); i++) {
-      Pauses.millis(PAUSE_MILLIS);
+      Threads.sleep(PAUSE_MILLIS);
       found = marked.of(run);
     }
     try (RunProcesses.Found last = found) {

@@ -5,6 +5,7 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
 import dev.leasehold.engine.AutoHostId;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.InheritedLock;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -79,7 +80,7 @@ public final class RunEntry implements AutoCloseable {
         return id;
       }
       change(record -> record.claiming(0));
-      Pauses.millis(ThreadLocalRandom.current().nextLong(10L * look));
+      Threads.sleep(ThreadLocalRandom.current().nextLong(10L * look));
     }
   }
 

@@ -4,6 +4,7 @@ package dev.leasehold.run.local;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -37,7 +38,7 @@ public final class RunProcesses {
 
   /** Looks through {@code processes}. */
   public RunProcesses(Processes processes) {
-    this(processes, Path.of("/proc"), () -> Pauses.millis(PAUSE_MILLIS));
+    this(processes, Path.of("/proc"), () -> Threads.sleep(PAUSE_MILLIS));
   }
 
   RunProcesses(Processes processes, Path proc, Runnable pause) {
