@@ -15,6 +15,8 @@ public final class ProcFile {
   /** Fields of /proc/PID/stat (proc_pid_stat(5)), counted from the third. */
   private static final int STATE = 0;
 
+  private static final int PROCESS_GROUP = 5 - 3;
+  private static final int TERMINAL_GROUP = 8 - 3;
   private static final int FLAGS = 9 - 3;
   private static final int START_TIME = 22 - 3;
   private static final int EXITING = 4;
@@ -35,10 +37,18 @@ public final class ProcFile {
     return Path.of("/proc", Integer.toString(pid));
   }
 
+  /**
+   * The fields of a process or thread from the third on (proc_pid_stat(5)).
+   *
+   * @param task its directory in /proc
+   */
+  public static List<String> stat(Path task) throws IOException {
+    return fields(Files.readString(task.resolve("stat"), StandardCharsets.ISO_8859_1));
+  }
+
   private static List<String> stat(int pid) {
     try {
-      byte[] stat = Files.readAllBytes(of(pid).resolve("stat"));
-      return fields(new String(stat, StandardCharsets.ISO_8859_1));
+      return stat(of(pid));
     } catch (IOException e) {
       return List.of(); // ENOENT and ESRCH both mean: gone
     }
@@ -76,6 +86,16 @@ public final class ProcFile {
     return stat.isEmpty()
         || (known && stat.get(STATE).matches("[ZX]"))
         || (known && (Long.parseLong(stat.get(FLAGS)) & EXITING) != 0);
+  }
+
+  /** Whether this process is in its terminal's foreground, where Ctrl-C goes to its whole group. */
+  public static boolean isInForeground() {
+    try {
+      List<String> stat = stat(Path.of("/proc/self"));
+      return stat.get(PROCESS_GROUP).equals(stat.get(TERMINAL_GROUP));
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   /**

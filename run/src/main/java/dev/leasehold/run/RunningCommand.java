@@ -6,6 +6,7 @@ import dev.leasehold.console.Failure;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.run.local.RunProcesses;
 import java.time.Duration;
@@ -165,7 +166,7 @@ final class RunningCommand implements AutoCloseable {
 
   /** Passes a signal on, unless the terminal has sent it to the command too. */
   void pass(int signal) {
-    if (signal == SIGINT && Foreground.isOurs()) {
+    if (signal == SIGINT && ProcFile.isInForeground()) {
       return;
     }
     if (signal == SIGTERM && ending) {

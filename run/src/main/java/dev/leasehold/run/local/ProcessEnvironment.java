@@ -90,7 +90,7 @@ final class ProcessEnvironment {
   /** The answer when nothing could be read; empty if it is open. */
   private static Optional<Boolean> without(Path task, byte[] line, boolean isThread)
       throws IOException {
-    TaskState state = TaskState.of(task);
+    TaskState state = new TaskState(ProcFile.stat(task));
     if (state.isKernel() || state.hasEmptyEnvironment()) {
       return Optional.of(false);
     }
@@ -135,12 +135,6 @@ final class ProcessEnvironment {
    */
   private record TaskState(List<String> fields) {
     private static final long PF_KTHREAD = 0x0020_0000;
-
-    static TaskState of(Path task) throws IOException {
-      String stat = Files.readString(task.resolve("stat"), StandardCharsets.ISO_8859_1);
-      return new TaskState(
-          List.of(stat.substring(stat.lastIndexOf(')') + 2).strip().split(" ", -1)));
-    }
 
     private String field(int number) {
       return fields.get(number - 3);
