@@ -69,10 +69,10 @@ public record HolderNote(
       throw new IllegalArgumentException(
           "no note can have host id " + hostId + ", time " + acquiredAt + " and pid " + pid);
     }
-    holderName = NoteText.cutEnd(NoteText.clean(holderName), MAX_HOLDER_NAME);
-    hostName = NoteText.cutEnd(NoteText.clean(hostName), MAX_HOST_NAME);
-    int left = NoteCodec.TEXT_SPACE - NoteText.size(holderName) - NoteText.size(hostName);
-    diskPath = NoteText.cutStart(NoteText.clean(diskPath), left);
+    holderName = SafeText.cutEnd(SafeText.clean(holderName), MAX_HOLDER_NAME);
+    hostName = SafeText.cutEnd(SafeText.clean(hostName), MAX_HOST_NAME);
+    int left = NoteCodec.TEXT_SPACE - SafeText.size(holderName) - SafeText.size(hostName);
+    diskPath = SafeText.cutStart(SafeText.clean(diskPath), left);
   }
 
   static boolean isPlausible(long hostId, long acquiredAt, long pid) {

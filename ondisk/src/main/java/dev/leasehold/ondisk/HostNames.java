@@ -45,7 +45,7 @@ public final class HostNames {
   public static List<String> ofHosts(Stream<Name> signed) {
     return signed
         .map(HostNames::shown)
-        .map(NoteText::clean)
+        .map(SafeText::clean)
         .filter(name -> !name.isEmpty())
         .distinct()
         .toList();

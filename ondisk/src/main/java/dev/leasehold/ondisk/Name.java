@@ -134,18 +134,7 @@ public final class Name {
 
   /** In quotes, with anything that could upset a terminal or a log line made visible. */
   String quoted() {
-    StringBuilder text = new StringBuilder("\"");
-    toString()
-        .codePoints()
-        .forEach(
-            c -> {
-              if (Character.isISOControl(c) || Character.getType(c) == Character.FORMAT) {
-                text.append(String.format("\\u%04x", c));
-              } else {
-                text.appendCodePoint(c);
-              }
-            });
-    return text.append('"').toString();
+    return "\"" + SafeText.escaped(toString()) + "\"";
   }
 
   @Override

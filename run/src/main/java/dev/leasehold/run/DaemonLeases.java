@@ -21,6 +21,7 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.sanlock.client.ClientTimeouts;
 import dev.leasehold.sanlock.client.HolderClient;
 import dev.leasehold.sanlock.client.SanlockClient;
@@ -29,7 +30,6 @@ import dev.leasehold.sanlock.wire.Flags;
 import dev.leasehold.sanlock.wire.WireDisk;
 import dev.leasehold.sanlock.wire.WireResource;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.ZoneId;
 import java.util.ArrayList;
@@ -54,7 +54,6 @@ final class DaemonLeases implements RunLeases {
   /** libsanlock's name of the answer that a path with a space is in the way. */
   private static final int CANNOT_BE_SHOWN = -81;
 
-  private static final int MOST_NAME = 48;
   private static final long WATCH_MILLIS = 1000;
   private static final long RETRY_MILLIS = 300;
   private static final int RETRIES = 3;
@@ -228,12 +227,14 @@ final class DaemonLeases implements RunLeases {
     String path = run.options().directory().leasePath(disk.leaseName());
     WireResource resource =
         WireResource.of(LOCKSPACE, Name.of(disk.leaseName()), List.of(WireDisk.of(path, 0)));
+    // For "sanlock client status".
+    String name = SafeText.start(run.options().commandLine(), Name.SIZE);
     for (int tries = 1; ; tries++) {
       try {
         holder.acquire(
             List.of(resource.withFlags(disk.mode() == DiskMode.SHARED ? Flags.RES_SHARED : 0)),
             Flags.OWNER_NOWAIT,
-            ownerName());
+            name);
         taken.add(resource);
         if (beside.isHeldThere(disk) || tries >= LONG_RETRIES) {
           return;
@@ -248,15 +249,6 @@ final class DaemonLeases implements RunLeases {
         beside.make(disk, sizes(), highestHostId());
       }
     }
-  }
-
-  /** As much of the command line as goes in, for {@code sanlock client status}. */
-  private String ownerName() {
-    String name = run.options().commandLine();
-    while (name.getBytes(StandardCharsets.UTF_8).length > MOST_NAME) {
-      name = name.substring(0, name.length() - 1);
-    }
-    return name;
   }
 
   private Geometry sizes() throws IOException, SanlockException {

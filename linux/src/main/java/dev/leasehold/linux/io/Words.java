@@ -4,6 +4,7 @@ package dev.leasehold.linux.io;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileStatus;
 import dev.leasehold.linux.ffi.StatResult;
+import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.storage.StorageException;
 
 /** Errors of files in words: what is wrong with which path, and what to do. */
@@ -16,21 +17,11 @@ final class Words {
 
   /** A path as it may stand in a message: control characters escaped, and not too long. */
   static String quote(String path) {
-    StringBuilder shown = new StringBuilder();
-    path.codePoints()
-        .limit(SHOWN)
-        .forEach(
-            c -> {
-              if (Character.isISOControl(c) || Character.getType(c) == Character.FORMAT) {
-                shown.append(String.format("\\u%04x", c));
-              } else {
-                shown.appendCodePoint(c);
-              }
-            });
-    if (path.codePointCount(0, path.length()) > SHOWN) {
-      shown.append("… (").append(path.length()).append(" characters)");
+    if (path.codePointCount(0, path.length()) <= SHOWN) {
+      return SafeText.escaped(path);
     }
-    return shown.toString();
+    String start = path.substring(0, path.offsetByCodePoints(0, SHOWN));
+    return SafeText.escaped(start) + "… (" + path.length() + " characters)";
   }
 
   /**

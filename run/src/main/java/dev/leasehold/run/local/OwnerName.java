@@ -2,9 +2,9 @@
 package dev.leasehold.run.local;
 
 import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.SafeText;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HexFormat;
@@ -22,7 +22,7 @@ public final class OwnerName {
 
   /** A new one. */
   public static String unique() {
-    return cut(HostName.current()) + "." + random(RANDOM_BYTES);
+    return SafeText.start(HostName.current(), LONGEST_HOST) + "." + random(RANDOM_BYTES);
   }
 
   /** So many random bytes in hexadecimal digits, which nobody can guess. */
@@ -33,13 +33,5 @@ public final class OwnerName {
     } catch (IOException e) {
       throw new IllegalStateException("/dev/urandom cannot be read", e);
     }
-  }
-
-  private static String cut(String host) {
-    String name = host;
-    while (name.getBytes(StandardCharsets.UTF_8).length > LONGEST_HOST) {
-      name = name.substring(0, name.length() - 1);
-    }
-    return name;
   }
 }

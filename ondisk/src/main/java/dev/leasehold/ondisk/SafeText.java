@@ -6,12 +6,12 @@ import java.nio.CharBuffer;
 import java.nio.charset.CoderResult;
 import java.nio.charset.StandardCharsets;
 
-/** Texts of a holder's note: made harmless for a terminal, and cut to a number of bytes. */
-final class NoteText {
+/** Texts that others have chosen: made harmless for a terminal, and cut to a number of bytes. */
+public final class SafeText {
   private static final String ELLIPSIS = "\u2026";
   private static final int REPLACEMENT = 0xFFFD;
 
-  private NoteText() {}
+  private SafeText() {}
 
   /** Bytes of UTF-8. */
   static int size(String text) {
@@ -24,6 +24,16 @@ final class NoteText {
         .map(c -> isHarmless(c) ? c : REPLACEMENT)
         .collect(StringBuilder::new, StringBuilder::appendCodePoint, StringBuilder::append)
         .toString();
+  }
+
+  /** With what could upset a terminal or a line of a log made visible, as Java writes it. */
+  public static String escaped(String text) {
+    StringBuilder shown = new StringBuilder();
+    for (int c : text.codePoints().toArray()) {
+      boolean hidden = Character.isISOControl(c) || Character.getType(c) == Character.FORMAT;
+      shown.append(hidden ? String.format("\\u%04x", c) : Character.toString(c));
+    }
+    return shown.toString();
   }
 
   private static boolean isHarmless(int codePoint) {
@@ -40,18 +50,18 @@ final class NoteText {
 
   /** The text, or as much of its start as fits with an ellipsis. */
   static String cutEnd(String text, int bytes) {
-    return size(text) <= bytes ? text : start(text, bytes) + ELLIPSIS;
+    return size(text) <= bytes ? text : start(text, bytes - size(ELLIPSIS)) + ELLIPSIS;
   }
 
   /** The text, or as much of its end as fits after an ellipsis: a path's end tells most. */
   static String cutStart(String text, int bytes) {
-    return size(text) <= bytes ? text : ELLIPSIS + reversed(start(reversed(text), bytes));
+    return size(text) <= bytes ? text : reversed(cutEnd(reversed(text), bytes));
   }
 
-  /** As many whole characters as leave room for an ellipsis. */
-  private static String start(String text, int bytes) {
+  /** As many whole characters as fit into so many bytes of UTF-8. */
+  public static String start(String text, int bytes) {
     CharBuffer characters = CharBuffer.wrap(text);
-    ByteBuffer room = ByteBuffer.allocate(bytes - size(ELLIPSIS));
+    ByteBuffer room = ByteBuffer.allocate(bytes);
     CoderResult _ = StandardCharsets.UTF_8.newEncoder().encode(characters, room, true);
     return text.substring(0, characters.position());
   }
