@@ -3,6 +3,7 @@ package dev.leasehold.daemon;
 
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.SafeText;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -11,25 +12,37 @@ import java.util.HexFormat;
 import java.util.Optional;
 
 /**
- * The name with which the daemon signs its host leases where none is configured: 16 random digits,
- * others at every start, a dot and the host's name, so that no record of an earlier start is ever
- * taken for its own (docs/spec/algorithms.md 8, item 0). The original has a UUID before the dot,
- * which leaves 10 characters for the host's name; this leaves 30. Names are only ever compared.
+ * The names with which this host signs its host leases. Part of each is random, and never the same
+ * twice, so that no record of an earlier start is taken for one's own (docs/spec/algorithms.md 8,
+ * item 0). Names are only ever compared.
  */
 public final class OwnName {
-  private static final int RANDOM_BYTES = 8;
+  private static final int DAEMON_BYTES = 8;
+  private static final int RUN_BYTES = 6;
+  private static final int LONGEST_HOST_OF_RUN = Name.SIZE - 2 - 2 * RUN_BYTES;
 
   private OwnName() {}
 
-  /** A new one, or the configured one, cut to what fits in a record. */
+  /**
+   * Of a daemon, cut to what fits in a record: the configured one, else 16 random digits, a dot and
+   * the host's name. The original has a UUID before the dot, which leaves 10 characters for the
+   * host's name; this leaves 30.
+   */
   public static Name of(Optional<String> configured) {
-    return Name.ofOwner(configured.orElseGet(() -> random() + "." + HostName.current()));
+    return Name.ofOwner(
+        configured.orElseGet(() -> random(DAEMON_BYTES) + "." + HostName.current()));
   }
 
-  private static String random() {
+  /** Of a run: the host's name, a dot, and 12 random digits, at most 47 bytes. */
+  public static String ofRun() {
+    return SafeText.start(HostName.current(), LONGEST_HOST_OF_RUN) + "." + random(RUN_BYTES);
+  }
+
+  /** So many random bytes in hexadecimal digits, which nobody can guess. */
+  public static String random(int bytes) {
     // As good as SecureRandom, which would take longer to load than the rest of the start.
     try (InputStream source = Files.newInputStream(Path.of("/dev/urandom"))) {
-      return HexFormat.of().formatHex(source.readNBytes(RANDOM_BYTES));
+      return HexFormat.of().formatHex(source.readNBytes(bytes));
     } catch (IOException e) {
       throw new IllegalStateException("/dev/urandom cannot be read", e);
     }

@@ -6,6 +6,7 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonHeld;
 import dev.leasehold.console.hostdaemon.DaemonReader;
 import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.daemon.OwnName;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.resource.LeaseHolder;
@@ -14,7 +15,6 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.run.local.OwnerName;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.client.SanlockException;
 import java.io.IOException;
@@ -61,7 +61,7 @@ record Culprit(SanlockClient client, DaemonReader reader, RunOptions options) {
 
   /** An engine that has joined nothing can still read. */
   private static List<LeaseHolder> onDisk(LeaseRequest wanted) {
-    try (LeaseManager looker = HostPorts.engine(EngineConfig.of(Name.of(OwnerName.unique())))) {
+    try (LeaseManager looker = HostPorts.engine(EngineConfig.of(Name.of(OwnName.ofRun())))) {
       return looker.leases().whoHolds(wanted.where());
     } catch (LeaseException e) {
       return List.of();

@@ -2,11 +2,11 @@
 package dev.leasehold.run;
 
 import dev.leasehold.console.Failure;
+import dev.leasehold.daemon.OwnName;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.Wdmd;
-import dev.leasehold.run.local.OwnerName;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -41,7 +41,7 @@ record RunWatchdog(Watchdog watchdog, Optional<Wdmd.Connected> test, String rema
     try {
       return new RunWatchdog(
           wdmd,
-          Optional.of(wdmd.open("leasehold_" + OwnerName.unique())),
+          Optional.of(wdmd.open("leasehold_" + OwnName.ofRun())),
           "wdmd resets this host if the leases are lost and the command could still write");
     } catch (WatchdogException e) {
       return without(String.valueOf(e.getMessage()));

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
+import dev.leasehold.daemon.OwnName;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
-import dev.leasehold.run.local.OwnerName;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 class RunningCommandTest {
   private static final int SIGKILL = 9;
 
-  private final String owner = OwnerName.unique();
+  private final String owner = OwnName.ofRun();
   private final ByteArrayOutputStream said = new ByteArrayOutputStream();
   private final PrintStream err = new PrintStream(said, true, StandardCharsets.UTF_8);
   private final Announcer announcer = new Announcer(new Terminal(err, err, false));

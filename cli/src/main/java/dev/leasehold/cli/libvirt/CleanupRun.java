@@ -12,6 +12,7 @@ import dev.leasehold.console.hostdaemon.DaemonAnswer;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.daemon.OwnName;
 import dev.leasehold.engine.AutoHostId;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.JoinOptions;
@@ -29,7 +30,6 @@ import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.run.WatchdogFire;
-import dev.leasehold.run.local.OwnerName;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
@@ -160,7 +160,7 @@ final class CleanupRun {
    * @param watchdogFire W of the hosts that use the directory, in seconds
    */
   static EngineConfig engine(int ioTimeout, int watchdogFire) {
-    return EngineConfig.of(Name.of(OwnerName.unique()))
+    return EngineConfig.of(Name.of(OwnName.ofRun()))
         .withIoTimeout(ioTimeout)
         .withWatchdog(watchdogFire, 0)
         .withoutHolderNotes();

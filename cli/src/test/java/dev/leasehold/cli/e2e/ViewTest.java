@@ -5,9 +5,9 @@ import static dev.leasehold.cli.e2e.Cli.CLOCK;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.console.disk.Disk;
+import dev.leasehold.daemon.OwnName;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
-import dev.leasehold.run.local.OwnerName;
 import dev.leasehold.testkit.JsonReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +27,7 @@ class ViewTest {
   private static final String[] LONG = {"--", "sh", "-c", "echo started; exec sleep 300"};
 
   /** What a record of a run here has left of this host's name. */
-  private static final String HOST = HostNames.shown(OwnerName.unique());
+  private static final String HOST = HostNames.shown(OwnName.ofRun());
 
   private static String[] command(String... options) {
     String[] all = java.util.Arrays.copyOf(options, options.length + LONG.length);

@@ -9,6 +9,7 @@ import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
+import dev.leasehold.daemon.OwnName;
 import dev.leasehold.linux.process.InheritedLock;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -56,7 +57,7 @@ public final class LocalRuns {
     List<String> faults = new ArrayList<>();
     for (Path place : places) {
       try {
-        Path file = place.resolve(KIND + OwnerName.random(RANDOM_BYTES));
+        Path file = place.resolve(KIND + OwnName.random(RANDOM_BYTES));
         return new RunEntry(this, InheritedLock.create(file, text), run);
       } catch (IOException e) {
         faults.add(Printable.line(Reason.of(e)));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run.local;
 
+import dev.leasehold.daemon.OwnName;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
@@ -54,7 +55,7 @@ public final class RunProcesses {
    * @param owner the run's owner name, for people who look for it
    */
   public static String newMark(String owner) {
-    return owner + ":" + OwnerName.random(SECRET_BYTES);
+    return owner + ":" + OwnName.random(SECRET_BYTES);
   }
 
   /** The mark as it stands in the environment. */

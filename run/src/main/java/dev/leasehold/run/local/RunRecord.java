@@ -3,6 +3,7 @@ package dev.leasehold.run.local;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.Disk;
+import dev.leasehold.daemon.OwnName;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import java.util.List;
 import java.util.Optional;
@@ -80,7 +81,7 @@ public record RunRecord(
         ThisHost.suspendedSeconds(HostPorts.clock()),
         ThisHost.pidNamespace(),
         HostPorts.processes().self(),
-        OwnerName.unique(),
+        OwnName.ofRun(),
         leaseDirectory,
         0,
         ioTimeout,
