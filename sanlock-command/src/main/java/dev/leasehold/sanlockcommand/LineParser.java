@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.sanlockcommand;
 
+import dev.leasehold.console.args.UsageException;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.sanlock.wire.CNumbers;
 import dev.leasehold.sanlock.wire.IndexText;
@@ -70,7 +71,7 @@ final class LineParser {
    * @param out takes lines about what is skipped
    * @return empty if usage is to be shown, with status 1
    */
-  static Optional<Line> parse(List<String> words, Consumer<String> out) throws Complaint {
+  static Optional<Line> parse(List<String> words, Consumer<String> out) throws UsageException {
     String first = words.getFirst();
     if (first.equals("daemon")) {
       return Optional.of(new LineParser(Kind.DAEMON, "", out).rest(words, 1));
@@ -83,13 +84,14 @@ final class LineParser {
     String action = words.get(at);
     Set<String> known = direct ? DIRECT_ACTIONS : CLIENT_ACTIONS;
     if (!known.contains(action)) {
-      throw new Complaint((direct ? "direct" : "client") + " action \"" + action + "\" is unknown");
+      throw new UsageException(
+          (direct ? "direct" : "client") + " action \"" + action + "\" is unknown");
     }
     Kind kind = direct ? Kind.DIRECT : Kind.CLIENT;
     return Optional.of(new LineParser(kind, action, out).rest(words, at + 1));
   }
 
-  private Line rest(List<String> words, int from) throws Complaint {
+  private Line rest(List<String> words, int from) throws UsageException {
     int at = from;
     if (kind == Kind.DIRECT && WITH_TARGET.contains(action) && at < words.size()) {
       target = Optional.of(words.get(at++));
@@ -102,10 +104,10 @@ final class LineParser {
   }
 
   /** Takes one option; returns where the next one is. */
-  private int option(List<String> words, int at) throws Complaint {
+  private int option(List<String> words, int at) throws UsageException {
     String word = words.get(at);
     if (word.length() != 2 || word.charAt(0) != '-') {
-      throw new Complaint("unknown option " + word + "\nspace required before option value");
+      throw new UsageException("unknown option " + word + "\nspace required before option value");
     }
     char letter = word.charAt(1);
     if (letter == 'D') {
@@ -113,13 +115,13 @@ final class LineParser {
       return at + 1;
     }
     if (at + 1 >= words.size()) {
-      throw new Complaint("option '" + letter + "' requires arg");
+      throw new UsageException("option '" + letter + "' requires arg");
     }
     if (letter == 'c') {
       return program(words, at + 1);
     }
     if (LETTERS.indexOf(letter) < 0) {
-      throw new Complaint("unknown option: " + letter);
+      throw new UsageException("unknown option: " + letter);
     }
     String value = words.get(at + 1);
     if (letter == 'r') {
@@ -130,17 +132,18 @@ final class LineParser {
   }
 
   /** The rest of the line is the program; {@code spawn} has several, and says how long each is. */
-  private int program(List<String> words, int at) throws Complaint {
+  private int program(List<String> words, int at) throws UsageException {
     if (!action.equals("spawn")) {
       programs.add(words.subList(at, words.size()));
       return words.size();
     }
     long count = CNumbers.atoll(words.get(at));
     if (count < 1) {
-      throw new Complaint("spawn -c needs the number of words of the command, then the command");
+      throw new UsageException(
+          "spawn -c needs the number of words of the command, then the command");
     }
     if (count > words.size() - at - 1) {
-      throw new Complaint("spawn -c COUNT past the end of arguments");
+      throw new UsageException("spawn -c COUNT past the end of arguments");
     }
     int end = at + 1 + (int) count;
     programs.add(words.subList(at + 1, end));
@@ -173,11 +176,11 @@ final class LineParser {
         : text;
   }
 
-  private void checkSizes() throws Complaint {
+  private void checkSizes() throws UsageException {
     Line sizes = new Line(kind, action, target, options, List.of(), List.of());
     int align = sizes.alignSize();
     if (align != 0 && Geometry.of(sizes.sectorSize(), align).isEmpty()) {
-      throw new Complaint(
+      throw new UsageException(
           ("Invalid sector_size/align_size combination (%s/%s)\nUse one of: 512/1M, 4096/1M,"
                   + " 4096/2M, 4096/4M, 4096/8M.")
               .formatted(sizes.sectorSize(), align));

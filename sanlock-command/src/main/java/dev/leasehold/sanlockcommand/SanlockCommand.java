@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.sanlockcommand;
 
+import dev.leasehold.console.args.UsageException;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Map;
@@ -58,8 +59,8 @@ public final class SanlockCommand {
         case CLIENT -> ClientActions.run(line.get(), environment, new SafeOutput(out));
         case DIRECT -> DirectActions.run(line.get(), new SafeOutput(out));
       };
-    } catch (Complaint e) {
-      out.println(e.lines());
+    } catch (UsageException e) {
+      out.println(e.words());
       return 1;
     }
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.sanlockcommand;
 
+import dev.leasehold.console.args.UsageException;
 import dev.leasehold.daemon.config.BadOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import java.util.ArrayList;
@@ -64,8 +65,8 @@ public final class ServiceOptions {
           remarks.add(variable + ": -" + letter + " does not count: " + why);
         }
       }
-    } catch (Complaint e) {
-      remarks.add(variable + " does not count: " + e.lines().replace('\n', ' '));
+    } catch (UsageException e) {
+      remarks.add(variable + " does not count: " + e.words().replace('\n', ' '));
     } catch (BadOption e) {
       remarks.add(variable + ": " + e.words() + "; it does not count");
     }
