@@ -88,9 +88,6 @@ public record LeaderRecord(
   /** The flags that a Paxos lease may have; the last since version 7. */
   public static final int KNOWN_PAXOS_FLAGS = Geometry.ALIGN_FLAGS | SHORT_HOLD | COMPARE_AND_WRITE;
 
-  /** All flags that any leader record may have. */
-  public static final int KNOWN_FLAGS = KNOWN_DELTA_FLAGS | KNOWN_PAXOS_FLAGS;
-
   /** Reads the 200 bytes at {@code offset}; nothing is checked. */
   public static LeaderRecord decode(MemorySegment segment, long offset) {
     return LeaderCodec.decode(segment, offset);

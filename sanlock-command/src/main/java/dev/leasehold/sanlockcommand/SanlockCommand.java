@@ -15,9 +15,6 @@ public final class SanlockCommand {
   /** Its name. */
   public static final String NAME = "sanlock";
 
-  /** One line for the list of commands. */
-  public static final String SUMMARY = "the sanlock daemon and command, as the original has them";
-
   /** As it goes over the wire. */
   static final int VERSION_NUMBER = 0x03080500;
 

@@ -17,11 +17,10 @@ import java.util.function.Predicate;
  * What the daemon of this host has noted down, for commands that look from outside: who has leases,
  * by name, also if it does not run.
  *
- * @param hostName with which it signs
  * @param running whether that daemon runs
  * @param guarded whether a watchdog resets this host if nobody goes on with its leases
  */
-public record NotedHolders(Name hostName, boolean running, boolean guarded, Resumption left) {
+public record NotedHolders(boolean running, boolean guarded, Resumption left) {
 
   /**
    * Reads its journal.
@@ -37,7 +36,6 @@ public record NotedHolders(Name hostName, boolean running, boolean guarded, Resu
           .map(
               found ->
                   new NotedHolders(
-                      found.hostName(),
                       processes.lives(found.left().program()),
                       found.guards().values().stream().anyMatch(kind -> kind != ResetKind.NONE),
                       inUse(found.left())));
