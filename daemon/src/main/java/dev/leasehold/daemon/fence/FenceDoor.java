@@ -123,11 +123,6 @@ public final class FenceDoor implements Door, LeaseListener {
     }
   }
 
-  @Override
-  public void resumed(LockspaceView lockspace, Duration away) {
-    joined(lockspace);
-  }
-
   private void makeClaim() {
     try (ConfiguredCommand process = new ConfiguredCommand(UNIT, "exit 1", Map.of())) {
       boolean _ = mayAsk(process);

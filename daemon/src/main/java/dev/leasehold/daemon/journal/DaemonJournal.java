@@ -17,7 +17,6 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
@@ -183,11 +182,6 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
 
   @Override
   public void joined(LockspaceView lockspace) {
-    note(lockspace.spec().name());
-  }
-
-  @Override
-  public void resumed(LockspaceView lockspace, Duration away) {
     note(lockspace.spec().name());
   }
 
