@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
-import dev.leasehold.linux.HostLimits;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -65,21 +64,14 @@ public final class Background {
     }
   }
 
-  static void enter() {
-    HostLimits.leaveTerminal();
-  }
-
   /** Lets whoever started it go on. */
   static void ready() {
     tell(READY);
   }
 
-  static void failed(String words) {
-    tell(words);
-  }
-
+  /** The same with why the daemon does not start. */
   @SuppressWarnings("SystemOut") // a pipe to whoever started it
-  private static void tell(String words) {
+  static void tell(String words) {
     System.out.println(words);
     System.out.close();
   }

@@ -50,7 +50,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -89,7 +88,7 @@ final class Daemon {
   private final DaemonLog log;
   private final Runnable whenReady;
   private final ServiceManager service;
-  private final CountDownLatch ended = new CountDownLatch(1);
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final Deque<Door> open = new ConcurrentLinkedDeque<>();
   private volatile Optional<Troubles> troubles = Optional.empty();
 
@@ -226,7 +225,7 @@ final class Daemon {
               log,
               events,
               this::facts,
-              ended::countDown);
+              this::end);
       try {
         Troubles known = new Troubles(events);
         troubles = Optional.of(known);
@@ -250,7 +249,7 @@ final class Daemon {
         if (environment.isSubstitute()) {
           end.begin("was killed and not started again, so this process took its place");
         }
-        await();
+        ended.join();
         awaitCommands(manager, ports.tasks());
       } finally {
         service.stopping();
@@ -377,7 +376,7 @@ final class Daemon {
   }
 
   private void startLater(DaemonContext context, Door.Maker maker, Troubles troubles) {
-    while (ended.getCount() > 0) {
+    while (!ended.isDone()) {
       context.ports().tasks().sleep(NEXT_TRY);
       Door door = maker.make(context);
       try {
@@ -411,7 +410,7 @@ final class Daemon {
               }
               if (service.exists() && !end.hasBegun()) {
                 troubles.over(CONFIGURATION, "the configuration is right again, and is used");
-                ended.countDown(); // systemd starts the next one
+                end(); // systemd starts the next one
               } else {
                 troubles.begin(
                     CONFIGURATION,
@@ -423,7 +422,7 @@ final class Daemon {
   /** What nobody tells. */
   private void watch(Restart restart, Troubles known, UnprotectedGuests guests, Tasks tasks) {
     Optional<String> told = Optional.empty();
-    while (ended.getCount() > 0) {
+    while (!ended.isDone()) {
       if (environment.ownsState() && restart.isDecided()) {
         guests.look();
       }
@@ -511,15 +510,8 @@ final class Daemon {
     tasks.runAll("leave", jobs);
   }
 
-  private void await() {
-    while (true) {
-      try {
-        ended.await();
-        return;
-      } catch (InterruptedException e) {
-        // Nobody does that, and it would be no reason to end.
-      }
-    }
+  private void end() {
+    ended.complete(null);
   }
 
   /** A task that ends by an exception is a fault of leasehold: nobody may miss it. */

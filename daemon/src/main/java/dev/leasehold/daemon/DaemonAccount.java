@@ -50,10 +50,7 @@ final class DaemonAccount {
   static Set<Integer> operators(DaemonOptions options, Consumer<String> trouble) {
     Set<Integer> found = new HashSet<>();
     for (String name : options.list(DaemonOption.OPERATOR)) {
-      Optional<Account> user =
-          NUMBER.matcher(name).matches()
-              ? Optional.of(new Account(name, Integer.parseInt(name), Account.ROOT.gid()))
-              : Account.ofUser(name);
+      Optional<Account> user = find(name);
       user.ifPresent(account -> found.add(account.uid()));
       // The default is there on hosts without VDSM, too.
       if (user.isEmpty() && !name.equals(DaemonOption.OPERATOR.usual())) {
@@ -71,11 +68,15 @@ final class DaemonAccount {
         : Account.ROOT;
   }
 
+  /** A user by his name or number. */
+  private static Optional<Account> find(String name) {
+    return NUMBER.matcher(name).matches()
+        ? Optional.of(new Account(name, Integer.parseInt(name), Account.ROOT.gid()))
+        : Account.ofUser(name);
+  }
+
   private static Account user(String name) throws IOException {
-    if (NUMBER.matcher(name).matches()) {
-      return new Account(name, Integer.parseInt(name), Account.ROOT.gid());
-    }
-    return Account.ofUser(name)
+    return find(name)
         .orElseThrow(() -> new IOException("there is no user " + name + " (-U, uname)"));
   }
 
@@ -83,10 +84,7 @@ final class DaemonAccount {
     if (NUMBER.matcher(name).matches()) {
       return Integer.parseInt(name);
     }
-    OptionalInt group = Account.group(name);
-    if (group.isEmpty()) {
-      throw new IOException("there is no group " + name + " (-G, gname)");
-    }
-    return group.getAsInt();
+    return Account.group(name)
+        .orElseThrow(() -> new IOException("there is no group " + name + " (-G, gname)"));
   }
 }

@@ -8,6 +8,7 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.log.LogLine;
+import dev.leasehold.linux.HostLimits;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.SystemLog;
 import dev.leasehold.linux.socket.HandedOver;
@@ -58,7 +59,7 @@ public final class DaemonProcess {
       return Background.launch();
     }
     if (background) {
-      Background.enter();
+      HostLimits.leaveTerminal();
     }
     DaemonLog log = log(settings, background);
     Optional<HandedOver> handedOver = Optional.empty();
@@ -71,7 +72,7 @@ public final class DaemonProcess {
       String words = WhyNot.words(e);
       log.error("the daemon cannot start: " + words);
       if (background) {
-        Background.failed(words);
+        Background.tell(words);
       } else if (handedOver.isPresent() && !ConfigurationFiles.isNeeded(settings.environment())) {
         RefusingDaemon.serve(words, handedOver.get(), log, changed);
       }

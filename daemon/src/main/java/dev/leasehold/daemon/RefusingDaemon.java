@@ -5,7 +5,6 @@ import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseManager;
-import dev.leasehold.libvirt.disklease.Log;
 import dev.leasehold.libvirt.virtlockd.VirtlockdServer;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.LinuxPorts;
@@ -60,13 +59,13 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
       BooleanSupplier over) {
     try (UnixSockets all = new UnixSockets()) {
       if (libvirt.isPresent()) {
-        Log toLog = (level, line) -> log.say(level, line);
+
         VirtlockdServer.refusing(
                 listener(libvirt.get(), all),
                 "the daemon of Leasehold cannot start: " + why,
                 Account.current().uid(),
                 MOST_CONNECTIONS,
-                toLog)
+                log::say)
             .start();
       }
       if (sanlock.isPresent()) {

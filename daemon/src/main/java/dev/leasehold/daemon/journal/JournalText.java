@@ -371,10 +371,7 @@ final class JournalText {
       ProcessId process = words.process();
       Lifetime lifetime = Lifetime.valueOf(words.raw());
       HolderLabel label =
-          new HolderLabel(
-              words.text(),
-              words.flag(),
-              Optional.of(words.raw()).filter(uuid -> !uuid.isEmpty()).map(UUID::fromString));
+          new HolderLabel(words.text(), words.flag(), some(words.raw()).map(UUID::fromString));
       Restrictions restrictions = new Restrictions(words.flag(), words.flag(), words.flag());
       String memo = words.text();
       return new HolderSnapshot(

@@ -41,7 +41,6 @@ public final class Restart {
   private final LossBook losses;
   private volatile Optional<Resumed> resumed = Optional.empty();
   private volatile boolean decided;
-  private Optional<InheritedWatchdog> gate = Optional.empty();
   private Optional<DaemonJournal> journal = Optional.empty();
 
   /**
@@ -121,7 +120,7 @@ public final class Restart {
     InheritedWatchdog made =
         new InheritedWatchdog(
             watchdog, tests::guard, clock, words -> events.watchdog(false, words));
-    gate = Optional.of(made);
+    journal = Optional.of(new DaemonJournal(file, processes.self(), made, said));
     for (Resumption.Joined space : joined()) {
       ResetKind guard = before.orElseThrow().guards().getOrDefault(name(space), ResetKind.NONE);
       String test = space.spec().watchdogTest();
@@ -156,11 +155,9 @@ public final class Restart {
         + " guests; move those that run to another host";
   }
 
-  /** What the engine is to tell. */
+  /** What the engine is to tell; there from {@link #gate} on. */
   public LeaseJournal journal() {
-    DaemonJournal made = new DaemonJournal(file, processes.self(), gate.orElseThrow(), said);
-    journal = Optional.of(made);
-    return made;
+    return journal.orElseThrow();
   }
 
   /** Why it cannot be noted who has leases, so that nobody gets one. */
