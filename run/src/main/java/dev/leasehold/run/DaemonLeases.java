@@ -51,9 +51,6 @@ final class DaemonLeases implements RunLeases {
   private static final ClientTimeouts TIMEOUTS =
       new ClientTimeouts(Duration.ofSeconds(5), Duration.ofSeconds(10), Duration.ofMinutes(5));
 
-  /** libsanlock's name of the answer that a path with a space is in the way. */
-  private static final int CANNOT_BE_SHOWN = -81;
-
   private static final long WATCH_MILLIS = 1000;
   private static final long RETRY_MILLIS = 300;
   private static final int RETRIES = 3;
@@ -371,8 +368,8 @@ final class DaemonLeases implements RunLeases {
       String held = holder.inquire();
       return taken.isEmpty() || (!held.isEmpty() && held.split(" ", -1).length >= taken.size());
     } catch (SanlockException e) {
-      if (e.number() == CANNOT_BE_SHOWN) {
-        return true;
+      if (e.is(ErrorCode.ELIBSCN)) {
+        return true; // a path with a space cannot be shown
       }
       if (e.is(ErrorCode.ESRCH)) {
         return false;

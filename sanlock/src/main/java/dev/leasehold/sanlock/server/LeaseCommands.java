@@ -45,8 +45,6 @@ import java.util.stream.Collectors;
 
 /** Leases of registered clients, requests for them, lock values (docs/spec/wire.md 4.3 – 4.8). */
 record LeaseCommands(ServerContext context) {
-  /** The string that INQUIRE would have to give cannot be read back. */
-  private static final int ELIBSCN = -81;
 
   private static final String NOT_HELD = "-";
 
@@ -167,8 +165,8 @@ record LeaseCommands(ServerContext context) {
       return call.done();
     }
     if (leases.stream().anyMatch(LeaseCommands::hasSpace)) {
-      // One meaningless byte follows, as from the original (4.7).
-      Header failed = call.header().reply(ELIBSCN).withData2(leases.size());
+      // Nobody could read the string back. One meaningless byte follows, as from sanlock (4.7).
+      Header failed = call.header().reply(ErrorCode.ELIBSCN.number()).withData2(leases.size());
       return new Answer.Reply(WireMessage.sized(failed, List.of(Octets.of(new byte[1]))));
     }
     return call.with(leases.size(), List.of(Octets.of(state(leases) + "\0")));

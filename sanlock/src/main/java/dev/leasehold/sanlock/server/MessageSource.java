@@ -76,13 +76,8 @@ final class MessageSource implements ByteSource {
    * @throws EOFException if the stream ends
    */
   void drain(long count) throws IOException {
-    byte[] sink = new byte[(int) Math.min(count, DRAIN_CHUNK)];
-    for (long left = count; left > 0; ) {
-      int got = read(sink, 0, (int) Math.min(left, sink.length));
-      if (got == StreamConnection.END) {
-        throw new EOFException("the stream ended in the middle of a message");
-      }
-      left -= got;
+    for (long left = count; left > 0; left -= DRAIN_CHUNK) {
+      byte[] _ = take((int) Math.min(left, DRAIN_CHUNK));
     }
   }
 }

@@ -164,13 +164,11 @@ public final class SanlockServer implements AutoCloseable {
     } catch (LeaseException e) {
       result = e.code();
     }
-    Header asked =
-        new Header(
-            Header.MAGIC, Header.VERSION, command, 0, Header.SIZE, 0, 0, Header.OWN_REGISTRATION);
+
     // First, or the next daemon would answer once more.
     context.leases().remember(holder, "");
     try {
-      client.send(WireMessage.result(asked, result.number()).encode());
+      client.send(WireMessage.result(Header.of(command), result.number()).encode());
     } catch (IOException e) {
       context.say(DEBUG, client, "the connection broke: " + e.getMessage());
     }

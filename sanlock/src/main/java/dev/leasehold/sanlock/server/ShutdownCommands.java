@@ -32,9 +32,8 @@ record ShutdownCommands(ServerContext context) {
    */
   Answer andWait(Call call) throws LeaseException {
     end(call, ", and waits");
-    Header late = new Header(Header.MAGIC, Header.VERSION, 0, 0, Header.SIZE, 0, 0, 0);
-    return new Answer.Last(
-        Optional.of(WireMessage.of(late, List.of())), context.daemon()::engineEnded);
+    WireMessage late = WireMessage.of(Header.of(0), List.of());
+    return new Answer.Last(Optional.of(late), context.daemon()::engineEnded);
   }
 
   private void end(Call call, String how) throws LeaseException {

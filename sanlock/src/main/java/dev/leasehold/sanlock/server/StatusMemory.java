@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SequencedMap;
 import java.util.Set;
 
 /**
@@ -22,15 +23,7 @@ final class StatusMemory implements LeaseListener {
   static final int MOST_HOLDERS = 4096;
 
   private final Map<LockspaceSpec, Long> joined = new HashMap<>();
-  private final Map<ResourceId, Integer> holders =
-      new LinkedHashMap<>() {
-        private static final long serialVersionUID = 1L;
-
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<ResourceId, Integer> eldest) {
-          return size() > MOST_HOLDERS;
-        }
-      };
+  private final SequencedMap<ResourceId, Integer> holders = new LinkedHashMap<>();
 
   @Override
   public synchronized void joined(LockspaceView lockspace) {
@@ -53,8 +46,10 @@ final class StatusMemory implements LeaseListener {
   }
 
   synchronized void granted(ResourceId resource, int pid) {
-    boolean _ = holders.remove(resource) != null; // so that it becomes the latest again
-    holders.put(resource, pid);
+    holders.putLast(resource, pid);
+    if (holders.size() > MOST_HOLDERS) {
+      holders.pollFirstEntry();
+    }
   }
 
   /** Whose a resource was that has no holder any more; 0 if that is not known. */

@@ -26,8 +26,7 @@ public final class CommandProbe {
    */
   public static byte[] question() {
     ByteArrayOutputStream both = new ByteArrayOutputStream();
-    both.writeBytes(
-        new Header(Header.MAGIC, Header.VERSION, NO_COMMAND, 0, Header.SIZE, 0, 0, 0).encode());
+    both.writeBytes(Header.of(NO_COMMAND).encode());
     both.writeBytes(Header.request(WireCommand.VERSION, 0, 0, 0, 0).encode());
     return both.toByteArray();
   }
@@ -38,10 +37,7 @@ public final class CommandProbe {
    * @throws IOException of the source, or if what comes is no answer
    */
   public static boolean hasCommand(WireCommand command, ByteSource source) throws IOException {
-    Header first = Header.decode(source.take(Header.SIZE), 0);
-    if (!first.hasMagic()) {
-      throw new IOException("what came is no message of the sanlock protocol");
-    }
+    Header first = Header.read(source);
     if (first.command() == NO_COMMAND) {
       return true;
     }

@@ -18,7 +18,7 @@ public record EventMessage(
 
   /** A message to be sent. */
   public static EventMessage of(WireHostEvent event, long fromHostId, long fromGeneration) {
-    Header header = new Header(Header.MAGIC, Header.VERSION, COMMAND, 0, SIZE, 0, 0, 0);
+    Header header = Header.of(COMMAND).withLength(SIZE);
     return new EventMessage(header, event, fromHostId, fromGeneration);
   }
 

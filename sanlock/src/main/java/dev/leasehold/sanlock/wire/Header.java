@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.sanlock.wire;
 
+import java.io.IOException;
+
 /**
  * The 32 bytes before every message in either direction (docs/spec/wire.md 1.2).
  *
@@ -32,6 +34,24 @@ public record Header(
   /** A request with so many bytes of body. */
   public static Header request(WireCommand command, int flags, int body, int data, int data2) {
     return new Header(MAGIC, VERSION, command.number(), flags, SIZE + body, 0, data, data2);
+  }
+
+  /** One that has nothing but the number of a command. */
+  public static Header of(int command) {
+    return new Header(MAGIC, VERSION, command, 0, SIZE, 0, 0, 0);
+  }
+
+  /**
+   * Reads that of a reply.
+   *
+   * @throws IOException of the source, or if what comes is no header
+   */
+  static Header read(ByteSource source) throws IOException {
+    Header header = decode(source.take(SIZE), 0);
+    if (!header.hasMagic()) {
+      throw new IOException("what came is no message of the sanlock protocol");
+    }
+    return header;
   }
 
   /** Reads the 32 bytes at {@code offset}. */

@@ -27,10 +27,7 @@ public final class ReplyReader {
    * @throws IOException of the source, or if what comes is no reply to that command
    */
   public static WireMessage read(WireCommand command, ByteSource source) throws IOException {
-    Header header = Header.decode(source.take(Header.SIZE), 0);
-    if (!header.hasMagic()) {
-      throw new IOException("what came is no message of the sanlock protocol");
-    }
+    Header header = Header.read(source);
     // The late answer to SHUTDOWN_WAIT has no command number.
     boolean answers =
         header.command() == command.number()
