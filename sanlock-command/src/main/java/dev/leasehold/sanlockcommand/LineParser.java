@@ -2,7 +2,6 @@
 package dev.leasehold.sanlockcommand;
 
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.sanlock.wire.CNumbers;
 import dev.leasehold.sanlock.wire.IndexText;
 import dev.leasehold.sanlock.wire.ResourceText;
@@ -99,8 +98,9 @@ final class LineParser {
     while (at < words.size()) {
       at = option(words, at);
     }
-    checkSizes();
-    return new Line(kind, action, target, options, resources, programs);
+    Line line = new Line(kind, action, target, options, resources, programs);
+    checkSizes(line);
+    return line;
   }
 
   /** Takes one option; returns where the next one is. */
@@ -176,14 +176,12 @@ final class LineParser {
         : text;
   }
 
-  private void checkSizes() throws UsageException {
-    Line sizes = new Line(kind, action, target, options, List.of(), List.of());
-    int align = sizes.alignSize();
-    if (align != 0 && Geometry.of(sizes.sectorSize(), align).isEmpty()) {
+  private static void checkSizes(Line line) throws UsageException {
+    if (line.alignSize() != 0 && line.sizes().isEmpty()) {
       throw new UsageException(
           ("Invalid sector_size/align_size combination (%s/%s)\nUse one of: 512/1M, 4096/1M,"
                   + " 4096/2M, 4096/4M, 4096/8M.")
-              .formatted(sizes.sectorSize(), align));
+              .formatted(line.sectorSize(), line.alignSize()));
     }
   }
 }

@@ -4,8 +4,8 @@ package dev.leasehold.sanlockcommand;
 import dev.leasehold.sanlock.wire.CNumbers;
 import dev.leasehold.sanlock.wire.Flags;
 import dev.leasehold.sanlock.wire.LockspaceText;
+import dev.leasehold.sanlock.wire.ResourceText;
 import dev.leasehold.sanlock.wire.WireCommand;
-import dev.leasehold.sanlock.wire.WireDisk;
 import dev.leasehold.sanlock.wire.WireHost;
 import dev.leasehold.sanlock.wire.WireLockspace;
 import dev.leasehold.sanlock.wire.WireMessage;
@@ -58,7 +58,10 @@ record ReadAction(Line line, SafeOutput out, Caller caller) {
       return failed(outcome.number());
     }
     WireResource found = outcome.all(WireResource.class).getFirst();
-    print(asked, found);
+    out.println("r " + ResourceText.plain(found, asked.disks()));
+    if (line.debug()) {
+      sizes(found.flags());
+    }
     boolean shared = Flags.has(found.flags(), Flags.RES_SHARED);
     for (WireHost host : outcome.all(WireHost.class)) {
       out.println(
@@ -67,19 +70,5 @@ record ReadAction(Line line, SafeOutput out, Caller caller) {
               : HostReport.text(host));
     }
     return outcome.number();
-  }
-
-  private void print(WireResource asked, WireResource found) {
-    StringBuilder text = new StringBuilder("r ");
-    text.append(found.lockspace()).append(':').append(found.name());
-    for (WireDisk disk : asked.disks()) {
-      text.append(':').append(disk.path()).append(':');
-      text.append(Long.toUnsignedString(disk.offset()));
-    }
-    boolean shared = Flags.has(found.flags(), Flags.RES_SHARED);
-    out.println(text.append(':').append(shared ? "SH" : Long.toUnsignedString(found.lver())));
-    if (line.debug()) {
-      sizes(found.flags());
-    }
   }
 }

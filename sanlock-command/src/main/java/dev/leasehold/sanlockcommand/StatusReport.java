@@ -37,21 +37,11 @@ record StatusReport(Line line, SafeOutput out, Caller caller) {
     List<WireState> left = new ArrayList<>(all);
     take(left, state -> state.type() == WireState.DAEMON);
     take(left, state -> state.type() == WireState.CLIENT && state.data32() == -1);
-    if (byProcess) {
-      take(left, state -> state.type() == WireState.LOCKSPACE);
-      for (WireState client : List.copyOf(left)) {
-        if (client.type() == WireState.CLIENT) {
-          take(left, state -> state.equals(client));
-          take(left, state -> isResource(state) && state.data32() == client.data32());
-        }
-      }
-    } else {
-      take(left, state -> state.type() == WireState.CLIENT);
-      for (WireState lockspace : List.copyOf(left)) {
-        if (lockspace.type() == WireState.LOCKSPACE) {
-          take(left, state -> state.equals(lockspace));
-          take(left, state -> isResource(state) && isOf(state, lockspace));
-        }
+    take(left, state -> state.type() == (byProcess ? WireState.LOCKSPACE : WireState.CLIENT));
+    for (WireState head : List.copyOf(left)) {
+      if (head.type() == (byProcess ? WireState.CLIENT : WireState.LOCKSPACE)) {
+        take(left, head::equals);
+        take(left, state -> state.type() == WireState.RESOURCE && isOf(state, head));
       }
     }
     if (!left.isEmpty()) {
@@ -65,12 +55,11 @@ record StatusReport(Line line, SafeOutput out, Caller caller) {
     left.removeIf(which);
   }
 
-  private static boolean isResource(WireState state) {
-    return state.type() == WireState.RESOURCE;
-  }
-
-  private static boolean isOf(WireState resource, WireState lockspace) {
-    return resource.resource().filter(r -> r.lockspace().sameName(lockspace.name())).isPresent();
+  /** Whether a resource is of this client, or in this lockspace. */
+  private static boolean isOf(WireState resource, WireState head) {
+    return head.type() == WireState.CLIENT
+        ? resource.data32() == head.data32()
+        : resource.resource().filter(r -> r.lockspace().sameName(head.name())).isPresent();
   }
 
   private void print(WireState state) {

@@ -5,6 +5,7 @@ import dev.leasehold.ondisk.Name;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 
 /** Resources as {@code LS:NAME[:PATH:OFFSET]…[:LVER|:SH]} (docs/spec/wire.md 6.2). */
@@ -69,10 +70,20 @@ public final class ResourceText {
 
   /** Writes one: with version 0 if it has none. */
   public static String print(WireResource resource) {
+    return print(resource, resource.disks(), Escapes::exported);
+  }
+
+  /** Writes one that came without its disks, with the paths as they are. */
+  public static String plain(WireResource resource, List<WireDisk> disks) {
+    return print(resource, disks, path -> path);
+  }
+
+  private static String print(
+      WireResource resource, List<WireDisk> disks, UnaryOperator<String> shown) {
     StringBuilder text = new StringBuilder();
     text.append(resource.lockspace()).append(':').append(resource.name());
-    for (WireDisk disk : resource.disks()) {
-      text.append(':').append(Escapes.exported(disk.path().toString()));
+    for (WireDisk disk : disks) {
+      text.append(':').append(shown.apply(disk.path().toString()));
       text.append(':').append(Long.toUnsignedString(disk.offset()));
     }
     boolean shared = Flags.has(resource.flags(), Flags.RES_SHARED);
