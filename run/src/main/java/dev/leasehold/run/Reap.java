@@ -98,7 +98,7 @@ public final class Reap {
         disarm(terminal); // before anything that may hang: the test has not much time left
       }
     }
-    new Reaper(LocalRuns.HERE, directory, HostPorts.processes()).reap().forEach(terminal::say);
+    new Reaper(LocalRuns.HERE, directory).reap().forEach(terminal::say);
     return ExitCode.OK.number();
   }
 
@@ -109,17 +109,11 @@ public final class Reap {
   private static void awaitQuiet(
       ProcessId command, List<String> disks, BooleanSupplier isLost, Announcer announcer) {
     String mark = RunProcesses.guarded().orElseThrow();
+    RunProcesses marked = new RunProcesses(HostPorts.processes());
     LateWrites writes = new LateWrites();
     writes.tellCuts(announcer::say);
     new Leftovers(disks, alive -> writes.kept(ChildProgram.INHERITED + 1, alive))
-        .await(() -> lives(mark, command), isLost);
-  }
-
-  private static boolean lives(String mark, ProcessId command) {
-    RunProcesses marked = new RunProcesses(HostPorts.processes());
-    try (RunProcesses.Found found = marked.find(mark, Optional.of(command))) {
-      return !found.nobody();
-    }
+        .await(() -> !marked.nobodyLives(mark, command), isLost);
   }
 
   /** As long as the daemon may renew the leases, nobody is cut off. */

@@ -57,7 +57,7 @@ record RunSession(RunOptions options, Terminal terminal) {
     String path = LocalRuns.realPath(directory);
     RunRecord own = RunRecord.of(path, options.ioTimeout(), options.commandLine(), disks);
     try (RunEntry entry = holders.enter(own)) {
-      new Reaper(LocalRuns.HERE, directory, HostPorts.processes()).reap().forEach(this::remark);
+      new Reaper(LocalRuns.HERE, directory).reap().forEach(this::remark);
       return withLeases(entry, isNew());
     }
   }

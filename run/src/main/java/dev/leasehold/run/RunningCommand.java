@@ -198,12 +198,6 @@ final class RunningCommand implements AutoCloseable {
     }
   }
 
-  private boolean nobodyLives() {
-    try (RunProcesses.Found found = found()) {
-      return found.nobody();
-    }
-  }
-
   /**
    * Waits until it is certain that nothing that the command has started is alive, and that nothing
    * that it wrote can land any more; says so if that takes time.
@@ -288,7 +282,7 @@ final class RunningCommand implements AutoCloseable {
     while (!nobody && clock.bootNanos() < killAt) {
       writes.cutOff(false);
       Threads.sleep(POLL_MILLIS);
-      nobody = nobodyLives();
+      nobody = marked.nobodyLives(mark, id);
     }
     while (!nobody) {
       nobody = signalAll(SIGKILL);

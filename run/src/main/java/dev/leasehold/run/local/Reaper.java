@@ -2,9 +2,9 @@
 package dev.leasehold.run.local;
 
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.engine.port.Processes;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.InheritedLock;
 import dev.leasehold.ondisk.ErrorCode;
@@ -39,14 +39,13 @@ public final class Reaper {
   private final LocalRuns runs;
   private final String directory;
   private final HostRecords records;
-  private final Processes processes;
+  private final RunProcesses marked = new RunProcesses(HostPorts.processes());
 
   /** For the runs of this user in one lease directory. */
-  public Reaper(LocalRuns runs, LeaseDirectory directory, Processes processes) {
+  public Reaper(LocalRuns runs, LeaseDirectory directory) {
     this.runs = runs;
     this.directory = LocalRuns.realPath(directory);
     this.records = new HostRecords(directory);
-    this.processes = processes;
   }
 
   /**
@@ -77,7 +76,7 @@ public final class Reaper {
 
   /** Its command or whatever that has left running. */
   private boolean mayLive(RunRecord run, List<String> remarks) {
-    RunProcesses marked = new RunProcesses(processes);
+
     RunProcesses.Found found = marked.of(run);
     // A process of somebody else that is about to end cannot be looked at for a moment.
     for (int i = 1; i < LOOKS && found.alive().isEmpty() && found.doubt().isPresent(); i++) {

@@ -104,7 +104,14 @@ public final class RunProcesses {
     return look(mark, command);
   }
 
-  /** The same for a run that is known by its record, which does not tell the secret. */
+  /** Whether it is certain that {@link #find} finds none. */
+  public boolean nobodyLives(String mark, ProcessId command) {
+    try (Found found = find(mark, Optional.of(command))) {
+      return found.nobody();
+    }
+  }
+
+  /** Looks for those of a run that is known by its record, which does not tell the secret. */
   Found of(RunRecord run) {
     return find(run.owner() + ":", run.command());
   }

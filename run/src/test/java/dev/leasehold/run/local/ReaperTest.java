@@ -47,7 +47,7 @@ class ReaperTest {
     Files.write(Path.of(leases.lockspacePath()), area);
     journal = Files.createDirectory(directory.resolve("journal"));
     runs = new LocalRuns(List.of(journal));
-    reaper = new Reaper(runs, leases, HostPorts.processes());
+    reaper = new Reaper(runs, leases);
   }
 
   @Test
