@@ -24,7 +24,6 @@ public final class PollCalls {
   private static final int EPOLL_CTL_ADD = 1;
   private static final int EPOLL_CTL_DEL = 2;
   private static final int EPOLL_CTL_MOD = 3;
-  private static final int CLOSE_ON_EXEC = 0x80000;
 
   // struct epoll_event is packed on x86_64 only.
   private static final long EVENT_KEY = Architecture.CURRENT.choose(4, 8);
@@ -45,7 +44,7 @@ public final class PollCalls {
 
   /** epoll_create1(2). Returns a descriptor, closed on exec. */
   public static int epollCreate() {
-    return callInt("epoll_create1", CLOSE_ON_EXEC);
+    return callInt("epoll_create1", OpenFlags.CLOSE_ON_EXEC);
   }
 
   /**

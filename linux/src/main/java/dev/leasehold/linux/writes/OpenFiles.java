@@ -6,6 +6,7 @@ import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Target;
 import dev.leasehold.linux.Target.Device;
+import dev.leasehold.linux.ffi.OpenFlags;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -53,8 +54,6 @@ record OpenFiles(
   private static final int INFO_BYTES = 1024;
 
   private static final int ACCESS_MODE = 3;
-  private static final int DIRECT =
-      System.getProperty("os.arch", "").equals("aarch64") ? 0x10000 : 0x4000;
 
   /**
    * Looks at a process.
@@ -160,7 +159,7 @@ record OpenFiles(
     if ((flags & ACCESS_MODE) == 0) {
       return Optional.empty();
     }
-    boolean direct = (flags & DIRECT) != 0;
+    boolean direct = (flags & OpenFlags.DIRECT) != 0;
     Optional<Mount> mount = mount(info, mounts);
     if (mount.isPresent() && !LOCAL.contains(mount.get().type())) {
       return Optional.of(new OpenFile(path, mount, mount.get().device(), direct));
