@@ -27,6 +27,7 @@ import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.ServiceManager;
 import dev.leasehold.linux.Signals;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.HandedOver;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.ondisk.LeaseException;
@@ -48,11 +49,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Supplier;
 
 /**
  * One daemon, from its start to its end, in the original's order (docs/spec/algorithms.md 7.4): run
@@ -88,7 +87,7 @@ final class Daemon {
   private final DaemonLog log;
   private final Runnable whenReady;
   private final ServiceManager service;
-  private final CountDownLatch ended = new CountDownLatch(1);
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final Deque<Door> open = new ConcurrentLinkedDeque<>();
   private volatile Optional<Troubles> troubles = Optional.empty();
 
@@ -123,7 +122,9 @@ final class Daemon {
       if (environment.isSubstitute()) {
         var _ = directory.offer(); // whoever starts the real one meanwhile is not refused
       }
-      soon(begun(this::provideForEvents)).filter(why -> !why.isEmpty()).ifPresent(log::warn);
+      soon(Threads.supply("leasehold-own-disk", this::provideForEvents))
+          .filter(why -> !why.isEmpty())
+          .ifPresent(log::warn);
       keepConfiguration();
       DaemonGuard guard = new DaemonGuard(environment, options.grace(), log::warn);
       if (environment.privileged() && isRoot(Account.current())) {
@@ -223,7 +224,7 @@ final class Daemon {
               log,
               events,
               this::facts,
-              ended::countDown);
+              this::end);
       try {
         Troubles known = new Troubles(events);
         troubles = Optional.of(known);
@@ -247,7 +248,7 @@ final class Daemon {
         if (environment.isSubstitute()) {
           end.begin("was killed and not started again, so this process took its place");
         }
-        await();
+        ended.join();
         awaitCommands(manager, ports.tasks());
       } finally {
         service.stopping();
@@ -277,11 +278,6 @@ final class Daemon {
         () -> DaemonGuard.isAlive(environment.runDirectory()));
   }
 
-  private static <T> CompletableFuture<T> begun(Supplier<T> work) {
-    return CompletableFuture.supplyAsync(
-        work, task -> Thread.ofPlatform().daemon().name("leasehold-own-disk").start(task));
-  }
-
   /**
    * What comes from the host's own disk, unless that hangs: until this daemon renews, nobody does.
    */
@@ -298,7 +294,8 @@ final class Daemon {
 
   private EventLog events(Clock clock) {
     EventLog events = new EventLog(clock, log::say);
-    CompletableFuture<EventBook> book = begun(() -> new EventBook(environment.events(), log::warn));
+    CompletableFuture<EventBook> book =
+        Threads.supply("leasehold-own-disk", () -> new EventBook(environment.events(), log::warn));
     soon(book).ifPresent(found -> events.goOn(found.events()));
     events.handTo(
         new SlowQueue<>(
@@ -375,7 +372,7 @@ final class Daemon {
   }
 
   private void startLater(DaemonContext context, Door.Maker maker, Troubles troubles) {
-    while (ended.getCount() > 0) {
+    while (!ended.isDone()) {
       context.ports().tasks().sleep(NEXT_TRY);
       Door door = maker.make(context);
       try {
@@ -409,7 +406,7 @@ final class Daemon {
               }
               if (service.exists() && !end.hasBegun()) {
                 troubles.over(CONFIGURATION, "the configuration is right again, and is used");
-                ended.countDown(); // systemd starts the next one
+                end(); // systemd starts the next one
               } else {
                 troubles.begin(
                     CONFIGURATION,
@@ -421,7 +418,7 @@ final class Daemon {
   /** What nobody tells. */
   private void watch(Restart restart, Troubles known, UnprotectedGuests guests, Tasks tasks) {
     Optional<String> told = Optional.empty();
-    while (ended.getCount() > 0) {
+    while (!ended.isDone()) {
       if (environment.ownsState() && restart.isDecided()) {
         guests.look();
       }
@@ -509,15 +506,8 @@ final class Daemon {
     tasks.runAll("leave", jobs);
   }
 
-  private void await() {
-    while (true) {
-      try {
-        ended.await();
-        return;
-      } catch (InterruptedException e) {
-        // Nobody does that, and it would be no reason to end.
-      }
-    }
+  private void end() {
+    ended.complete(null);
   }
 
   /** A task that ends by an exception is a fault of leasehold: nobody may miss it. */

@@ -16,10 +16,12 @@ import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.sanlock.client.ClientTimeouts;
 import dev.leasehold.sanlock.client.HolderClient;
 import dev.leasehold.sanlock.client.SanlockClient;
@@ -28,7 +30,6 @@ import dev.leasehold.sanlock.wire.Flags;
 import dev.leasehold.sanlock.wire.WireDisk;
 import dev.leasehold.sanlock.wire.WireResource;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.ZoneId;
 import java.util.ArrayList;
@@ -50,10 +51,6 @@ final class DaemonLeases implements RunLeases {
   private static final ClientTimeouts TIMEOUTS =
       new ClientTimeouts(Duration.ofSeconds(5), Duration.ofSeconds(10), Duration.ofMinutes(5));
 
-  /** libsanlock's name of the answer that a path with a space is in the way. */
-  private static final int CANNOT_BE_SHOWN = -81;
-
-  private static final int MOST_NAME = 48;
   private static final long WATCH_MILLIS = 1000;
   private static final long RETRY_MILLIS = 300;
   private static final int RETRIES = 3;
@@ -118,14 +115,14 @@ final class DaemonLeases implements RunLeases {
     DaemonSpace space = daemon.space();
     run.entry().change(record -> record.holding(space.hostId(), since));
     look();
-    Thread.ofPlatform().daemon().name("leases").start(this::watch);
-    Thread.ofPlatform().daemon().name("notes").start(() -> note(command, since));
+    Threads.start("leases", this::watch);
+    Threads.start("notes", () -> note(command, since));
   }
 
   /** After the daemon's own note, if it writes one: that knows this process only. */
   private void note(ProcessId command, long since) {
     for (long millis : NOTE_PAUSES) {
-      Waits.millis(millis);
+      Threads.sleep(millis);
       for (Disk disk : run.options().leasedDisks()) {
         if (!over) {
           beside.note(disk, command, since);
@@ -227,12 +224,14 @@ final class DaemonLeases implements RunLeases {
     String path = run.options().directory().leasePath(disk.leaseName());
     WireResource resource =
         WireResource.of(LOCKSPACE, Name.of(disk.leaseName()), List.of(WireDisk.of(path, 0)));
+    // For "sanlock client status".
+    String name = SafeText.start(run.options().commandLine(), Name.SIZE);
     for (int tries = 1; ; tries++) {
       try {
         holder.acquire(
             List.of(resource.withFlags(disk.mode() == DiskMode.SHARED ? Flags.RES_SHARED : 0)),
             Flags.OWNER_NOWAIT,
-            ownerName());
+            name);
         taken.add(resource);
         if (beside.isHeldThere(disk) || tries >= LONG_RETRIES) {
           return;
@@ -247,15 +246,6 @@ final class DaemonLeases implements RunLeases {
         beside.make(disk, sizes(), highestHostId());
       }
     }
-  }
-
-  /** As much of the command line as goes in, for {@code sanlock client status}. */
-  private String ownerName() {
-    String name = run.options().commandLine();
-    while (name.getBytes(StandardCharsets.UTF_8).length > MOST_NAME) {
-      name = name.substring(0, name.length() - 1);
-    }
-    return name;
   }
 
   private Geometry sizes() throws IOException, SanlockException {
@@ -312,7 +302,7 @@ final class DaemonLeases implements RunLeases {
     long next = clock.bootNanos();
     long period = Duration.ofSeconds(Math.max(1, daemon.space().ioTimeout() / 2)).toNanos();
     while (!over && run.losses().lost().isEmpty()) {
-      Waits.millis(WATCH_MILLIS);
+      Threads.sleep(WATCH_MILLIS);
       long now = clock.bootNanos();
       boolean isDue = now >= next;
       next = isDue ? now + period : next;
@@ -378,8 +368,8 @@ final class DaemonLeases implements RunLeases {
       String held = holder.inquire();
       return taken.isEmpty() || (!held.isEmpty() && held.split(" ", -1).length >= taken.size());
     } catch (SanlockException e) {
-      if (e.number() == CANNOT_BE_SHOWN) {
-        return true;
+      if (e.is(ErrorCode.ELIBSCN)) {
+        return true; // a path with a space cannot be shown
       }
       if (e.is(ErrorCode.ESRCH)) {
         return false;
@@ -424,7 +414,7 @@ final class DaemonLeases implements RunLeases {
       } catch (IOException | SanlockException e) {
         // None is there yet.
       }
-      Waits.millis(RETRY_MILLIS);
+      Threads.sleep(RETRY_MILLIS);
     }
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.sanlockcommand;
 
+import dev.leasehold.console.args.UsageException;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Map;
@@ -13,9 +14,6 @@ import java.util.Optional;
 public final class SanlockCommand {
   /** Its name. */
   public static final String NAME = "sanlock";
-
-  /** One line for the list of commands. */
-  public static final String SUMMARY = "the sanlock daemon and command, as the original has them";
 
   /** As it goes over the wire. */
   static final int VERSION_NUMBER = 0x03080500;
@@ -58,8 +56,8 @@ public final class SanlockCommand {
         case CLIENT -> ClientActions.run(line.get(), environment, new SafeOutput(out));
         case DIRECT -> DirectActions.run(line.get(), new SafeOutput(out));
       };
-    } catch (Complaint e) {
-      out.println(e.lines());
+    } catch (UsageException e) {
+      out.println(e.words());
       return 1;
     }
   }

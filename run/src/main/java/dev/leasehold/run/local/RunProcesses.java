@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run.local;
 
+import dev.leasehold.daemon.OwnName;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -37,7 +39,7 @@ public final class RunProcesses {
 
   /** Looks through {@code processes}. */
   public RunProcesses(Processes processes) {
-    this(processes, Path.of("/proc"), () -> Pauses.millis(PAUSE_MILLIS));
+    this(processes, Path.of("/proc"), () -> Threads.sleep(PAUSE_MILLIS));
   }
 
   RunProcesses(Processes processes, Path proc, Runnable pause) {
@@ -53,7 +55,7 @@ public final class RunProcesses {
    * @param owner the run's owner name, for people who look for it
    */
   public static String newMark(String owner) {
-    return owner + ":" + OwnerName.random(SECRET_BYTES);
+    return owner + ":" + OwnName.random(SECRET_BYTES);
   }
 
   /** The mark as it stands in the environment. */
@@ -102,7 +104,14 @@ public final class RunProcesses {
     return look(mark, command);
   }
 
-  /** The same for a run that is known by its record, which does not tell the secret. */
+  /** Whether it is certain that {@link #find} finds none. */
+  public boolean nobodyLives(String mark, ProcessId command) {
+    try (Found found = find(mark, Optional.of(command))) {
+      return found.nobody();
+    }
+  }
+
+  /** Looks for those of a run that is known by its record, which does not tell the secret. */
   Found of(RunRecord run) {
     return find(run.owner() + ":", run.command());
   }
