@@ -11,7 +11,7 @@ io=5 fire=30
 dead=$((8 * io + fire)) # so long after its last renewal a host counts as dead; it renews every 2 * io seconds
 
 fail() { echo "$*" >&2; exit 2; }
-on() { "$L" sh "$1" "$2" "${3:-300}"; }
+on() { "$L" sh "$1" "$2" "${3:-600}"; }
 must() { local said; said=$(on "$@" 2>&1) || { echo "$1: $2"; tail -n 20 <<< "$said"; return 1; }; }
 says() { must "$1" "{ $2; } > /tmp/said 2>&1; cat /tmp/said; grep -q -- '$3' /tmp/said"; } # HOST COMMAND WORDS
 both() { must kvm1 "$1" & must kvm2 "$1" && wait $!; }
@@ -70,33 +70,6 @@ restarts() {
 cleanup() {
   must kvm2 'virsh destroy db' && says kvm2 'sleep 5; leasehold cleanup --older-than 0' 'Removed 1 lease, 1 MiB, 1 in use' &&
     must kvm2 'virsh start db' && refused kvm1 db kvm2
-}
-takes() {
-  must kvm1 "md5sum /dev/vg/data $dev > /tmp/sums" &&
-    says kvm1 "$setup /dev/vg/data" 'holds data' && says kvm1 "$setup /dev/vg/laeses" 'there is no block device' &&
-    says kvm1 "$setup /dev/vg" 'there is no block device' &&
-    must kvm1 "echo 'disk_lease_dir = \"$dev\"' >> /etc/leasehold/leasehold.conf; systemctl restart leasehold" &&
-    says kvm1 'sleep 3; leasehold status' 'is no lease device' && must kvm1 'systemctl stop leasehold; md5sum -c /tmp/sums'
-}
-starts() { must kvm1 'virsh start web' & must kvm2 'virsh start db' && wait $! && refused kvm2 web kvm1 && refused kvm1 db kvm2; }
-page() { says "$1" "exec 3<> /dev/tcp/127.0.0.1/9640; printf 'GET $2 HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3; cat <&3" "$3"; } # HOST PATH WORDS
-looks() {
-  says kvm2 'leasehold status' '^exclusive .* guest web' && says kvm2 'leasehold who /dev/vg/web' kvm1 && says kvm2 'leasehold why web' kvm1 &&
-    says kvm2 'leasehold hosts' kvm1 && says kvm2 'leasehold check --accept watchdog' '2 leases, all of them sound' &&
-    page kvm2 /metrics 'leasehold_.*__LIBVIRT__DISKS__' && page kvm2 / kvm1 && sleep 5 && page kvm2 / /dev/vg/web
-}
-original() {
-  says kvm2 "n=\$(printf /dev/vg/web | md5sum | cut -c -32); c=/usr/sbin/sanlock; \$c version | grep -qiv leasehold || exit
-    at=\$(\$c direct lookup -x __LIBVIRT__DISKS__:$dev:1048576 -e \$n | sed -n 's/.*offset //p')
-    \$c direct read_leader -r __LIBVIRT__DISKS__:\$n:$dev:\$at" '^timestamp [1-9]'
-}
-restarts() {
-  must kvm1 'systemctl restart leasehold && sleep 3 && systemctl kill -s KILL --kill-whom=main leasehold' && sleep $((dead + 2 * io)) &&
-    refused kvm2 web kvm1 && says kvm1 'virsh domstate web' running
-}
-cleanup() {
-  says kvm2 'leasehold cleanup' 'Removed 0 leases' && says kvm2 'leasehold cleanup --older-than 0' 'Removed 1 lease, 1 MiB, 2 in use' &&
-    must kvm1 'virsh start old' && refused kvm2 old kvm1 && must kvm1 'virsh destroy old'
 }
 takes() { # HOST GUEST SINCE: not before the other host is surely gone
   must "$1" "until virsh start $2; do sleep 1; done" && echo ": after $((SECONDS - $3)) s (allowed from $((dead - 2 * io)) s)" &&

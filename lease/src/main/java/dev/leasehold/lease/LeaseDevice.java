@@ -213,6 +213,9 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
     if (known.isPresent()) {
       LeaderRecord leader = leader(known.getAsInt());
       if (isUnready(lease, leader)) {
+        if (!leader.isCleared()) {
+          requireUnheld(known.getAsInt(), leader.resourceName(), lease);
+        }
         writeLeader(known.getAsInt(), renamed(leader, lease), validity);
       }
       return;

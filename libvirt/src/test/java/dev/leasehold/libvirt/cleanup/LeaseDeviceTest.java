@@ -326,7 +326,9 @@ class LeaseDeviceTest {
     poke(at, former);
 
     assertThat(hosts.getLast().clean().count(Outcome.FAILED)).isOne();
-    assertThat(hosts.getLast().take(disks.getLast())).contains("is held, but the index has");
+    for (String disk : disks) {
+      assertThat(hosts.getLast().take(disk)).contains("is held, but the index has");
+    }
   }
 
   @Test
