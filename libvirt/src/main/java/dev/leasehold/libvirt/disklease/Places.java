@@ -309,17 +309,16 @@ final class Places implements AutoCloseable {
     List<Need> located = new ArrayList<>();
     for (Need need : needs) {
       Optional<ResourceLocation> held = holder.held(need.id().resource());
-      located.add(
-          held.isPresent() ? need.at(held.get()) : need.in(place(need, holder, toMove).place()));
+      located.add(held.isPresent() ? need.at(held.get()) : need.in(place(need, toMove).place()));
     }
     return located;
   }
 
-  private LockspaceKeeper place(Need need, GuestHolder holder, Consent toMove) throws LeaseFailure {
+  private LockspaceKeeper place(Need need, Consent toMove) throws LeaseFailure {
     LockspaceKeeper found;
     try {
       Optional<LockspaceKeeper> known = first.isAway() ? having(need) : Optional.empty();
-      found = known.isPresent() ? known.get() : decided(need, holder, toMove);
+      found = known.isPresent() ? known.get() : decided(need, toMove);
     } catch (LeaseFailure e) {
       if (e.kind() == LeaseFailure.Kind.BUSY) {
         throw e; // the first place has answered
@@ -354,8 +353,7 @@ final class Places implements AutoCloseable {
   }
 
   /** By the file in the first place, which is made a signpost if that is wished and can be done. */
-  private LockspaceKeeper decided(Need need, GuestHolder holder, Consent toMove)
-      throws LeaseFailure {
+  private LockspaceKeeper decided(Need need, Consent toMove) throws LeaseFailure {
     first.await();
     if (!listed || disagreement.isPresent()) {
       readList();
@@ -378,7 +376,7 @@ final class Places implements AutoCloseable {
         case Signpost.Here _ -> {
           Optional<LockspaceKeeper> other = having(need);
           boolean isToMove = other.or(() -> wished(need)).isPresent();
-          if (!isToMove || !toMove.isGiven() || !remove(need, holder.guest())) {
+          if (!isToMove || !toMove.isGiven() || !remove(need)) {
             if (other.isEmpty()) {
               return first;
             }
@@ -446,16 +444,30 @@ final class Places implements AutoCloseable {
   }
 
   /**
-   * Removes a lease from the first place as a cleanup does, if nobody has it. For the guest's
-   * process: whoever has a lease is killed if it is lost, and that must not be the daemon.
+   * Removes a lease from the first place as a cleanup does, if nobody has it. Whoever has a lease
+   * is killed if it is lost, or gone after a restart: so a process of its own has it, which ends
+   * with the daemon.
    */
-  private boolean remove(Need need, Guest guest) {
+  private boolean remove(Need need) {
+    Process holder;
+    try {
+      holder = new ProcessBuilder("/bin/sh", "-c", "read -r end").start();
+    } catch (IOException e) {
+      log.info(subject(need) + ": its lease is not moved: " + Reason.of(e));
+      return false;
+    }
+    try {
+      return remove(need, Math.toIntExact(holder.pid()));
+    } finally {
+      holder.destroyForcibly();
+    }
+  }
+
+  private boolean remove(Need need, int pid) {
     Name lockspace = need.id().lockspace();
     try {
       HolderId claim =
-          manager
-              .leases()
-              .register(guest.pid(), Lifetime.PROCESS, HolderLabel.command(Claim.HOLDER));
+          manager.leases().register(pid, Lifetime.PROCESS, HolderLabel.command(Claim.HOLDER));
       try {
         AcquireRequest request =
             new AcquireRequest(
@@ -484,7 +496,7 @@ final class Places implements AutoCloseable {
   private void requireHeld(HolderId claim, Need need) throws LeaseException {
     manager.lockspaces().ensureValid(need.id().lockspace());
     if (manager.leases().modeOf(claim, need.id()).isEmpty()) {
-      throw new LeaseException(ErrorCode.ESRCH, "the guest has ended");
+      throw new LeaseException(ErrorCode.ESRCH, "its holder has ended");
     }
   }
 
