@@ -1,24 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # restarts.sh: restart_guests on two booted hosts with systemd, libvirt, a watchdog, and an NFS server (4.2 and 3).
-# Exit code 0: each step went as it must; 1: one did not; 2: the scene could not be played.
-# LAB and PACKAGE as for run.sh. Needs root and 4 GB of memory.
-set -u
-here=$(cd "$(dirname "$0")" && pwd)
-export LAB=${LAB:-$here/target}
-L=$here/lab.sh
+. "$(dirname "$0")/scene.sh"
 
-fail() { echo "$*" >&2; exit 2; }
-on() { "$L" sh "$1" "$2" "${3:-600}"; }
-must() { local said; said=$(on "$@" 2>&1) || { echo "$1: $2"; tail -n 9 <<< "$said"; return 1; }; }
-step() { # TEXT COMMAND...
-  local from=$SECONDS said h
-  said=$("${@:2}") && { printf '%5d s  %s%s\n' $((SECONDS - from)) "$1" "$said"; return; }
-  printf '%5d s  FAILED: %s\n%s\nThe journals are in %s.\n' $((SECONDS - from)) "$1" "$said" "$LAB"
-  for h in kvm1 kvm2; do "$L" sh $h 'journalctl -m --no-pager' 20 > "$LAB/$h.log"; done
-  exit 1
-}
-boot() { "$L" start "$1" "1${1#kvm}" 1500M; }
 running() { on "$1" '{ virsh list --name --state-running || echo unknown; } | sort | xargs'; }
 runs() { # HOST GUESTS: waits until just these run there
   local end=$((SECONDS + 900))
@@ -28,18 +12,11 @@ runs() { # HOST GUESTS: waits until just these run there
   done
 }
 told() { must "$1" "until leasehold events | grep -q '$2'; do sleep 5; done"; } # HOST WORDS
-define() { # HOST GUEST NUMBER
-  must "$1" "d=/mnt/share/$2.raw; [ -e \$d ] || { truncate -s 8M \$d; printf '\\372\\364' | dd of=\$d conv=notrunc; printf '\\125\\252' | dd of=\$d bs=1 seek=510 conv=notrunc; }
-    virsh define /dev/stdin <<X
-<domain type='qemu'><name>$2</name><uuid>00000000-0000-4000-8000-00000000000$3</uuid><memory unit='MiB'>32</memory>
-<os><type arch='x86_64' machine='pc'>hvm</type></os><devices><controller type='usb' model='none'/><memballoon model='none'/>
-<disk type='file'><driver type='raw' cache='none'/><source file='\$d'/><target dev='vda'/></disk></devices></domain>
-X"
-}
+guest() { define "$1" "$2" "$3" "/mnt/share/$2.raw"; } # HOST GUEST NUMBER
 down() { on "$1" "leasehold events | grep -o 'guest $2 runs again.*' | tail -n 1 | sed 's/^/: /'"; } # HOST GUEST
 
 begin() {
-  define kvm1 web 1 && define kvm2 web 1 && define kvm1 db 2 && define kvm2 db 2 && define kvm1 off 3 &&
+  guest kvm1 web 1 && guest kvm2 web 1 && guest kvm1 db 2 && guest kvm2 db 2 && guest kvm1 off 3 &&
     must kvm2 'virsh start db && virsh managedsave db && sleep 2 && sync' &&
     must kvm1 'for g in web db off; do virsh start $g && virsh autostart $g || exit; done
       virsh destroy off && virsh autostart --disable off &&
@@ -64,10 +41,7 @@ cut_off() {
   "$L" mute kvm1 on && runs kvm2 'db web' && must kvm1 '! pgrep -f guest=d[b]' && told kvm2 'guest db runs again' && down kvm2 db
 }
 
-[ "$(id -u)" = 0 ] || fail "the lab needs root"
-"$here/build.sh" ${PACKAGE:+"$PACKAGE"} >&2 || fail "the lab cannot be built"
-trap '"$L" down' EXIT
-"$L" down; "$L" up; "$L" start srv 1; boot kvm1; boot kvm2
+up; "$L" start srv 1; boot kvm1; boot kvm2
 must srv '/lab/srv.sh && chmod 777 /exp' || fail "the file server did not come up"
 step "kvm1 is set up, with NFS 4.2" must kvm1 '/lab/kvm-host.sh 4.2'
 step "kvm2 is set up, with NFS 3" must kvm2 '/lab/kvm-host.sh 3'

@@ -12,6 +12,7 @@
 
   <properties>
     <test.parallel>true</test.parallel>
+    <test.compiler>-XX:TieredStopAtLevel=4</test.compiler>
   </properties>
 
   <dependencies>

@@ -13,7 +13,7 @@
   <properties>
     <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>
     <test.parallel>true</test.parallel>
-    <test.parallelism>6</test.parallelism>
+    <test.parallelism>12</test.parallelism>
   </properties>
 
   <dependencies>

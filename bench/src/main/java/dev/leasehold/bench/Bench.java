@@ -114,7 +114,7 @@ public final class Bench {
         DoorBench bench = new DoorBench(workshop, leasehold, report, sizes);
         bench.warm();
         bench.latencies();
-        bench.storm("plain storage", false);
+        bench.storm("plain storage");
       }
     }
     if (sections.contains("storm")) {
@@ -152,7 +152,7 @@ public final class Bench {
       bench.warm();
       slow.command("read delay 2");
       slow.command("write delay 2");
-      bench.storm("2 ms more for every transfer", true);
+      bench.storm("2 ms more for every transfer");
       slow.heal();
     }
   }

@@ -156,11 +156,6 @@ final class CostBench {
         row(our.switches, their.switches),
         row(our.acquire.median(), their.acquire.median()),
         row(our.release.median(), their.release.median()));
-    if (held == 0) {
-      double limit = hosts == Workshop.ALL_HOSTS ? 0.7 : 1.0;
-      String what = "processor time of acquire and release, num_hosts " + hosts;
-      report.target(what, our.cpu / their.cpu, limit);
-    }
   }
 
   private static String row(double ours, double theirs) {

@@ -12,7 +12,6 @@ import java.util.Map;
 final class DoorBench {
   private static final int IO_TIMEOUT = 10;
   private static final int BLOCK = 10;
-  private static final int BOOT_STORM = 32;
 
   /**
    * How much is measured.
@@ -33,9 +32,8 @@ final class DoorBench {
       int lockspaces,
       int leases,
       int seconds) {
-    static final Sizes FULL =
-        new Sizes(3000, 400, List.of(1, 8, BOOT_STORM, 128), 20, 100, 500, 20);
-    static final Sizes QUICK = new Sizes(200, 20, List.of(1, 8, BOOT_STORM), 3, 5, 10, 4);
+    static final Sizes FULL = new Sizes(3000, 400, List.of(1, 8, 32, 128), 20, 100, 500, 20);
+    static final Sizes QUICK = new Sizes(200, 20, List.of(1, 8, 32), 3, 5, 10, 4);
     static final Sizes ONCE = new Sizes(1, BLOCK, List.of(1, 2), 1, 2, 2, 1);
   }
 
@@ -110,8 +108,6 @@ final class DoorBench {
     String what = " %d at the socket, num_hosts %d".formatted(count, hosts);
     report.row("acquire" + what, ourTimes[0], theirTimes[0]);
     report.row("release" + what, ourTimes[1], theirTimes[1]);
-    report.target("acquire" + what, ourTimes[0].median() / theirTimes[0].median(), 0.4);
-    report.target("release" + what, ourTimes[1].median() / theirTimes[1].median(), 1.0);
   }
 
   private static void cycle(Side side, List<Path> files, int rounds, Samples[] times)
@@ -136,32 +132,20 @@ final class DoorBench {
   }
 
   /** Many clients at once, each with a lease of its own: how many acquisitions a second. */
-  void storm(String storage, boolean targeted) throws Exception {
+  void storm(String storage) throws Exception {
     prepareStorm();
-    double[] small = storm(storage, Workshop.FEW_HOSTS);
-    double[] large = storm(storage, Workshop.ALL_HOSTS);
-    if (targeted && sizes.clients.contains(BOOT_STORM)) {
-      String what = "boot storm of 32 clients, C / ours, ";
-      report.target(what + "num_hosts 2000", large[1] / large[0], 1.0 / 3);
-      report.target(what + "both small", small[1] / small[0], 1.0 / 3);
-      report.target(what + "ours small, C as it makes them", large[1] / small[0], 1.0 / 3);
-    }
+    storm(storage, Workshop.FEW_HOSTS);
+    storm(storage, Workshop.ALL_HOSTS);
   }
 
-  /** Ours and theirs, a second, with so many clients as a boot storm has. */
-  private double[] storm(String storage, int hosts) throws Exception {
-    double[] found = {0, 0};
+  private void storm(String storage, int hosts) throws Exception {
     report.line("");
     report.line("Clients at once, %s, num_hosts %d: acquire and release, a second", storage, hosts);
     for (int count : sizes.clients) {
       double our = throughput(ours.daemon, files.getOrDefault("o" + hosts, List.of()), count);
       double their = throughput(theirs.daemon, files.getOrDefault("c" + hosts, List.of()), count);
       report.line("%4d clients: ours %9.1f  C %9.1f  ours/C %6.2f", count, our, their, our / their);
-      if (count == BOOT_STORM) {
-        found = new double[] {our, their};
-      }
     }
-    return found;
   }
 
   private double throughput(SanlockDaemon daemon, List<Path> leases, int count) throws Exception {

@@ -41,12 +41,14 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Hosts with two storages: whatever each of them sees or is told, a disk has one lease. */
 @Execution(ExecutionMode.CONCURRENT)
+@Order(1) // it takes long
 class PlacesTest {
   private static final Duration PATIENCE = Duration.ofMinutes(3);
 

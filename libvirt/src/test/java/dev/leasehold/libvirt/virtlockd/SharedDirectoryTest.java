@@ -27,6 +27,7 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -34,6 +35,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Two hosts, and a lease directory that is not mounted, or loses its files, under a guest. */
 @Execution(ExecutionMode.CONCURRENT) // mostly waits
+@Order(1) // it takes long
 class SharedDirectoryTest {
   private static final String DISK = "/srv/web.qcow2";
 
