@@ -375,7 +375,7 @@ public final class RestartDoor implements Door {
 
     private Life life(Member member, HostView host) {
       if (host.state() == HostState.FREE || host.declaredDead()) {
-        return Life.OFF;
+        return host.declaredDead() ? Life.OFF : Life.LEFT;
       }
       if (host.state() == HostState.DEAD) {
         return Life.DEAD;
@@ -398,7 +398,7 @@ public final class RestartDoor implements Door {
                 .lockspaces()
                 .readLockspace(config.lockspacePath(), 0, host.hostId(), Optional.of(LOCKSPACE));
         if (record.generation() == host.generation() && record.timestamp() == 0) {
-          return Life.OFF;
+          return Life.LEFT;
         }
         boolean isDead =
             record.generation() == host.generation()

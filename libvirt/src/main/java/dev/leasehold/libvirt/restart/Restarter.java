@@ -59,7 +59,9 @@ public final class Restarter {
     SILENT,
     /** Its time is over: it has ended its guests, or its watchdog has reset it, if it has one. */
     DEAD,
-    /** Somebody has said that it is off, or it has left after its last guest had ended. */
+    /** It has left after its last guest had ended; after a loss it joins again at once. */
+    LEFT,
+    /** Somebody has said that it is off. */
     OFF,
     /** Its host id has a later generation: of the same host, or of another one. */
     REPLACED;
@@ -394,6 +396,7 @@ public final class Restarter {
     return now - joinedAt < HOME_FIRST.toNanos()
         || (now - guest.since < HOME_FIRST.toNanos()
             && (life == Life.REPLACED
+                || life == Life.LEFT
                 || site.lastAs(record.run().machine())
                     .filter(back -> hosts.life(back) == Life.LIVES)
                     .isPresent()));
@@ -427,6 +430,7 @@ public final class Restarter {
     boolean hasEnded =
         record.run().watchdog()
             || hosts.life(record.run().member()) == Life.OFF
+            || hosts.life(record.run().member()) == Life.LEFT
             || record.isAtHome(machine, hosts.me())
             || record.tried();
     if (!hasEnded) {

@@ -97,6 +97,17 @@ class RestarterTest implements Restarter.Site {
     assertThat(told).containsExactly("web runs");
   }
 
+  /** It alone knows which of its guests were ended by hand while the storage was away. */
+  @Test
+  void aHostThatHasLeftAfterALossHasItsMinuteToo() throws IOException {
+    ran(Records.of("web"));
+    pass(100, Life.LIVES);
+    pass(60, Life.LEFT);
+    assertThat(told).isEmpty();
+    pass(1, Life.LEFT);
+    assertThat(told).containsExactly("web runs");
+  }
+
   @Test
   void underAnotherIdAHostTakesItsOwnBeforeOthersDo() throws IOException {
     ran(Records.of("web"));
