@@ -8,7 +8,6 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.daemon.DaemonProcess;
 import dev.leasehold.daemon.Door;
 import dev.leasehold.daemon.Environment;
@@ -47,10 +46,8 @@ final class DaemonCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "daemon",
-        "serve leases to other programs until stopped",
-        List.of(
+    return CommandSpec.of("daemon", "serve leases to other programs until stopped")
+        .described(
             "Runs in the foreground and serves the virtlockd socket, so that libvirt with"
                 + " lock_manager = \"lockd\" in qemu.conf keeps guests off each other's disks, and"
                 + " the sanlock socket, so that libvirt's sanlock plugin, lvmlockd, VDSM and the"
@@ -63,8 +60,8 @@ final class DaemonCommand implements Command {
                 + " daemon is started, which takes over. \"leasehold sanlock client shutdown -f 1\""
                 + " kills the processes that have leases.",
             "Reads /etc/sanlock/sanlock.conf. SANLOCK_RUN_DIR names another run directory, and"
-                + " SANLOCK_PRIVILEGED=0 leaves user and limits as they are (docs/daemon.md)."),
-        List.of(
+                + " SANLOCK_PRIVILEGED=0 leaves user and limits as they are (docs/daemon.md).")
+        .with(
             Option.value("config", "FILE", "Read this file instead of sanlock.conf."),
             Option.value(
                 "leases", "FILE", "Read this file instead of /etc/leasehold/leasehold.conf."),
@@ -78,22 +75,19 @@ final class DaemonCommand implements Command {
             Option.flag(
                 "no-watchdog",
                 "Do without wdmd. Nothing resets this host then when leases are lost and their"
-                    + " holders cannot be killed.")),
-        List.of(),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example(
-                "leasehold daemon",
-                "Serves /run/libvirt/virtlockd-sock and /run/sanlock/sanlock.sock; needs root."),
-            new CommandSpec.Example(
-                "SANLOCK_RUN_DIR=/tmp/lab SANLOCK_PRIVILEGED=0 leasehold daemon --no-watchdog"
-                    + " --leases lab.conf",
-                "Serves /tmp/lab/sanlock.sock, to try things out. With virtlockd_socket = \"\" in"
-                    + " lab.conf: this host's guests are not its business.")));
+                    + " holders cannot be killed."))
+        .example(
+            "leasehold daemon",
+            "Serves /run/libvirt/virtlockd-sock and /run/sanlock/sanlock.sock; needs root.")
+        .example(
+            "SANLOCK_RUN_DIR=/tmp/lab SANLOCK_PRIVILEGED=0 leasehold daemon --no-watchdog"
+                + " --leases lab.conf",
+            "Serves /tmp/lab/sanlock.sock, to try things out. With virtlockd_socket = \"\" in"
+                + " lab.conf: this host's guests are not its business.");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     int leastUrgent = PRIORITIES.indexOf(arguments.choice("log-level", LEVELS));
     Path sanlock = arguments.value("config").map(Path::of).orElse(SanlockConf.DEFAULT);
     Path ours = arguments.value("leases").map(Path::of).orElse(ConfigFiles.LEASEHOLD);

@@ -80,14 +80,13 @@ public final class Main {
     return Program.exitCode(terminal, () -> dispatch(args, terminal));
   }
 
-  private static int dispatch(List<String> args, Terminal terminal) throws UsageException, Failure {
+  private static int dispatch(List<String> args, Terminal terminal) throws Failure {
     return StatusCommand.isMonitor(args)
         ? StatusCommand.monitored(terminal, () -> carriedOut(args, terminal))
         : carriedOut(args, terminal);
   }
 
-  private static int carriedOut(List<String> args, Terminal terminal)
-      throws UsageException, Failure {
+  private static int carriedOut(List<String> args, Terminal terminal) throws Failure {
     List<CommandSpec> specs = specs();
     if (args.isEmpty()) {
       throw new UsageException(

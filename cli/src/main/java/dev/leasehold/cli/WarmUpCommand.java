@@ -59,14 +59,9 @@ final class WarmUpCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        NAME,
-        "do once what users do",
-        List.of("For the start-up cache."),
-        List.of(),
-        List.of("FILE"),
-        Optional.empty(),
-        List.of());
+    return CommandSpec.of(NAME, "do once what users do")
+        .described("For the start-up cache.")
+        .taking("FILE");
   }
 
   @Override

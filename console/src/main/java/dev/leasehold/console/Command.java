@@ -20,5 +20,5 @@ public interface Command {
    * @throws UsageException if an argument is not one that is accepted
    * @throws Failure if it cannot be done
    */
-  int run(Arguments arguments, Terminal terminal) throws UsageException, Failure;
+  int run(Arguments arguments, Terminal terminal) throws Failure;
 }

@@ -7,7 +7,7 @@ import java.io.Serial;
  * A command cannot do what it was asked to. The message is for people: it names the file, host,
  * guest or option concerned, what is wrong and what to do next.
  */
-public final class Failure extends Exception {
+public class Failure extends Exception {
   @Serial private static final long serialVersionUID = 1L;
 
   private final ExitCode code;
@@ -30,6 +30,11 @@ public final class Failure extends Exception {
   /** The message. */
   public String words() {
     return String.valueOf(getMessage());
+  }
+
+  /** What is wrong, without what to do. */
+  public String firstLine() {
+    return words().lines().findFirst().orElse("");
   }
 
   /** What to exit with. */

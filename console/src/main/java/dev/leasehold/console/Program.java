@@ -4,7 +4,6 @@ package dev.leasehold.console;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.Help;
 import dev.leasehold.console.args.Parser;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.storage.Reason;
 import java.util.List;
 
@@ -16,7 +15,7 @@ public final class Program {
   @FunctionalInterface
   public interface Body {
     /** The exit code. */
-    int run() throws UsageException, Failure;
+    int run() throws Failure;
   }
 
   /** Runs the body and ends the process with its exit code. */
@@ -35,9 +34,7 @@ public final class Program {
   public static int exitCode(Terminal terminal, Body body) {
     try {
       return body.run();
-    } catch (UsageException e) {
-      terminal.say(e.words());
-      return ExitCode.USAGE.number();
+
     } catch (Failure e) {
       terminal.say(e.words());
       debug(e);
@@ -60,8 +57,7 @@ public final class Program {
   }
 
   /** Runs a command with these arguments, or shows its help. */
-  public static int run(Command command, List<String> args, Terminal terminal)
-      throws UsageException, Failure {
+  public static int run(Command command, List<String> args, Terminal terminal) throws Failure {
     Arguments arguments = Parser.parse(command.spec(), args);
     if (arguments.flag("help")) {
       terminal.print(Help.of(command.spec()));

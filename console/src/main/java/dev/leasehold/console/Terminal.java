@@ -2,6 +2,8 @@
 package dev.leasehold.console;
 
 import dev.leasehold.console.args.Help;
+import dev.leasehold.console.json.Json;
+import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.linux.LiveTerminal;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -65,6 +67,11 @@ public final class Terminal {
   public synchronized void print(String text) {
     endProgress();
     out.print(text);
+  }
+
+  /** The answer for programs. */
+  public void print(Json answer) {
+    print(JsonWriter.render(answer) + "\n");
   }
 
   /** The same for people: where their terminal is narrower, lines are broken between words. */

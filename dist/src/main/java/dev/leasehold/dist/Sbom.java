@@ -25,7 +25,7 @@ record Sbom(Release release) {
     }
     // Without a version: a scanner learns that from the package that has it.
     parts.add(
-        new Json.Members()
+        new Json()
             .put("type", "platform")
             .put("name", "openjdk")
             .put("description", "Not in here: the distribution's Java 25, or leasehold-runtime."));
@@ -51,25 +51,23 @@ record Sbom(Release release) {
   }
 
   private String document(Control control, List<Json> parts) {
-    Json licence = new Json.Members().put("expression", control.licence);
+    Json licence = new Json().put("expression", control.licence);
     Json subject =
         component("application", "generic", control.packageName, release.projectVersion())
-            .put("licenses", new Json.Array(List.of(licence)));
+            .put("licenses", List.of(licence));
     return JsonWriter.render(
-        new Json.Members()
+        new Json()
             .put("bomFormat", "CycloneDX")
             .put("specVersion", "1.6")
             .put("version", 1)
             .put(
                 "metadata",
-                new Json.Members()
-                    .put("timestamp", release.time().toString())
-                    .put("component", subject))
-            .put("components", new Json.Array(parts)));
+                new Json().put("timestamp", release.time().toString()).put("component", subject))
+            .put("components", parts));
   }
 
-  private static Json.Members component(String type, String space, String name, String version) {
-    return new Json.Members()
+  private static Json component(String type, String space, String name, String version) {
+    return new Json()
         .put("type", type)
         .put("name", name)
         .put("version", version)

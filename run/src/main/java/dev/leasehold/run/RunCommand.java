@@ -14,24 +14,21 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.lease.Timing;
 import java.util.List;
-import java.util.Optional;
 
 /** {@code leasehold run}. */
 public final class RunCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "run",
-        "hold leases on disks while a command runs",
-        List.of(
+    return CommandSpec.of("run", "hold leases on disks while a command runs")
+        .described(
             "Takes a lease on every disk, runs COMMAND, and gives the leases back when it ends."
                 + " If somebody else holds one of the leases, nothing is started, and the message"
                 + " says who. The exit code is that of COMMAND; docs/cli.md lists the others.",
             "COMMAND must stay in the foreground. Processes that it leaves behind keep the leases"
                 + " held until they end. If the leases are lost because the storage cannot be"
-                + " reached, COMMAND is ended before any other host may take them."),
-        List.of(
+                + " reached, COMMAND is ended before any other host may take them.")
+        .with(
             Option.repeated(
                 "disk",
                 "PATH[:shared|:ro]",
@@ -91,20 +88,18 @@ public final class RunCommand implements Command {
                 "Join the lease directory by itself, also if this host's daemon (Leasehold's or"
                     + " sanlock's) has joined it and could hold the leases. So does a run with"
                     + " --no-watchdog, --io-timeout or a --host-id."),
-            Option.flag("quiet", "Say nothing but errors.")),
-        List.of(),
-        Optional.of("COMMAND [ARG]..."),
-        List.of(
-            new CommandSpec.Example(
-                "leasehold run --disk vm.qcow2 -- qemu-system-x86_64 -drive file=vm.qcow2",
-                "Keeps a second start on this machine off the disk."),
-            new CommandSpec.Example(
-                "leasehold run --lease-dir /mnt/share/leases --disk /mnt/share/db.img"
-                    + " --disk /mnt/share/base.img:ro -- ./start-db",
-                "The same across all hosts that have /mnt/share mounted."),
-            new CommandSpec.Example(
-                "leasehold run --wait 5m --disk /dev/vg0/data -- mkfs.ext4 /dev/vg0/data",
-                "Waits up to five minutes until nobody else uses the volume.")));
+            Option.flag("quiet", "Say nothing but errors."))
+        .followedBy("COMMAND [ARG]...")
+        .example(
+            "leasehold run --disk vm.qcow2 -- qemu-system-x86_64 -drive file=vm.qcow2",
+            "Keeps a second start on this machine off the disk.")
+        .example(
+            "leasehold run --lease-dir /mnt/share/leases --disk /mnt/share/db.img"
+                + " --disk /mnt/share/base.img:ro -- ./start-db",
+            "The same across all hosts that have /mnt/share mounted.")
+        .example(
+            "leasehold run --wait 5m --disk /dev/vg0/data -- mkfs.ext4 /dev/vg0/data",
+            "Waits up to five minutes until nobody else uses the volume.");
   }
 
   @Override

@@ -13,7 +13,6 @@ import dev.leasehold.simulator.cluster.Fault;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -32,17 +31,15 @@ public final class SimulateCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "simulate",
-        "run the lease code in simulated clusters with every fault",
-        List.of(
+    return CommandSpec.of("simulate", "run the lease code in simulated clusters with every fault")
+        .described(
             "Runs the very code that holds leases in clusters of simulated machines, disks, clocks"
                 + " and guests, thousands of times faster than time, and checks at every step that"
                 + " no two guests hold one disk. One seed decides everything: the same seed gives"
                 + " the same run on every machine. Touches no file and no process.",
             "The verdict is one line. After a violation, the smallest failing run that was found is"
-                + " told host by host, and the exit code is 70 (docs/testing.md)."),
-        List.of(
+                + " told host by host, and the exit code is 70 (docs/testing.md).")
+        .with(
             Option.value("seed", "N", "The first seed; a fresh one if not given. It is printed."),
             Option.value("seeds", "N", "How many seeds, one after the other; 1 if not given."),
             Option.flag("forever", "Go on until there is a violation."),
@@ -54,16 +51,12 @@ public final class SimulateCommand implements Command {
                 "Faults that a seed may pick, separated by commas; with a minus sign before each,"
                     + " all but these; all, or none. There are: "
                     + names()
-                    + ".")),
-        List.of(),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example(
-                "leasehold simulate --seeds 1000",
-                "Runs a thousand clusters from a fresh seed on."),
-            new CommandSpec.Example(
-                "leasehold simulate --seed 7 --faults late-io,crash",
-                "Runs one cluster with late writes and crashes.")));
+                    + "."))
+        .example(
+            "leasehold simulate --seeds 1000", "Runs a thousand clusters from a fresh seed on.")
+        .example(
+            "leasehold simulate --seed 7 --faults late-io,crash",
+            "Runs one cluster with late writes and crashes.");
   }
 
   @Override

@@ -11,27 +11,20 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
-import java.util.Optional;
 
 /** {@code leasehold demo}. */
 public final class DemoCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "demo",
-        "show in half a minute what leases do",
-        List.of(
+    return CommandSpec.of("demo", "show in half a minute what leases do")
+        .described(
             "Plays two hosts that share a disk, on a temporary directory of this machine: a guest"
                 + " starts on one, is refused on the other, is handed over, and is taken over after"
                 + " a power cut. The hosts are real engines in processes of their own, the leases"
                 + " are real leases. Needs nothing, changes nothing, ends by itself and leaves"
-                + " nothing behind."),
-        List.of(),
-        List.of(),
-        Optional.empty(),
-        List.of(new CommandSpec.Example("leasehold demo", "Half a minute.")));
+                + " nothing behind.")
+        .example("leasehold demo", "Half a minute.");
   }
 
   @Override

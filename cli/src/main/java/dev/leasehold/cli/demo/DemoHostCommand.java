@@ -83,14 +83,9 @@ public final class DemoHostCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        NAME,
-        "be a host of the demonstration",
-        List.of("For \"leasehold demo\"."),
-        List.of(),
-        List.of("DIR", "NAME", "ID"),
-        Optional.empty(),
-        List.of());
+    return CommandSpec.of(NAME, "be a host of the demonstration")
+        .described("For \"leasehold demo\".")
+        .taking("DIR", "NAME", "ID");
   }
 
   @Override

@@ -30,10 +30,10 @@ record AreaDump(AreaReader reader, long offset) {
   private static final int SMALLEST = 512;
   private static final int SECTOR_4K = 4096;
 
-  Json.Members make() throws Failure {
+  Json make() throws Failure {
     MemorySegment head = head();
     LeaderRecord leader = LeaderRecord.decode(head, 0);
-    Json.Members dump = new Json.Members().put("file", reader.name()).put("offset", offset);
+    Json dump = new Json().put("file", reader.name()).put("offset", offset);
     try {
       switch (leader.magic()) {
         case LeaderRecord.DELTA_MAGIC -> {
@@ -110,9 +110,8 @@ record AreaDump(AreaReader reader, long offset) {
   }
 
   /** The fields that mean the same in every leader record (section 4). */
-  private static Json.Members leader(
-      Json.Members into, LeaderRecord leader, Optional<String> fault) {
-    return into.putText("fault", fault)
+  private static Json leader(Json into, LeaderRecord leader, Optional<String> fault) {
+    return into.put("fault", fault)
         .put("magic", hex(leader.magic()))
         .put("version", hex(leader.version()))
         .put("flags", hex(leader.flags()))
@@ -122,7 +121,7 @@ record AreaDump(AreaReader reader, long offset) {
         .putUnsigned("owner_id", leader.ownerId());
   }
 
-  private static Json.Members checksum(Json.Members record, LeaderRecord leader) {
+  private static Json checksum(Json record, LeaderRecord leader) {
     return record
         .put("checksum", hex(leader.checksum()))
         .put("checksum_ok", leader.checksum() == leader.computeChecksum());
@@ -130,7 +129,7 @@ record AreaDump(AreaReader reader, long offset) {
 
   // ---- a lockspace: the host leases that are or were in use (section 5) ----
 
-  private static void lockspace(Json.Members dump, MemorySegment area, Geometry geometry) {
+  private static void lockspace(Json dump, MemorySegment area, Geometry geometry) {
     Name space = LeaderRecord.decode(area, 0).spaceName();
     List<Json> hosts = new ArrayList<>();
     for (long id = 1; id <= geometry.maxHosts(); id++) {
@@ -148,13 +147,13 @@ record AreaDump(AreaReader reader, long offset) {
         .put("sector_size", geometry.sectorSize())
         .put("align_size", geometry.alignSize())
         .put("max_hosts", geometry.maxHosts())
-        .put("hosts", new Json.Array(hosts));
+        .put("hosts", hosts);
   }
 
   private static Json host(long id, DeltaSector sector, Optional<String> fault) {
     LeaderRecord record = sector.leader();
-    Json.Members host =
-        leader(new Json.Members().put("host_id", id), record, fault)
+    Json host =
+        leader(new Json().put("host_id", id), record, fault)
             .putUnsigned("generation", record.ownerGeneration())
             .put("lockspace", record.spaceName().toString())
             .put("host_name", record.resourceName().toString())
@@ -165,21 +164,20 @@ record AreaDump(AreaReader reader, long offset) {
     if (!record.event().isNone()) {
       host.put(
           "event",
-          new Json.Members()
+          new Json()
               .putUnsigned("generation", record.event().generation())
               .putUnsigned("event", record.event().event())
               .putUnsigned("data", record.event().data()));
     }
     if (!sector.bitmap().isEmpty()) {
-      List<Long> ids = sector.bitmap().hostIds().boxed().toList();
-      host.put("tells_hosts", Json.array(ids, Json.Whole::new));
+      host.put("tells_hosts", sector.bitmap().hostIds().boxed().toList());
     }
     return host;
   }
 
   // ---- a resource's lease (section 6, docs/holder-note.md) ----
 
-  private static void lease(Json.Members dump, MemorySegment area, Geometry geometry) {
+  private static void lease(Json dump, MemorySegment area, Geometry geometry) {
     LeaderRecord leader = LeaderRecord.decode(area, 0);
     List<Json> hosts = new ArrayList<>();
     for (long id = 1; id <= geometry.maxHosts(); id++) {
@@ -191,7 +189,7 @@ record AreaDump(AreaReader reader, long offset) {
     List<Json> notes = new ArrayList<>();
     for (int slot = 0; slot < geometry.noteSlots(); slot++) {
       long at = geometry.noteOffset() + (long) slot * geometry.sectorSize();
-      Json.Members described = new Json.Members().put("slot", slot);
+      Json described = new Json().put("slot", slot);
       HolderNote.decode(area, at)
           .ifPresent(
               note ->
@@ -207,9 +205,9 @@ record AreaDump(AreaReader reader, long offset) {
         .put("align_size", geometry.alignSize())
         .put("leader", leader(leader))
         .put("request", request(RequestRecord.decode(area, geometry.requestOffset())))
-        .put("hosts", new Json.Array(hosts))
-        .put("notes", new Json.Array(notes))
-        .putText("lvb", lvb(area, geometry));
+        .put("hosts", hosts)
+        .put("notes", notes)
+        .put("lvb", lvb(area, geometry));
   }
 
   private static Json leader(LeaderRecord leader) {
@@ -218,7 +216,7 @@ record AreaDump(AreaReader reader, long offset) {
             ? Optional.empty()
             : fault(() -> leader.verifyPaxos(Name.EMPTY, Name.EMPTY, 0));
     return checksum(
-        leader(new Json.Members(), leader, fault)
+        leader(new Json(), leader, fault)
             .putUnsigned("owner_generation", leader.ownerGeneration())
             .putUnsigned("lver", leader.lver())
             .put("lockspace", leader.spaceName().toString())
@@ -233,8 +231,8 @@ record AreaDump(AreaReader reader, long offset) {
   }
 
   private static Json request(RequestRecord request) {
-    return new Json.Members()
-        .putText("fault", fault(request::verify))
+    return new Json()
+        .put("fault", fault(request::verify))
         .put("magic", hex(request.magic()))
         .put("version", hex(request.version()))
         .putUnsigned("lver", request.lver())
@@ -243,7 +241,7 @@ record AreaDump(AreaReader reader, long offset) {
 
   private static Json host(long id, HostSector sector) {
     Dblock dblock = sector.dblock();
-    return new Json.Members()
+    return new Json()
         .put("host_id", id)
         .putUnsigned("mbal", dblock.mbal())
         .putUnsigned("bal", dblock.bal())
@@ -260,7 +258,7 @@ record AreaDump(AreaReader reader, long offset) {
         .putUnsigned("shared_generation", sector.mode().generation());
   }
 
-  private static Json note(Json.Members into, HolderNote note) {
+  private static Json note(Json into, HolderNote note) {
     return into.put("shared", note.shared())
         .put("host_id", note.hostId())
         .putUnsigned("generation", note.generation())
@@ -270,7 +268,7 @@ record AreaDump(AreaReader reader, long offset) {
         .putUnsigned("pid_start", note.pidStart())
         .put("guest", note.guest())
         .put("holder", note.holderName())
-        .putText("guest_uuid", note.guestUuid().map(Object::toString))
+        .put("guest_uuid", note.guestUuid().map(Object::toString))
         .put("host_name", note.hostName())
         .put("disk", note.diskPath());
   }
@@ -297,10 +295,10 @@ record AreaDump(AreaReader reader, long offset) {
 
   // ---- a resource index (section 7) ----
 
-  private static void index(Json.Members dump, MemorySegment area, long offset) {
+  private static void index(Json dump, MemorySegment area, long offset) {
     RindexHeader header = RindexHeader.decode(area, 0);
     dump.put("kind", "resource index")
-        .putText("fault", fault(() -> header.verify(header.lockspaceName(), offset)))
+        .put("fault", fault(() -> header.verify(header.lockspaceName(), offset)))
         .put("lockspace", header.lockspaceName().toString())
         .put("magic", hex(header.magic()))
         .put("version", hex(header.version()))
@@ -315,14 +313,14 @@ record AreaDump(AreaReader reader, long offset) {
         RindexEntry entry = index.entry(i);
         if (!entry.isFree()) {
           entries.add(
-              new Json.Members()
+              new Json()
                   .put("entry", i)
                   .put("resource", entry.name().toString())
                   .putUnsigned("offset", entry.resOffset())
                   .put("flags", hex(entry.flags())));
         }
       }
-      dump.putUnsigned("lease_offset", index.leaseOffset()).put("entries", new Json.Array(entries));
+      dump.putUnsigned("lease_offset", index.leaseOffset()).put("entries", entries);
     } catch (LeaseException e) {
       dump.put("entries_fault", e.code() + ": " + e.detail());
     }

@@ -16,8 +16,6 @@ import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.console.json.TextWriter;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
-import java.util.Optional;
 
 /** {@code leasehold dump FILE}. */
 public final class DumpCommand implements Command {
@@ -25,29 +23,25 @@ public final class DumpCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "dump",
-        "show every record of a lease file or lockspace",
-        List.of(
+    return CommandSpec.of("dump", "show every record of a lease file or lockspace")
+        .described(
             "Shows the records of the lockspace, lease or resource index in FILE (a file or a block"
                 + " device) as they are on disk, with what is wrong with those that fail a check."
-                + " Records that were never used are left out. Nothing is written."),
-        List.of(
+                + " Records that were never used are left out. Nothing is written.")
+        .with(
             Option.value("offset", "BYTES", "Where in FILE the area starts; 0 if not given."),
-            Option.flag("json", "Write JSON (its shape is in docs/cli.md).")),
-        List.of("FILE"),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example(
-                "leasehold dump /srv/leases/__LIBVIRT__DISKS__",
-                "Shows which host ids were used, by whom, and when each was last renewed."),
-            new CommandSpec.Example(
-                "leasehold dump --json --offset 1048576 /dev/vg0/leases",
-                "Shows the second 1 MiB area of a logical volume for a program to read.")));
+            Option.flag("json", "Write JSON (its shape is in docs/cli.md)."))
+        .taking("FILE")
+        .example(
+            "leasehold dump /srv/leases/__LIBVIRT__DISKS__",
+            "Shows which host ids were used, by whom, and when each was last renewed.")
+        .example(
+            "leasehold dump --json --offset 1048576 /dev/vg0/leases",
+            "Shows the second 1 MiB area of a logical volume for a program to read.");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     String file = arguments.operands().getFirst();
     long offset = arguments.number("offset", 0, Long.MAX_VALUE / 2, "bytes").orElse(0);
     if (offset % 512 != 0) {
@@ -56,7 +50,7 @@ public final class DumpCommand implements Command {
     }
     Path path = Path.of(file).toAbsolutePath();
     try (AreaReader reader = AreaReader.open(HostPorts.storage(), path.toString(), TIMEOUT)) {
-      Json.Members dump = new AreaDump(reader, offset).make();
+      Json dump = new AreaDump(reader, offset).make();
       terminal.print(
           arguments.flag("json") ? JsonWriter.render(dump) + "\n" : TextWriter.render(dump));
     }

@@ -20,7 +20,6 @@ import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
 import dev.leasehold.console.json.Json;
-import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.libvirt.check.Doctor;
 import dev.leasehold.libvirt.check.Finding;
@@ -54,29 +53,24 @@ public final class CheckCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "check",
-        "say what is wrong with the set-up of this host",
-        List.of(
+    return CommandSpec.of("check", "say what is wrong with the set-up of this host")
+        .described(
             "Looks at the configuration, the lease directory, the lockspace and this host's place"
                 + " in it, the watchdog, and whether libvirt asks and a daemon answers. Says in"
                 + " words what is wrong and what to do. Run it as root on every host.",
             "Changes nothing; makes and removes one small file in the lease directory.",
             "The exit code is 0 if two hosts cannot come to write to one disk as far as this can"
-                + " see, else 78. Warnings do not count."),
-        List.of(
+                + " see, else 78. Warnings do not count.")
+        .with(
             Configuration.LEASE_DIR,
             Configuration.CONFIG,
             ACCEPT,
             Option.flag("quiet", "Only what is wrong."),
-            Option.flag("json", "Write JSON (its shape is in docs/cli.md).")),
-        List.of(),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example("leasehold check", "Looks at this host."),
-            new CommandSpec.Example(
-                "leasehold check --quiet --accept watchdog",
-                "Says what is wrong, on hosts that are meant to have no watchdog.")));
+            Option.flag("json", "Write JSON (its shape is in docs/cli.md)."))
+        .example("leasehold check", "Looks at this host.")
+        .example(
+            "leasehold check --quiet --accept watchdog",
+            "Says what is wrong, on hosts that are meant to have no watchdog.");
   }
 
   private static String topics() {
@@ -88,7 +82,7 @@ public final class CheckCommand implements Command {
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     Set<Topic> accepted = accepted(arguments);
     ConfigFiles files = Configuration.read(arguments);
     terminal.progress("looking at this host");
@@ -115,7 +109,7 @@ public final class CheckCommand implements Command {
             .toList();
     terminal.endProgress();
     if (arguments.flag("json")) {
-      terminal.print(JsonWriter.render(json(findings)) + "\n");
+      terminal.print(json(findings));
     } else {
       tell(findings, arguments.flag("quiet"), terminal);
     }
@@ -221,20 +215,17 @@ public final class CheckCommand implements Command {
   }
 
   private static Json json(List<Finding> findings) {
-    return new Json.Members()
+    return new Json()
         .put("safe", count(findings, Level.UNSAFE) == 0)
         .put("warnings", count(findings, Level.WARNING))
         .put(
             "findings",
-            Json.array(
-                findings,
-                finding ->
-                    new Json.Members()
-                        .put("level", text(finding.level()))
-                        .put("topic", text(finding.topic()))
-                        .put("words", finding.words())
-                        .putText(
-                            "remedy",
-                            Optional.of(finding.remedy()).filter(text -> !text.isEmpty()))));
+            findings,
+            finding ->
+                new Json()
+                    .put("level", text(finding.level()))
+                    .put("topic", text(finding.topic()))
+                    .put("words", finding.words())
+                    .put("remedy", Optional.of(finding.remedy()).filter(text -> !text.isEmpty())));
   }
 }

@@ -15,7 +15,6 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.json.Json;
-import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.libvirt.cleanup.CleanupOptions;
 import dev.leasehold.libvirt.cleanup.CleanupReport;
 import dev.leasehold.libvirt.cleanup.Item;
@@ -34,10 +33,8 @@ public final class CleanupCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "cleanup",
-        "give back the space of leases that no guest uses",
-        List.of(
+    return CommandSpec.of("cleanup", "give back the space of leases that no guest uses")
+        .described(
             "Removes the files of leases that no guest on any host holds. Each is taken"
                 + " exclusively, marked as cleared on the disk, and removed; a guest that is being"
                 + " started at that moment, on whatever host, gets the lease or a new one. Nothing"
@@ -45,8 +42,8 @@ public final class CleanupCommand implements Command {
             "Works through this host's daemon if that has joined the lease directory, else by"
                 + " itself, after joining for two io timeouts. Also removes what is left of files"
                 + " whose making was interrupted more than an hour ago.",
-            "The exit code is 0 if nothing went wrong; leases in use are nothing wrong."),
-        List.of(
+            "The exit code is 0 if nothing went wrong; leases in use are nothing wrong.")
+        .with(
             Configuration.LEASE_DIR,
             Configuration.CONFIG,
             Option.value(
@@ -67,19 +64,14 @@ public final class CleanupCommand implements Command {
                 "For joining, in place of io_timeout of the configuration; 1 to 255."),
             Option.flag("verbose", "One line for each lease."),
             Option.flag("quiet", "Only what failed."),
-            Option.flag("json", "Write JSON (its shape is in docs/cli.md).")),
-        List.of(),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example(
-                "leasehold cleanup --dry-run --verbose", "Says what would be removed."),
-            new CommandSpec.Example(
-                "leasehold cleanup --older-than 7d",
-                "Removes leases that were not used for a week.")));
+            Option.flag("json", "Write JSON (its shape is in docs/cli.md)."))
+        .example("leasehold cleanup --dry-run --verbose", "Says what would be removed.")
+        .example(
+            "leasehold cleanup --older-than 7d", "Removes leases that were not used for a week.");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     Duration age = Duration.ofSeconds(arguments.seconds("older-than", 0, OLDEST).orElse(USUAL_AGE));
     int given = (int) arguments.seconds("io-timeout", 1, 255).orElse(0);
     if (arguments.flag("quiet") && arguments.flag("verbose")) {
@@ -94,7 +86,7 @@ public final class CleanupCommand implements Command {
                 Configuration.directory(arguments, files), LeaseDirectory.Origin.NAMED));
     List<LeaseDirectory> places = new ArrayList<>(List.of(first));
     places.addAll(LeaseDirectories.further(first, true));
-    List<Json.Members> all = new ArrayList<>();
+    List<Json> all = new ArrayList<>();
     boolean failed = false;
     for (LeaseDirectory place : places) {
       CleanupOptions options =
@@ -126,11 +118,11 @@ public final class CleanupCommand implements Command {
       }
     }
     if (arguments.flag("json")) {
-      Json.Members answer = all.removeFirst();
+      Json answer = all.removeFirst();
       if (places.size() > 1) {
-        answer.put("further_places", Json.array(all, one -> one));
+        answer.put("further_places", all);
       }
-      terminal.print(JsonWriter.render(answer) + "\n");
+      terminal.print(answer);
     }
     return (failed ? ExitCode.IO_ERROR : ExitCode.OK).number();
   }
@@ -190,31 +182,27 @@ public final class CleanupCommand implements Command {
     }
   }
 
-  private static Json.Members json(CleanupOptions options, CleanupReport report) {
-    Json.Members counts = new Json.Members();
+  private static Json json(CleanupOptions options, CleanupReport report) {
+    Json counts = new Json();
     for (Outcome outcome : Outcome.values()) {
-      counts.put(lower(outcome), report.count(outcome));
+      counts.put(outcome.name().toLowerCase(Locale.ROOT), report.count(outcome));
     }
-    return new Json.Members()
+    return new Json()
         .put("lease_dir", options.directory())
         .put("dry_run", options.dryRun())
         .put("counts", counts)
         .put("removed_without_disk", report.removedWithoutDisk())
         .put("bytes_freed", report.bytesFreed())
-        .put("files", Json.array(report.items(), CleanupCommand::json));
+        .put("files", report.items(), CleanupCommand::json);
   }
 
   private static Json json(Item item) {
-    return new Json.Members()
+    return new Json()
         .put("name", item.name())
-        .put("outcome", lower(item.outcome()))
-        .putText("disk", item.disk())
-        .put("disk_state", lower(item.diskState()))
+        .put("outcome", item.outcome())
+        .put("disk", item.disk())
+        .put("disk_state", item.diskState())
         .put("bytes", item.bytes())
-        .putText("words", Optional.of(item.words()).filter(words -> !words.isEmpty()));
-  }
-
-  private static String lower(Enum<?> value) {
-    return value.name().toLowerCase(Locale.ROOT);
+        .put("words", Optional.of(item.words()).filter(words -> !words.isEmpty()));
   }
 }

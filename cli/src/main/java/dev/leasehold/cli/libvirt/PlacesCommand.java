@@ -32,10 +32,10 @@ import java.util.Set;
 public final class PlacesCommand implements Command {
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "places",
-        "show where the cluster has its leases; add a place on another storage, or remove one",
-        List.of(
+    return CommandSpec.of(
+            "places",
+            "show where the cluster has its leases; add a place on another storage, or remove one")
+        .described(
             "With a place on each storage, one that fails stops only the guests that have disks"
                 + " there. The lease of a disk lies in the place on its own file system, else in"
                 + " the first, which is disk_lease_dir. Run it as root on one host; all others"
@@ -47,25 +47,23 @@ public final class PlacesCommand implements Command {
             "In its place a logical volume serves the disks in its volume group. It is formatted"
                 + " if it is all zero; one that holds anything else is refused.",
             "remove: no guest may have a lease there. Its disks get new leases at their next"
-                + " start."),
-        List.of(
+                + " start.")
+        .with(
             Configuration.CONFIG,
             CheckCommand.ACCEPT,
             Option.flag(
                 "gone",
                 "With remove: its storage is gone for good, and you have made sure that no guest"
-                    + " with a lease there runs on any host.")),
-        List.of("[add|remove]", "[DIRECTORY]"),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example("leasehold places", "Shows the places, the first one first."),
-            new CommandSpec.Example(
-                "leasehold places add /mnt/fast/leases",
-                "Disks on that storage have their leases there from now on.")));
+                    + " with a lease there runs on any host."))
+        .taking("[add|remove]", "[DIRECTORY]")
+        .example("leasehold places", "Shows the places, the first one first.")
+        .example(
+            "leasehold places add /mnt/fast/leases",
+            "Disks on that storage have their leases there from now on.");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     List<String> operands = arguments.operands();
     String action = operands.isEmpty() ? "" : operands.getFirst();
     if (!operands.isEmpty()

@@ -96,10 +96,9 @@ public final class SetupCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "setup",
-        "set this host up, so that libvirt's guests have their disks for themselves",
-        List.of(
+    return CommandSpec.of(
+            "setup", "set this host up, so that libvirt's guests have their disks for themselves")
+        .described(
             "Run it as root on every host, with the directory that all of them share. It says what"
                 + " it will change, asks once, and does it: where the leases are, whom libvirt"
                 + " asks for them, who answers, and the start at boot. Guests run on.",
@@ -108,23 +107,21 @@ public final class SetupCommand implements Command {
             "What is right already stays, so a second time changes nothing. --remove puts back"
                 + " what was there before.",
             "The exit code is that of \"leasehold status\" at the end: 0 if guests are protected."
-                + " With --dry-run it is 0 if nothing is to be changed, else 1."),
-        List.of(
+                + " With --dry-run it is 0 if nothing is to be changed, else 1.")
+        .with(
             Option.flag("yes", "Do not ask."),
             Option.flag("dry-run", "Only say what would be changed."),
             Option.flag("remove", "Put back what was there before, without a directory."),
-            CheckCommand.ACCEPT),
-        List.of("[DIRECTORY]"),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example("leasehold setup /mnt/share/leases", "Sets this host up."),
-            new CommandSpec.Example(
-                "leasehold setup --yes --accept shared /srv/leases",
-                "Sets up a host that shares its disks with no other one.")));
+            CheckCommand.ACCEPT)
+        .taking("[DIRECTORY]")
+        .example("leasehold setup /mnt/share/leases", "Sets this host up.")
+        .example(
+            "leasehold setup --yes --accept shared /srv/leases",
+            "Sets up a host that shares its disks with no other one.");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     boolean remove = arguments.flag("remove");
     if (remove == !arguments.operands().isEmpty()) {
       throw new UsageException(

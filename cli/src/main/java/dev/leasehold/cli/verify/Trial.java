@@ -162,7 +162,7 @@ record Trial(
   }
 
   Json json() {
-    return new Json.Members()
+    return new Json()
         .put("directory", directory.toString())
         .put("safe", isSafe())
         .put("hosts", hosts)
@@ -174,18 +174,17 @@ record Trial(
         .put("read_latency", latency(results.reads))
         .put(
             "checks",
-            Json.array(
-                results.all(),
-                result ->
-                    new Json.Members()
-                        .put("name", result.check().id())
-                        .put("outcome", result.outcome().id())
-                        .put("what", result.check().words())
-                        .put("detail", result.detail())));
+            results.all(),
+            result ->
+                new Json()
+                    .put("name", result.check().id())
+                    .put("outcome", result.outcome().id())
+                    .put("what", result.check().words())
+                    .put("detail", result.detail()));
   }
 
   private static Json latency(Latencies latencies) {
-    return new Json.Members()
+    return new Json()
         .put("count", latencies.count())
         .put("p50_us", latencies.quantileNanos(0.5) / 1000)
         .put("p99_us", latencies.quantileNanos(0.99) / 1000)

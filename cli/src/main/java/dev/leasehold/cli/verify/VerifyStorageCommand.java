@@ -9,21 +9,16 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.json.JsonWriter;
 import java.nio.file.Path;
-import java.util.List;
-import java.util.Optional;
 
 /** {@code leasehold verify-storage DIR}. */
 public final class VerifyStorageCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "verify-storage",
-        "find out whether leases will be safe on this storage",
-        List.of(
+    return CommandSpec.of("verify-storage", "find out whether leases will be safe on this storage")
+        .described(
             "Tries what the lease algorithms rely on, in a directory of its own below DIR, which it"
                 + " removes again: direct I/O, exclusive creation, links and renames, one host's"
                 + " write seen by the next read of another, whole sectors, clocks. Then it contends"
@@ -32,8 +27,8 @@ public final class VerifyStorageCommand implements Command {
             "Start it on several hosts at the same time, each with --hosts and their number: only"
                 + " so is seen what one host sees of another. One host alone plays two."
                 + " The exit code is 0 if nothing spoke against the storage, 80 if leases are not"
-                + " safe on it."),
-        List.of(
+                + " safe on it.")
+        .with(
             Option.value("hosts", "N", "How many hosts take part, 1 to 63; 1 if not given."),
             Option.value("seconds", "N", "How long to contend, 1 to 86400; 20 if not given."),
             Option.value(
@@ -41,19 +36,16 @@ public final class VerifyStorageCommand implements Command {
                 "SECONDS",
                 "The io timeout of the trial, 1 to 255; 2 if not given. The one to use for real is"
                     + " recommended at the end."),
-            Option.flag("json", "Write JSON (its shape is in docs/cli.md).")),
-        List.of("DIR"),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example(
-                "leasehold verify-storage /mnt/share", "What one host can find out alone."),
-            new CommandSpec.Example(
-                "leasehold verify-storage --hosts 2 --seconds 300 /mnt/share",
-                "On two hosts at the same time, for five minutes.")));
+            Option.flag("json", "Write JSON (its shape is in docs/cli.md)."))
+        .taking("DIR")
+        .example("leasehold verify-storage /mnt/share", "What one host can find out alone.")
+        .example(
+            "leasehold verify-storage --hosts 2 --seconds 300 /mnt/share",
+            "On two hosts at the same time, for five minutes.");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     int hosts = (int) arguments.number("hosts", 1, MeetingDirectory.PLACES - 1, "hosts").orElse(1);
     int seconds = (int) arguments.seconds("seconds", 1, 86_400).orElse(20);
     int ioTimeout = (int) arguments.seconds("io-timeout", 1, 255).orElse(2);

@@ -43,29 +43,25 @@ public final class EventsCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "events",
-        "show what has happened to this host's leases",
-        List.of(
+    return CommandSpec.of("events", "show what has happened to this host's leases")
+        .described(
             "Shows what the daemon of this host has noted, the last event at the end: leases at"
                 + " risk or lost, guests that were stopped, hosts that died. It needs no daemon"
                 + " that runs, and what was before a restart of the host is there, too."
-                + " docs/runbook.md says what to do about each."),
-        List.of(
+                + " docs/runbook.md says what to do about each.")
+        .with(
             Option.value(
                 SINCE,
                 "TIME",
                 "Only from then on: a time of day such as 02:50, a date, both (\"2026-12-20"
                     + " 02:50\"), or how long ago: 30m, 2h, 7d."),
             Option.flag("follow", "Go on, and show each event when it happens."),
-            Option.flag("json", "Write JSON, one line for each event (docs/cli.md).")),
-        List.of(),
-        Optional.empty(),
-        List.of(new CommandSpec.Example("leasehold events --since 8h", "What happened tonight?")));
+            Option.flag("json", "Write JSON, one line for each event (docs/cli.md)."))
+        .example("leasehold events --since 8h", "What happened tonight?");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     Optional<Instant> since =
         arguments.value(SINCE).isPresent() ? Optional.of(since(arguments)) : Optional.empty();
     Path path = place();

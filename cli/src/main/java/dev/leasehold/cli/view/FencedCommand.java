@@ -47,10 +47,10 @@ public final class FencedCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "fenced",
-        "say that a host is switched off, so that its guests can start elsewhere at once",
-        List.of(
+    return CommandSpec.of(
+            "fenced",
+            "say that a host is switched off, so that its guests can start elsewhere at once")
+        .described(
             "Sets the leases of HOST free, which is a host's name or host id as \"leasehold hosts\""
                 + " shows it. Without this command other hosts wait for them until the watchdog of"
                 + " HOST must have reset it: 140 s with the usual io timeout. With it they wait for"
@@ -58,20 +58,18 @@ public final class FencedCommand implements Command {
             "Switch the power of HOST off before, and make sure that it is off. A host that has"
                 + " only lost its network or its storage may still write: then its guests and those"
                 + " that are started elsewhere damage the same disks. A host that renews its lease"
-                + " is left alone."),
-        List.of(
+                + " is left alone.")
+        .with(
             LeaseDirectories.LOOK_OPTION,
-            Option.flag("yes", "The host is off: do not ask. For scripts.")),
-        List.of("HOST"),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example(
-                "leasehold fenced kvm2",
-                "Shows what kvm2 holds, asks whether it is off, and sets its leases free.")));
+            Option.flag("yes", "The host is off: do not ask. For scripts."))
+        .taking("HOST")
+        .example(
+            "leasehold fenced kvm2",
+            "Shows what kvm2 holds, asks whether it is off, and sets its leases free.");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     String wanted = arguments.operands().getFirst();
     LeaseDirectory directory = LeaseDirectories.withHosts(arguments, DaemonInquiry::uses);
     try (View first = View.open(LocalHost.ask(directory), terminal)) {
@@ -91,7 +89,7 @@ public final class FencedCommand implements Command {
   }
 
   private static void fence(List<View> views, String wanted, boolean yes, Terminal terminal)
-      throws UsageException, Failure {
+      throws Failure {
     // It may have left the first place, or be marked there. A host id is one of the first place.
     View view =
         views.stream()
@@ -230,7 +228,7 @@ public final class FencedCommand implements Command {
         + (leases.isEmpty() ? Printable.line(name) + " holds no lease\n" : "\n" + leases + "\n");
   }
 
-  private static void confirm(Terminal terminal, String name) throws UsageException, Failure {
+  private static void confirm(Terminal terminal, String name) throws Failure {
     String question =
         ("If %s still runs, its guests and those that start elsewhere damage the same disks.%n"
                 + "Is its power off? Type its name to confirm: ")

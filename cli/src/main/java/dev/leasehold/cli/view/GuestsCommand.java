@@ -14,7 +14,6 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.json.Json;
-import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.libvirt.conf.ConfException;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
@@ -42,15 +41,14 @@ public final class GuestsCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "guests",
-        "show where guests live; pause their restarts; lease their network disks",
-        List.of(
+    return CommandSpec.of(
+            "guests", "show where guests live; pause their restarts; lease their network disks")
+        .described(
             "With restart_guests in leasehold.conf, the definition of each guest is kept beside"
                 + " the leases, and the guests of a dead host are started on the others. This shows"
                 + " the host that each one ran on last; whether it runs now says \"leasehold who\"."
-                + " GUEST is a name or a UUID. Needs root."),
-        List.of(
+                + " GUEST is a name or a UUID. Needs root.")
+        .with(
             Option.value(
                 "pause",
                 "TIME",
@@ -65,23 +63,20 @@ public final class GuestsCommand implements Command {
                 "lease",
                 "Print a <lease> element for GUEST, which protects its network disks (RBD, iSCSI,"
                     + " NBD): libvirt asks for no leases of those. Needs no restart_guests."),
-            ViewOptions.JSON),
-        List.of("[GUEST]"),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example("leasehold guests", "Shows where each guest lives."),
-            new CommandSpec.Example(
-                "leasehold guests --pause 2h", "Before work on this host: no restarts for now."),
-            new CommandSpec.Example(
-                "leasehold guests web1 --xml | virsh define /dev/stdin",
-                "Gives this host the newest definition of web1."),
-            new CommandSpec.Example(
-                "leasehold guests web1 --lease | virsh attach-device web1 /dev/stdin --persistent",
-                "Gives web1 a lease for its network disks, also while it runs.")));
+            ViewOptions.JSON)
+        .taking("[GUEST]")
+        .example("leasehold guests", "Shows where each guest lives.")
+        .example("leasehold guests --pause 2h", "Before work on this host: no restarts for now.")
+        .example(
+            "leasehold guests web1 --xml | virsh define /dev/stdin",
+            "Gives this host the newest definition of web1.")
+        .example(
+            "leasehold guests web1 --lease | virsh attach-device web1 /dev/stdin --persistent",
+            "Gives web1 a lease for its network disks, also while it runs.");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     List<String> asked =
         List.of("pause", "forget", "xml", "lease", "json").stream()
             .filter(arguments::flag)
@@ -111,8 +106,7 @@ public final class GuestsCommand implements Command {
   }
 
   /** Our daemon goes by the key; the path is for libvirt's sanlock plugin. */
-  private static String lease(Optional<String> name, LeaseholdConfig config)
-      throws UsageException, Failure {
+  private static String lease(Optional<String> name, LeaseholdConfig config) throws Failure {
     String guest = name.orElseThrow(() -> new UsageException(MISSING));
     Optional<UUID> uuid =
         GuestFiles.of(guest).map(GuestFiles::uuid).or(() -> GuestFiles.uuidOf(guest));
@@ -136,7 +130,7 @@ public final class GuestsCommand implements Command {
   }
 
   private static void carryOut(Arguments arguments, LeaseholdConfig config, Terminal terminal)
-      throws IOException, UsageException, Failure {
+      throws IOException, Failure {
     GuestStore store = new GuestStore(config.diskLeaseDir());
     Instant now = HostPorts.clock().wallTime();
     Optional<String> name = arguments.operands().stream().findFirst();
@@ -216,21 +210,18 @@ public final class GuestsCommand implements Command {
           ClockTime.of(run.since(), now),
           paused.map(until -> "paused until " + ClockTime.of(until, now)).orElse(fate(guest)));
       all.add(
-          new Json.Members()
+          new Json()
               .put("guest", guest.guest().name())
               .put("uuid", guest.uuid().toString())
               .put("host", run.host())
               .put("since", run.since().toString())
               .put("wanted", guest.guest().wanted())
-              .put("restarts", Json.array(guest.restarts(), at -> new Json.Text(at.toString())))
-              .putText("paused_until", paused.map(Instant::toString)));
+              .put("restarts", guest.restarts())
+              .put("paused_until", paused));
     }
     if (json) {
-      Json answer =
-          new Json.Members()
-              .put("lease_dir", config.diskLeaseDir())
-              .put("guests", new Json.Array(all));
-      terminal.print(JsonWriter.render(answer) + "\n");
+      Json answer = new Json().put("lease_dir", config.diskLeaseDir()).put("guests", all);
+      terminal.print(answer);
     } else if (guests.isEmpty()) {
       terminal.tell(
           "no guest is known in %s%s%n"

@@ -201,7 +201,7 @@ final class HostVerdict {
 
   /** The same where the directory cannot be read. */
   static StatusVerdict unreadable(StatusVerdict verdict, Failure why) {
-    String first = why.words().lines().findFirst().orElse("");
+    String first = why.firstLine();
     return verdict.isAlarming()
         ? verdict
         : StatusVerdict.unknown(

@@ -8,41 +8,32 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.json.Json;
-import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.daemon.verdict.SeenHost;
 import java.time.Instant;
 import java.util.List;
-import java.util.Optional;
 
 /** {@code leasehold hosts}. */
 public final class HostsCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "hosts",
-        "show which hosts are alive",
-        List.of(
+    return CommandSpec.of("hosts", "show which hosts are alive")
+        .described(
             "Shows the hosts of a lease directory: every run has a host id of its own, every"
                 + " sanlock daemon has one. A host is alive if it renews its lease, silent if it"
-                + " did not although it has had the time. Only looks, takes part in nothing."),
-        List.of(
-            LeaseDirectories.LOOK_OPTION, ViewOptions.ALL, ViewOptions.NO_WAIT, ViewOptions.JSON),
-        List.of(),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example(
-                "leasehold hosts --lease-dir /mnt/share/leases",
-                "Watches the hosts for some seconds and says which are alive.")));
+                + " did not although it has had the time. Only looks, takes part in nothing.")
+        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.ALL, ViewOptions.NO_WAIT, ViewOptions.JSON)
+        .example(
+            "leasehold hosts --lease-dir /mnt/share/leases",
+            "Watches the hosts for some seconds and says which are alive.");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     LeaseDirectory directory = LeaseDirectories.withHosts(arguments, DaemonInquiry::uses);
     try (View view = View.open(LocalHost.ask(directory), terminal)) {
       if (!arguments.flag("no-wait")) {
@@ -50,11 +41,9 @@ public final class HostsCommand implements Command {
       }
       List<HostLine> hosts = shown(view.hosts(), arguments.flag("all"));
       if (arguments.flag("json")) {
-        Json.Members answer =
-            new Json.Members()
-                .put("lease_dir", directory.path())
-                .put("hosts", Json.array(hosts, ViewJson::host));
-        terminal.print(JsonWriter.render(answer) + "\n");
+        Json answer =
+            new Json().put("lease_dir", directory.path()).put("hosts", hosts, ViewJson::host);
+        terminal.print(answer);
       } else {
         terminal.tell(
             hosts.isEmpty() ? "no host uses " + directory.shown() + "\n" : table(hosts, view));

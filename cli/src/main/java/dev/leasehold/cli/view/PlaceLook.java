@@ -51,19 +51,15 @@ record PlaceLook(LeaseDirectory place, Optional<View> view, Optional<String> fau
 
   /** The same as docs/cli.md promises it. */
   Json json(boolean all) {
-    return new Json.Members()
+    return new Json()
         .put("lease_dir", place.path())
         .put("lockspace", place.lockspace())
         .put(
             "hosts",
-            Json.array(
-                HostsCommand.shown(view.map(View::hosts).orElse(List.of()), all), ViewJson::host))
-        .put(
-            "leases",
-            view.<Json>map(
-                    known -> Json.array(known.leases(all), one -> ViewJson.lease(one, known)))
-                .orElseGet(() -> new Json.Array(List.of())))
-        .putText("fault", fault);
+            HostsCommand.shown(view.map(View::hosts).orElse(List.of()), all),
+            ViewJson::host)
+        .put("leases", view.map(known -> ViewJson.leases(known, all)).orElse(List.of()))
+        .put("fault", fault);
   }
 
   void close() {

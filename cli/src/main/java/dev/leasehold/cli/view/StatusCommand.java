@@ -9,13 +9,11 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonInquiry.Answering;
 import dev.leasehold.console.json.Json;
-import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.storage.Reason;
 import java.util.List;
@@ -26,36 +24,31 @@ public final class StatusCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "status",
-        "say whether guests are protected and, if not, what to do; show who holds what",
-        List.of(
+    return CommandSpec.of(
+            "status",
+            "say whether guests are protected and, if not, what to do; show who holds what")
+        .described(
             "The first line says whether this host's guests are protected, and if not, what to do."
                 + " Below it are the leases and hosts of a lease directory. Only looks, takes part"
                 + " in nothing.",
             "The exit code is 0 if guests are protected, 1 if not or if some are down. With"
                 + " --monitor there is one line, and the codes are those of Nagios: 0 OK, 1"
-                + " WARNING, 2 CRITICAL, 3 UNKNOWN."),
-        List.of(
+                + " WARNING, 2 CRITICAL, 3 UNKNOWN.")
+        .with(
             LeaseDirectories.LOOK_OPTION,
             ViewOptions.ALL,
             ViewOptions.NO_WAIT,
             Option.flag("monitor", "One line for a monitoring system, at once."),
-            ViewOptions.JSON),
-        List.of(),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example(
-                "leasehold status", "What this host's daemon or the runs of this machine hold."),
-            new CommandSpec.Example(
-                "leasehold status --monitor", "The same in one line, as a check of Nagios."),
-            new CommandSpec.Example(
-                "leasehold status --lease-dir /mnt/share/leases --json",
-                "The same for a shared directory, for a program to read.")));
+            ViewOptions.JSON)
+        .example("leasehold status", "What this host's daemon or the runs of this machine hold.")
+        .example("leasehold status --monitor", "The same in one line, as a check of Nagios.")
+        .example(
+            "leasehold status --lease-dir /mnt/share/leases --json",
+            "The same for a shared directory, for a program to read.");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     LeaseDirectory directory = LeaseDirectories.lookedAt(arguments, DaemonInquiry::uses);
     LocalHost host = LocalHost.ask(directory);
     if (arguments.flag("monitor")) {
@@ -112,11 +105,11 @@ public final class StatusCommand implements Command {
     void print(View view, StatusVerdict verdict, Optional<String> fault) {
       boolean all = arguments.flag("all");
       if (arguments.flag("json")) {
-        Json.Members status = ViewJson.status(view, verdict, all, fault);
+        Json status = ViewJson.status(view, verdict, all, fault);
         if (!places.isEmpty()) {
-          status.put("further_places", Json.array(places, place -> place.json(all)));
+          status.put("further_places", places, place -> place.json(all));
         }
-        terminal.print(JsonWriter.render(status) + "\n");
+        terminal.print(status);
       } else {
         terminal.tell(
             (isTold ? "" : verdict.lines() + "\n" + StatusText.head(view.host()))
@@ -156,8 +149,7 @@ public final class StatusCommand implements Command {
   public static int monitored(Terminal terminal, Program.Body body) {
     try {
       return body.run();
-    } catch (UsageException e) {
-      return notKnown(terminal, e.words());
+
     } catch (Failure e) {
       return notKnown(terminal, e.words());
     } catch (RuntimeException | Error e) {

@@ -9,7 +9,6 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.args.Arguments;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.DiskArguments;
 import dev.leasehold.console.disk.DiskMode;
@@ -55,7 +54,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
    * Where to look, one after the other, until somebody holds it: a disk may have several names. A
    * path in a lease directory that has a lease's name is the lease; any other is a disk.
    */
-  static List<Subject> all(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  static List<Subject> all(Arguments arguments, Terminal terminal) throws Failure {
     String operand = arguments.operands().getFirst();
     LeaseDirectory named = LeaseDirectories.lookedAt(arguments, DaemonInquiry::uses);
     if (GuestLease.is(operand)) {

@@ -9,7 +9,6 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
@@ -17,7 +16,6 @@ import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.linux.LiveTerminal;
 import java.io.PrintStream;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 
 /** {@code leasehold top}. */
@@ -31,10 +29,8 @@ public final class TopCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "top",
-        "show hosts and leases live",
-        List.of(
+    return CommandSpec.of("top", "show hosts and leases live")
+        .described(
             "Fills the terminal and shows, again and again: how long renewals take, the age of"
                 + " every host's last renewal against its deadline, and leases coming and going."
                 + " Only looks, takes part in nothing; q or Ctrl-C ends it.",
@@ -43,8 +39,8 @@ public final class TopCommand implements Command {
                 + " other hosts the age is known once they were seen to renew; until then it is"
                 + " shown as \"at least\".",
             "If the output is no terminal, it is one screen of plain text, or with --json one line"
-                + " for each look."),
-        List.of(
+                + " for each look.")
+        .with(
             LeaseDirectories.LOOK_OPTION,
             Option.value(
                 "interval",
@@ -54,19 +50,15 @@ public final class TopCommand implements Command {
             Option.value("count", "NUMBER", "End after so many looks."),
             Option.flag(
                 "json",
-                "Write one JSON object on one line for each look (its shape is in docs/cli.md).")),
-        List.of(),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example(
-                "leasehold top --lease-dir /mnt/share/leases", "Shows a shared directory live."),
-            new CommandSpec.Example(
-                "leasehold top --json --interval 60 >>log.jsonl",
-                "Notes down once a minute what is, until it is ended.")));
+                "Write one JSON object on one line for each look (its shape is in docs/cli.md)."))
+        .example("leasehold top --lease-dir /mnt/share/leases", "Shows a shared directory live.")
+        .example(
+            "leasehold top --json --interval 60 >>log.jsonl",
+            "Notes down once a minute what is, until it is ended.");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     LeaseDirectory directory = LeaseDirectories.withHosts(arguments, DaemonInquiry::uses);
     Duration interval =
         Duration.ofSeconds(arguments.seconds("interval", 1, MOST_SECONDS).orElse(USUAL_SECONDS));

@@ -6,7 +6,6 @@ import dev.leasehold.daemon.verdict.HostAge;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 
 /**
@@ -73,12 +72,12 @@ record TopLook(
    */
   record Change(Instant at, Kind kind, String lease, Optional<String> disk, Optional<String> who) {
     private Json json() {
-      return new Json.Members()
+      return new Json()
           .put("time", at.toString())
-          .put("change", kind.name().toLowerCase(Locale.ROOT))
+          .put("change", kind)
           .put("lease", lease)
-          .putText("disk", disk)
-          .putText("who", who);
+          .put("disk", disk)
+          .put("who", who);
     }
   }
 
@@ -95,11 +94,11 @@ record TopLook(
 
     private Json json(long now) {
       Optional<Renewal> last = renewals.stream().reduce((_, next) -> next);
-      return new Json.Members()
+      return new Json()
           .put("host_id", hostId)
-          .putWhole("renewed_seconds_ago", last.map(renewal -> now - renewal.timestamp()))
-          .putWhole("read_ms", last.map(Renewal::readMillis))
-          .putWhole("write_ms", last.map(Renewal::writeMillis))
+          .put("renewed_seconds_ago", last.map(renewal -> now - renewal.timestamp()))
+          .put("read_ms", last.map(Renewal::readMillis))
+          .put("write_ms", last.map(Renewal::writeMillis))
           .put("failures", renewals.stream().mapToLong(Renewal::failures).sum());
     }
   }
@@ -130,32 +129,29 @@ record TopLook(
    * @param monotonicSeconds now
    */
   Json json(long monotonicSeconds) {
-    return new Json.Members()
+    return new Json()
         .put("time", at.toString())
         .put("lease_dir", directory)
-        .putText("fault", fault)
-        .putWhole(
-            "read_us", reads.stream().reduce((_, next) -> next).map(read -> read.toNanos() / 1000))
-        .put(
-            "daemon",
-            daemon.<Json>map(known -> known.json(monotonicSeconds)).orElse(Json.Null.NULL))
-        .put("hosts", Json.array(hosts, TopLook::host))
+        .put("fault", fault)
+        .put("read_us", reads.stream().reduce((_, next) -> next).map(read -> read.toNanos() / 1000))
+        .put("daemon", daemon.map(known -> known.json(monotonicSeconds)))
+        .put("hosts", hosts, TopLook::host)
         .put(
             "leases",
-            new Json.Members()
+            new Json()
                 .put("total", counts.total())
                 .put("held", counts.held())
                 .put("free", counts.free())
                 .put("damaged", counts.damaged())
                 .put("unread", counts.unread()))
-        .put("changes", Json.array(changes, Change::json));
+        .put("changes", changes, Change::json);
   }
 
   private static Json host(HostLine host) {
     HostAge age = host.seen().age();
     return ViewJson.host(host)
         .put("lost_after_seconds", age.lostAfter())
-        .putWhole(
+        .put(
             "dead_after_seconds",
             Optional.of(age.deadAfter()).filter(seconds -> seconds != HostAge.NEVER));
   }

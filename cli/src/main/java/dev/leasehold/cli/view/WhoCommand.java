@@ -10,7 +10,6 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
@@ -28,21 +27,16 @@ public final class WhoCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "who",
-        "show who holds a disk, or where a guest runs",
-        List.of(
+    return CommandSpec.of("who", "show who holds a disk, or where a guest runs")
+        .described(
             "Shows who holds the lease of DISK, which is the path of a disk or of a lease file; or"
                 + " where the guest of that name runs."
                 + " Exits with 0 if somebody holds it, with 1 if nobody does. Only looks, takes"
-                + " part in nothing."),
-        List.of(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, ViewOptions.JSON),
-        List.of(Subject.OPERAND),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example(
-                "leasehold who vm.qcow2", "Says which process on which host uses vm.qcow2."),
-            new CommandSpec.Example("leasehold who web1", "Says on which host guest web1 runs.")));
+                + " part in nothing.")
+        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, ViewOptions.JSON)
+        .taking(Subject.OPERAND)
+        .example("leasehold who vm.qcow2", "Says which process on which host uses vm.qcow2.")
+        .example("leasehold who web1", "Says on which host guest web1 runs.");
   }
 
   /** What is to be said, and the exit code. */
@@ -53,7 +47,7 @@ public final class WhoCommand implements Command {
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     Answer answer =
         Subject.ask(
             Subject.all(arguments, terminal),
@@ -80,7 +74,7 @@ public final class WhoCommand implements Command {
     if (held.isEmpty() && !unread.isEmpty()) {
       throw unread.getFirst();
     }
-    unread.forEach(why -> terminal.say(why.words().lines().findFirst().orElse("")));
+    unread.forEach(why -> terminal.say(why.firstLine()));
     if (held.size() < 2) {
       return held.isEmpty() ? answers.getFirst() : held.getFirst();
     }
@@ -132,7 +126,7 @@ public final class WhoCommand implements Command {
             .toList();
     ExitCode code = held.isEmpty() ? ExitCode.NO : ExitCode.OK;
     if (json) {
-      List<Json> all = held.stream().<Json>map(lease -> ViewJson.lease(lease, view)).toList();
+      List<Json> all = held.stream().map(lease -> ViewJson.lease(lease, view)).toList();
       return new Answer(code, json(subject, all), all);
     }
     return new Answer(
@@ -145,11 +139,11 @@ public final class WhoCommand implements Command {
   }
 
   private static String json(Subject guest, List<Json> leases) {
-    Json.Members members =
-        new Json.Members()
+    Json members =
+        new Json()
             .put("lease_dir", guest.directory().path())
             .put("guest", guest.operand())
-            .put("leases", new Json.Array(leases));
+            .put("leases", leases);
     return JsonWriter.render(members) + "\n";
   }
 
@@ -168,15 +162,14 @@ public final class WhoCommand implements Command {
   }
 
   private static String json(Subject subject, Optional<LeaseLine> lease, View view) {
-    Json.Members answer =
-        new Json.Members()
+    Json answer =
+        new Json()
             .put("lease_dir", subject.directory().path())
             .put("lease", subject.lease())
-            .putText("disk", subject.disk().or(() -> lease.flatMap(LeaseLine::disk)));
+            .put("disk", subject.disk().or(() -> lease.flatMap(LeaseLine::disk)));
     lease.ifPresentOrElse(
-        known -> ViewJson.lease(known, view).copyTo(answer, List.of("state", "holders", "fault")),
-        () ->
-            answer.put("state", LeaseState.FREE.text()).put("holders", new Json.Array(List.of())));
+        known -> ViewJson.withState(answer, known, view),
+        () -> answer.put("state", LeaseState.FREE.text()).put("holders", List.of()));
     return JsonWriter.render(answer) + "\n";
   }
 

@@ -12,7 +12,6 @@ import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.daemon.journal.LossReport;
@@ -34,26 +33,21 @@ public final class WhyCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return new CommandSpec(
-        "why",
-        "say why a guest does not start, or was stopped, and what to do",
-        List.of(
+    return CommandSpec.of("why", "say why a guest does not start, or was stopped, and what to do")
+        .described(
             "Says what keeps GUEST from starting on this host: this host itself, or who has its"
                 + " disks; and whether it was stopped here because leases were lost. Its disks are"
                 + " those of its definition on this host, else those that it ever had. DISK is a"
                 + " path, as for \"leasehold who\".",
             "Exits with 0 if nothing stands in its way, with 1 if something does, or is to be made"
-                + " sure of first. Only looks, takes part in nothing."),
-        List.of(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, ViewOptions.JSON),
-        List.of(Subject.OPERAND),
-        Optional.empty(),
-        List.of(
-            new CommandSpec.Example(
-                "leasehold why web1", "Says why guest web1 does not run, and what to do.")));
+                + " sure of first. Only looks, takes part in nothing.")
+        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, ViewOptions.JSON)
+        .taking(Subject.OPERAND)
+        .example("leasehold why web1", "Says why guest web1 does not run, and what to do.");
   }
 
   @Override
-  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
     StatusVerdict answer =
         Subject.ask(
             Subject.all(arguments, terminal),
@@ -93,9 +87,7 @@ public final class WhyCommand implements Command {
       return runs.orElse(all.getFirst());
     }
     for (Failure why : unread) {
-      all.add(
-          StatusVerdict.unknown(
-              "NOT KNOWN: " + why.words().lines().findFirst().orElse(""), "look at that storage"));
+      all.add(StatusVerdict.unknown("NOT KNOWN: " + why.firstLine(), "look at that storage"));
     }
     List<StatusVerdict> reasons =
         all.stream()
@@ -126,7 +118,7 @@ public final class WhyCommand implements Command {
         throw e;
       }
       List<StatusVerdict> all = new ArrayList<>(known.also());
-      all.add(StatusVerdict.warning(e.words().lines().findFirst().orElse(""), ""));
+      all.add(StatusVerdict.warning(e.firstLine(), ""));
       return known.with(all);
     }
   }

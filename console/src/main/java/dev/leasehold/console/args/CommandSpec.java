@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.args;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -26,6 +27,40 @@ public record CommandSpec(
 
   /** A command line that works as it is, and what it does. */
   public record Example(String line, String meaning) {}
+
+  /** One that takes nothing, so far. */
+  public static CommandSpec of(String name, String summary) {
+    return new CommandSpec(
+        name, summary, List.of(), List.of(), List.of(), Optional.empty(), List.of());
+  }
+
+  /** The same with these paragraphs for its help. */
+  public CommandSpec described(String... paragraphs) {
+    return new CommandSpec(name, summary, List.of(paragraphs), options, operands, rest, examples);
+  }
+
+  /** The same with these options. */
+  public CommandSpec with(Option... all) {
+    return new CommandSpec(name, summary, description, List.of(all), operands, rest, examples);
+  }
+
+  /** The same with these operands. */
+  public CommandSpec taking(String... names) {
+    return new CommandSpec(name, summary, description, options, List.of(names), rest, examples);
+  }
+
+  /** The same with something after {@code --}. */
+  public CommandSpec followedBy(String what) {
+    return new CommandSpec(
+        name, summary, description, options, operands, Optional.of(what), examples);
+  }
+
+  /** The same with one more example. */
+  public CommandSpec example(String line, String meaning) {
+    List<Example> more = new ArrayList<>(examples);
+    more.add(new Example(line, meaning));
+    return new CommandSpec(name, summary, description, options, operands, rest, List.copyOf(more));
+  }
 
   /** The first line of its help. */
   public String usage() {

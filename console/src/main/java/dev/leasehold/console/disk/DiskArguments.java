@@ -60,7 +60,7 @@ public record DiskArguments(Path directory, DiskNames names) {
    * @throws UsageException if none is given, one is given twice, or one cannot be a path
    * @throws Failure if one cannot be resolved
    */
-  public List<Disk> of(Arguments arguments) throws UsageException, Failure {
+  public List<Disk> of(Arguments arguments) throws Failure {
     List<Disk> disks = new ArrayList<>();
     for (String argument : arguments.values("disk")) {
       disks.add(withSuffix(argument));
@@ -77,7 +77,7 @@ public record DiskArguments(Path directory, DiskNames names) {
   }
 
   /** Only a suffix that is known is one: paths may have colons. */
-  private Disk withSuffix(String argument) throws UsageException, Failure {
+  private Disk withSuffix(String argument) throws Failure {
     DiskMode mode = DiskMode.EXCLUSIVE;
     String path = argument;
     if (argument.endsWith(":shared")) {
@@ -114,7 +114,7 @@ public record DiskArguments(Path directory, DiskNames names) {
     return Briefly.look(() -> names.all(absolute), List.of(absolute));
   }
 
-  private Disk disk(String option, String path, DiskMode mode) throws UsageException, Failure {
+  private Disk disk(String option, String path, DiskMode mode) throws Failure {
     String absolute = absolute(option, path);
     return path.startsWith("/")
         ? names.disk(absolute, mode)

@@ -91,7 +91,7 @@ public final class LeaseDirectories {
    * @throws Failure if the daemon's configuration cannot be understood
    */
   public static LeaseDirectory lookedAt(Arguments arguments, Predicate<LeaseDirectory> daemon)
-      throws UsageException, Failure {
+      throws Failure {
     LeaseDirectory named = named(arguments);
     if (!named.isDefault() || !OwnDirectory.isRoot() || StateDirectory.isNamed()) {
       return asPlace(named);
@@ -130,7 +130,7 @@ public final class LeaseDirectories {
 
   /** The same for commands that look at hosts: runs of this machine alone are none. */
   public static LeaseDirectory withHosts(Arguments arguments, Predicate<LeaseDirectory> daemon)
-      throws UsageException, Failure {
+      throws Failure {
     LeaseDirectory directory = lookedAt(arguments, daemon);
     if (directory.isDefault()) {
       throw new Failure(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.json;
 
+import java.util.Collection;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -34,47 +35,31 @@ public final class JsonWriter {
     return writer.text.toString();
   }
 
-  private void write(Json value, int level) {
+  private void write(Object value, int level) {
     switch (value) {
-      case Json.Text string -> string(string.value());
-      case Json.Whole number -> text.append(number.value());
-      case Json.Unsigned number -> text.append(Long.toUnsignedString(number.value()));
-      case Json.Decimal number -> text.append(number.value());
-      case Json.Bool bool -> text.append(bool.value());
-      case Json.Null ignored -> text.append("null");
-      case Json.Array array -> array(array.items(), level);
-      case Json.Members object -> members(object.members(), level);
+      case Json object -> block('{', object.members().entrySet(), '}', level);
+      case Map.Entry<?, ?> member -> {
+        string(member.getKey().toString());
+        text.append(onOneLine ? ":" : ": ");
+        write(member.getValue(), level);
+      }
+      case List<?> items -> block('[', items, ']', level);
+      case String string -> string(string);
+      case Number _, Boolean _ -> text.append(value);
+      default -> text.append("null");
     }
   }
 
-  private void array(List<Json> items, int level) {
-    String separator = "[";
-    for (Json item : items) {
+  private void block(char open, Collection<?> items, char close, int level) {
+    text.append(open);
+    String separator = "";
+    for (Object item : items) {
       text.append(separator);
       newLine(level + 1);
       write(item, level + 1);
       separator = ",";
     }
-    close(items.isEmpty(), '[', ']', level);
-  }
-
-  private void members(Map<String, Json> members, int level) {
-    String separator = "{";
-    for (Map.Entry<String, Json> member : members.entrySet()) {
-      text.append(separator);
-      newLine(level + 1);
-      string(member.getKey());
-      text.append(onOneLine ? ":" : ": ");
-      write(member.getValue(), level + 1);
-      separator = ",";
-    }
-    close(members.isEmpty(), '{', '}', level);
-  }
-
-  private void close(boolean empty, char open, char close, int level) {
-    if (empty) {
-      text.append(open);
-    } else {
+    if (!items.isEmpty()) {
       newLine(level);
     }
     text.append(close);
@@ -86,6 +71,7 @@ public final class JsonWriter {
     }
   }
 
+  /** U+FFFD is written for lone surrogates. */
   private void string(String value) {
     text.append('"');
     for (int i = 0; i < value.length(); i = value.offsetByCodePoints(i, 1)) {

@@ -13,15 +13,15 @@ import org.junit.jupiter.api.Test;
 class JsonWriterTest {
   @Test
   void layout() {
-    Json.Members object =
-        new Json.Members()
+    Json object =
+        new Json()
             .put("text", "a")
             .put("yes", true)
-            .put("none", new Json.Array(List.of()))
-            .put("empty", new Json.Members())
-            .putText("unknown", Optional.empty())
-            .put("huge", new Json.Unsigned(-1))
-            .put("list", Json.array(List.of(1L, 2L), Json.Whole::new));
+            .put("none", List.of())
+            .put("empty", new Json())
+            .put("unknown", Optional.empty())
+            .putUnsigned("huge", -1)
+            .put("list", List.of(1L, 2L));
     assertThat(JsonWriter.render(object))
         .isEqualTo(
             """
@@ -65,7 +65,7 @@ class JsonWriterTest {
               default -> (char) (0xD800 + random.nextInt(0x800));
             });
       }
-      String written = JsonWriter.render(new Json.Members().put(text.toString(), text.toString()));
+      String written = JsonWriter.render(new Json().put(text.toString(), text.toString()));
       assertThat(JsonReader.read(written))
           .as("seed %d", seed)
           .isEqualTo(Map.of(characters(text), characters(text)));

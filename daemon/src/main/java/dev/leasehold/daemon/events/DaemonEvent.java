@@ -139,21 +139,15 @@ public record DaemonEvent(
   }
 
   /** As the status page and {@code leasehold events} have it; its shape is in docs/cli.md. */
-  public Json.Members json() {
-    Json.Members all = new Json.Members();
-    facts.forEach((key, value) -> all.put(key, fact(value)));
-    return new Json.Members()
+  public Json json() {
+    Json all = new Json();
+    facts.forEach((key, value) -> all.put(key, value instanceof Number ? value : value.toString()));
+    return new Json()
         .put("time", at.toString())
         .put("event", name.text())
         .put("level", name.level().getName().toLowerCase(Locale.ROOT))
         .put("lockspace", lockspace)
         .put("facts", all)
         .put("words", words);
-  }
-
-  private static Json fact(Object value) {
-    return value instanceof Number number
-        ? new Json.Whole(number.longValue())
-        : new Json.Text(value.toString());
   }
 }

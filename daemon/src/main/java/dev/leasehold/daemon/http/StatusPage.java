@@ -26,7 +26,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -97,7 +96,7 @@ final class StatusPage {
 
   String text() {
     return JsonWriter.line(
-        new Json.Members()
+        new Json()
             .put("host", daemon.manager().config().shownHostName())
             .put("version", daemon.version())
             .put("time", now.toString())
@@ -105,16 +104,15 @@ final class StatusPage {
             .put("verdict", verdict().json())
             .put("watchdog", standing.disks().watchdog().words())
             .put("watchdog_protects", standing.disks().watchdog().isSound())
-            .put("lockspaces", Json.array(state.lockspaces(), this::lockspace))
+            .put("lockspaces", state.lockspaces(), this::lockspace)
             .put("leases", leases())
-            .put("leases_of_others", Json.array(others, StatusPage::other))
+            .put("leases_of_others", others, StatusPage::other)
             .put("lease_files_left_out", leftOut)
             .put("stopped", stopped())
             .put(
                 "events",
-                Json.array(
-                    daemon.context().events().last(),
-                    event -> event.json().put("clock", ClockTime.of(event.at(), now)))));
+                daemon.context().events().last(),
+                event -> event.json().put("clock", ClockTime.of(event.at(), now))));
   }
 
   /** What is to be known first. */
@@ -183,7 +181,7 @@ final class StatusPage {
 
   private Json lockspace(LockspaceView view) {
     DaemonSpace space = DaemonSpace.of(view, daemon.clock().monotonicSeconds());
-    return new Json.Members()
+    return new Json()
         .put("name", space.name())
         .put("path", space.path())
         .put("host_id", space.hostId())
@@ -191,9 +189,7 @@ final class StatusPage {
         .put("io_timeout", space.ioTimeout())
         .put("remaining_seconds", view.remaining().toMillis() / 1000.0)
         .put("renewed_seconds_ago", space.unrenewed().toSeconds())
-        .put(
-            "hosts",
-            Json.array(hosts.getOrDefault(view.spec().name(), List.of()), host -> host(view, host)))
+        .put("hosts", hosts.getOrDefault(view.spec().name(), List.of()), host -> host(view, host))
         .put("renewals", renewals(view));
   }
 
@@ -206,20 +202,17 @@ final class StatusPage {
     return host.json(now)
         .put("name", own ? daemon.manager().config().shownHostName() : host.name())
         .put("own", own)
-        .putText(
+        .put(
             "silence",
             Optional.of(host)
                 .filter(SeenHost::isSilent)
                 .map(silent -> silent.age().silence("its disks are free", now)))
-        .putText("version", peer.map(Peers.Peer::version))
-        .put(
-            "watchdog_protects",
-            peer.<Json>map(known -> new Json.Bool(known.watchdogProtects()))
-                .orElse(Json.Null.NULL));
+        .put("version", peer.map(Peers.Peer::version))
+        .put("watchdog_protects", peer.map(Peers.Peer::watchdogProtects));
   }
 
   /** Age in seconds, read and write time in milliseconds, failures after it. */
-  private Json renewals(LockspaceView view) {
+  private List<List<Number>> renewals(LockspaceView view) {
     long seconds = daemon.clock().monotonicSeconds();
     List<RenewalRecord> records = List.of();
     try {
@@ -227,58 +220,55 @@ final class StatusPage {
     } catch (LeaseException e) {
       // It was left meanwhile.
     }
-    return Json.array(
-        records,
-        record ->
-            new Json.Array(
-                List.of(
-                    new Json.Whole(seconds - record.timestamp()),
-                    new Json.Decimal(record.readTime().toNanos() / 1e6),
-                    new Json.Decimal(record.writeTime().toNanos() / 1e6),
-                    new Json.Whole(record.nextTimeouts() + record.nextErrors()))));
+    return records.stream()
+        .map(
+            record ->
+                List.<Number>of(
+                    seconds - record.timestamp(),
+                    record.readTime().toNanos() / 1e6,
+                    record.writeTime().toNanos() / 1e6,
+                    record.nextTimeouts() + record.nextErrors()))
+        .toList();
   }
 
   /** Guests that lost their leases here, and that nobody has started since. */
-  private Json stopped() {
+  private List<Json> stopped() {
     List<Json> stopped = new ArrayList<>();
     for (LossReport loss : missing) {
       for (LossReport.Stopped holder : loss.holders()) {
         stopped.add(
-            new Json.Members()
+            new Json()
                 .put("name", holder.label().inWords())
                 .put("pid", holder.process().pid())
                 .put("time", loss.at().toString())
                 .put("clock", ClockTime.of(loss.at(), now))
-                .put("fate", lower(standing.disks().outcomes().of(holder))));
+                .put("fate", standing.disks().outcomes().of(holder)));
       }
     }
-    return new Json.Array(stopped);
+    return stopped;
   }
 
-  private static String lower(Enum<?> value) {
-    return value.name().toLowerCase(Locale.ROOT);
-  }
-
-  private Json leases() {
+  private List<Json> leases() {
     Map<Long, HolderSnapshot> holders =
         state.resources().holders().stream()
             .collect(Collectors.toMap(holder -> holder.id().number(), holder -> holder));
-    return Json.array(
-        state.resources().leases(),
-        lease ->
-            new Json.Members()
-                .put("lockspace", lease.where().id().lockspace().toString())
-                .put("lease", lease.where().id().resource().toString())
-                .put("disk", lease.diskPath().orElse(""))
-                .put("mode", lower(lease.mode()))
-                .put("state", lower(lease.state()))
-                .put("lver", lease.lver())
-                .put("holders", Json.array(lease.holders(), share -> holder(share, holders))));
+    return state.resources().leases().stream()
+        .map(
+            lease ->
+                new Json()
+                    .put("lockspace", lease.where().id().lockspace().toString())
+                    .put("lease", lease.where().id().resource().toString())
+                    .put("disk", lease.diskPath().orElse(""))
+                    .put("mode", lease.mode())
+                    .put("state", lease.state())
+                    .put("lver", lease.lver())
+                    .put("holders", lease.holders(), share -> holder(share, holders)))
+        .toList();
   }
 
   private static Json holder(LeaseSnapshot.Share share, Map<Long, HolderSnapshot> holders) {
     Optional<HolderSnapshot> holder = Optional.ofNullable(holders.get(share.holder().number()));
-    return new Json.Members()
+    return new Json()
         .put("pid", share.pid())
         .put("name", holder.map(one -> one.label().inWords()).orElse(""))
         .put("being_stopped", holder.filter(one -> one.killAttempts() > 0).isPresent());
@@ -286,11 +276,11 @@ final class StatusPage {
 
   private static Json other(Neighbours.Held held) {
     LeaseHolder holding = held.holding();
-    return new Json.Members()
+    return new Json()
         .put("lockspace", held.lease().lockspace().toString())
         .put("lease", held.lease().resource().toString())
         .put("disk", holding.disk().orElse(""))
-        .put("mode", lower(holding.mode()))
+        .put("mode", holding.mode())
         .put("host_id", holding.hostId())
         .put("host", holding.hostName().orElse(""))
         .put("state", held.state())

@@ -280,24 +280,24 @@ public record SeenHost(
   }
 
   /** The shape is in docs/cli.md. */
-  public Json.Members json(Instant now) {
+  public Json json(Instant now) {
     boolean isWatched = age.known() != Known.EXACTLY && state != State.ALIVE;
     boolean isByTime = isSilent() && age.deadAfter() != HostAge.NEVER;
-    return new Json.Members()
+    return new Json()
         .put("host_id", hostId)
         .put("name", name())
         .put("raw_name", signed)
         .put("state", state.text())
-        .putWhole("renewed_seconds_ago", seconds(Known.EXACTLY))
-        .putWhole("seen_seconds_ago", seconds(Known.SEEN))
+        .put("renewed_seconds_ago", seconds(Known.EXACTLY))
+        .put("seen_seconds_ago", seconds(Known.SEEN))
         .put("silent_seconds", isWatched ? age.age() : 0)
-        .putText(
+        .put(
             "free_at",
             Optional.of(age)
                 .filter(_ -> isByTime)
                 .map(one -> one.deadAt(now).truncatedTo(ChronoUnit.SECONDS).toString()))
-        .put("generation", new Json.Unsigned(generation))
-        .put("timestamp", new Json.Unsigned(timestamp))
+        .putUnsigned("generation", generation)
+        .putUnsigned("timestamp", timestamp)
         .put("io_timeout", ioTimeout);
   }
 

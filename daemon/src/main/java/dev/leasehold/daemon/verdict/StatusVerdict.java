@@ -5,7 +5,6 @@ import dev.leasehold.console.json.Json;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 
 /**
@@ -43,10 +42,6 @@ public record StatusVerdict(Level level, String words, String remedy, List<Statu
     /** For monitoring. */
     public int number() {
       return number;
-    }
-
-    private String text() {
-      return name().toLowerCase(Locale.ROOT);
     }
   }
 
@@ -131,10 +126,10 @@ public record StatusVerdict(Level level, String words, String remedy, List<Statu
 
   /** The shape is in docs/cli.md. */
   public Json json() {
-    return new Json.Members()
-        .put("level", level.text())
+    return new Json()
+        .put("level", level)
         .put("words", words)
-        .putText("remedy", Optional.of(remedy).filter(text -> !text.isEmpty()))
-        .put("also", Json.array(also, StatusVerdict::json));
+        .put("remedy", Optional.of(remedy).filter(text -> !text.isEmpty()))
+        .put("also", also, StatusVerdict::json);
   }
 }

@@ -9,7 +9,6 @@ import dev.leasehold.console.Command;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Parser;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.ondisk.BallotArea;
 import dev.leasehold.ondisk.DeltaSector;
@@ -257,7 +256,7 @@ final class LeaseCheck {
           command.run(
               Parser.parse(command.spec(), arguments), new Terminal(out, System.err, false));
       return new Answer(code, text.toString(StandardCharsets.UTF_8));
-    } catch (UsageException | Failure e) {
+    } catch (Failure e) {
       throw new AssertionError(e);
     }
   }
