@@ -32,6 +32,12 @@ if [ ! -e root/usr/sbin/libvirtd ]; then
     install libvirt-daemon-system libvirt-daemon-plugin-lockd libvirt-clients qemu-system-x86 qemu-utils; systemctl mask libvirtd libvirt-guests'
   rm root/usr/sbin/policy-rc.d
 fi
+if [ ! -e root/vmlinuz ]; then # for "lab.sh emulate"
+  mkdir -p root/etc/initramfs-tools/conf.d root/usr/share/initramfs-tools/modules.d
+  echo MODULES=list > root/etc/initramfs-tools/conf.d/lab; printf '%s\n' virtio_pci virtio_blk ext4 > root/usr/share/initramfs-tools/modules.d/lab
+  chroot root sh -ec 'apt-get -qq update; DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io \
+    install linux-image-amd64 initramfs-tools'
+fi
 dpkg -x linux.deb kernel; cp -a kernel/usr/bin/linux.uml root/usr/bin/; cp -a kernel/usr/lib/uml/modules root/usr/lib/
 mkdir -p root/lab root/ctl root/exp
 gcc -O2 -static -o root/lab/agent "$here/guest/agent.c"
@@ -40,14 +46,15 @@ install -m 755 "$here"/guest/*.sh "$here"/guest/*.pl root/lab/
 install -m 644 "$here/guest/lab.service" root/etc/systemd/system/
 cp "${deb%/*}"/leasehold-runtime_*.deb root/root/leasehold-runtime.deb; cp "$deb" root/root/leasehold.deb
 unshare --mount sh -c 'mount -t proc proc root/proc && chroot root dpkg -i /root/leasehold-runtime.deb /root/leasehold.deb'
-chroot root sh -c 'depmod "$(ls /usr/lib/modules)"; systemctl enable lab.service
+chroot root depmod "$(ls kernel/usr/lib/uml/modules)"
+chroot root sh -c 'systemctl enable lab.service
   systemctl disable nfs-server nfs-blkmap wdmd leasehold lvmlockd lvmlocks
   rm -f /etc/systemd/system/sanlock.service # host.sh starts the daemon, and nobody else
   systemctl mask sanlock leasehold-sanlock.socket getty.target console-getty apt-daily.timer apt-daily-upgrade.timer systemd-timesyncd fstrim.timer \
     e2scrub_all.timer e2scrub_reap systemd-firstboot dpkg-db-backup.timer systemd-journal-catalog-update ldconfig \
     systemd-logind systemd-user-sessions modprobe@drm modprobe@efi_pstore rpc-statd-notify systemd-binfmt \
     proc-sys-fs-binfmt_misc.automount lvm2-monitor blk-availability' >/dev/null 2>&1
-echo '/dev/ubda / ext4 defaults 0 1' > root/etc/fstab
+echo '/dev/root / ext4 defaults 0 0' > root/etc/fstab
 : > root/etc/machine-id; mkdir -p root/var/log/journal
 rm -rf root/var/cache/apt/archives/*.deb root/var/lib/apt/lists/* root/root/leasehold*.deb
 touch root/etc/.updated root/var/.updated

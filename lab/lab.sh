@@ -7,6 +7,10 @@ LAB=${LAB:-$here/target} run=$LAB/run root=$LAB/root
 holder() { cat "$LAB/holder.pid" 2>/dev/null; }
 inside() { nsenter -t "$(holder)" -m -n -p "$@"; }
 pid() { inside cat "$run/uml/$1/pid"; }
+plug() { # NAME
+  inside sh -c "mkdir -p $run/ctl/$1 $run/uml/$1; rm -f $run/uml/$1/pid
+    ip link show t$1 >/dev/null 2>&1 || { ip tuntap add dev t$1 mode tap; ip link set t$1 master br0 up; }"
+}
 
 cmd=${1:-help}; [ $# -gt 0 ] && shift
 case $cmd in
@@ -26,12 +30,19 @@ down) # down: ends all of it
   [ -z "$(holder)" ] || kill -9 "$(holder)"; rm -f "$LAB/holder.pid" ;;
 start) # start NAME NUMBER [MEMORY] [WORD...]: a machine with the address 10.9.0.NUMBER; keeps the disk that it has
   n=$1 number=$2 mem=${3:-768M}; shift 2; [ $# -gt 0 ] && shift
-  inside sh -c "mkdir -p $run/ctl/$n; rm -f $run/uml/$n/pid
-    ip link show t$n >/dev/null 2>&1 || { ip tuntap add dev t$n mode tap; ip link set t$n master br0 up; }
-    setsid chroot $root env -i PATH=/usr/bin:/bin TMPDIR=/dev/shm HOME=/ /lab/again mem=$mem root=/dev/ubda rw \
+  plug "$n"
+  inside sh -c "setsid chroot $root env -i PATH=/usr/bin:/bin TMPDIR=/dev/shm HOME=/ /lab/again mem=$mem root=/dev/ubda rw \
       ubd0=/lab/$n.cow,/lab/base.img con0=null,fd:1 con=null ssl=null loglevel=4 umid=$n uml_dir=/lab/uml/ \
       vec0:transport=tap,ifname=t$n,depth=128,gro=1,mac=52:54:00:00:07:$(printf %02x "$number") \
       lab.host=$n lab.ip=10.9.0.$number $* </dev/null >>$run/$n.console 2>&1 &" ;;
+emulate) # emulate NAME NUMBER MEMORY DISK: the same in QEMU, with a second disk and Debian's ordinary kernel, which can cut a file server off
+  plug "$1"
+  inside sh -c "setsid qemu-system-x86_64 -machine q35 -accel tcg -cpu max -m $3 -nodefaults -display none -serial file:$run/$1.console \
+    -pidfile $run/uml/$1/pid -kernel $root/vmlinuz -initrd $root/initrd.img \
+    -append 'root=/dev/vda rw console=ttyS0 loglevel=4 mitigations=off net.ifnames=0 systemd.default_timeout_start_sec=900 lab.host=$1 lab.ip=10.9.0.$2' \
+    -drive file=$run/base.img,format=raw,if=virtio,snapshot=on,file.locking=off -drive file=$4,format=raw,if=virtio,file.locking=off \
+    -virtfs local,path=$run/ctl/$1,mount_tag=ctl,security_model=none \
+    -nic tap,ifname=t$1,script=no,model=virtio-net-pci,mac=52:54:00:00:07:$(printf %02x "$2") </dev/null >$run/$1.qemu 2>&1 &" ;;
 stop) # stop NAME: pulls the power cord
   inside kill -9 -- "-$(pid "$1")" ;;
 freeze) # freeze NAME: the kernel stands still, its clock goes on

@@ -41,8 +41,8 @@ define() { # HOST GUEST NUMBER DISK: the guest halts at once
 X"
 }
 
-# The fast setting of docs/sizing.md.
-io=5 fire=30
+# The fast setting of docs/sizing.md, unless the scene has another.
+io=${io:-5} fire=${fire:-30}
 dead=$((8 * io + fire)) # so long after its last renewal a host counts as dead; it renews every 2 * io seconds
 hosts() { # VOLUME...: both have libvirt, the watchdog device, and these in the volume group vg
   both "modprobe dm_mod; echo dm_mod > /etc/modules-load.d/dm.conf
