@@ -14,7 +14,6 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.StateDirectory;
-import dev.leasehold.libvirt.check.Finding.Topic;
 import dev.leasehold.libvirt.check.Surroundings;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.Place;
@@ -25,16 +24,22 @@ import dev.leasehold.linux.HostName;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 
 /** {@code leasehold places}. */
 public final class PlacesCommand implements Command {
+  private static final String GONE = " is no place of the cluster any more.";
+
+  /** How many operands there are, by the first. */
+  private static final Map<String, Integer> WORDS = Map.of("", 0, "add", 2, "move", 3, "remove", 2);
+
   @Override
   public CommandSpec spec() {
     return CommandSpec.of(
             "places",
-            "show where the cluster has its leases; add a place on another storage, or remove one")
+            "show where the cluster has its leases; add a place on another storage, move or remove"
+                + " one")
         .described(
             "With a place on each storage, one that fails stops only the guests that have disks"
                 + " there. The lease of a disk lies in the place on its own file system, else in"
@@ -46,6 +51,9 @@ public final class PlacesCommand implements Command {
                 + " that disk.",
             "In its place a logical volume serves the disks in its volume group. It is formatted"
                 + " if it is all zero; one that holds anything else is refused.",
+            "move: a new directory or volume, the second operand, replaces a further place. Guests"
+                + " run on and take their leases along; meanwhile none with a lease there is"
+                + " started.",
             "remove: no guest may have a lease there. Its disks get new leases at their next"
                 + " start.")
         .with(
@@ -55,7 +63,7 @@ public final class PlacesCommand implements Command {
                 "gone",
                 "With remove: its storage is gone for good, and you have made sure that no guest"
                     + " with a lease there runs on any host."))
-        .taking("[add|remove]", "[DIRECTORY]")
+        .taking("[add|move|remove]", "[DIRECTORY]", "[NEW]")
         .example("leasehold places", "Shows the places, the first one first.")
         .example(
             "leasehold places add /mnt/fast/leases",
@@ -66,28 +74,34 @@ public final class PlacesCommand implements Command {
   public int run(Arguments arguments, Terminal terminal) throws Failure {
     List<String> operands = arguments.operands();
     String action = operands.isEmpty() ? "" : operands.getFirst();
-    if (!operands.isEmpty()
-        && (operands.size() != 2 || !List.of("add", "remove").contains(action))) {
+    if (operands.size() != WORDS.getOrDefault(action, -1)) {
       throw new UsageException(
-          "give add or remove, and a directory; or nothing: " + spec().usage());
+          "give add or remove, and a directory; move, and two; or nothing: " + spec().usage());
     }
     if (arguments.flag("gone") && !action.equals("remove")) {
       throw new UsageException("--gone is for remove");
     }
     LeaseholdConfig config = Configuration.read(arguments).config();
+    List<String> paths =
+        operands.stream()
+            .skip(1)
+            .map(it -> Path.of(it).toAbsolutePath().normalize().toString())
+            .toList();
     try {
-      if (operands.isEmpty()) {
-        list(config, terminal);
-      } else {
-        String path = Path.of(operands.getLast()).toAbsolutePath().normalize().toString();
-        if (action.equals("add")) {
-          add(config, path, CheckCommand.accepted(arguments), terminal);
-        } else {
-          terminal.progress("waiting until no host uses " + Printable.line(path));
-          change(config).remove(path, arguments.flag("gone"));
-          terminal.endProgress();
-          terminal.print(Printable.line(path) + " is no place of the cluster any more.\n");
+      switch (action) {
+        case "add" -> add(config, paths.getFirst(), arguments, terminal);
+        case "move" -> {
+          requireGood(config, paths.getLast(), arguments, terminal);
+          terminal.progress("waiting until all hosts have taken their leases along");
+          change(config).move(paths.getFirst(), paths.getLast());
+          done(paths.getLast() + " has the leases now; " + paths.getFirst() + GONE, terminal);
         }
+        case "remove" -> {
+          terminal.progress("waiting until no host uses " + Printable.line(paths.getFirst()));
+          change(config).remove(paths.getFirst(), arguments.flag("gone"));
+          done(paths.getFirst() + GONE, terminal);
+        }
+        default -> list(config, terminal);
       }
     } catch (LeaseFailure e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.words()), e);
@@ -113,8 +127,24 @@ public final class PlacesCommand implements Command {
   }
 
   private static void add(
-      LeaseholdConfig config, String path, Set<Topic> accepted, Terminal terminal)
+      LeaseholdConfig config, String path, Arguments arguments, Terminal terminal)
       throws Failure, LeaseFailure {
+    requireGood(config, path, arguments, terminal);
+    String words =
+        change(config).add(path)
+            ? " is a place of the cluster now. The lease of a disk on its storage moves there"
+                + " when its guest is next started, resumed or migrated."
+            : " is a place of the cluster already.";
+    done(path + words, terminal);
+  }
+
+  private static void done(String words, Terminal terminal) {
+    terminal.endProgress();
+    terminal.print(Printable.line(words) + "\n");
+  }
+
+  private static void requireGood(
+      LeaseholdConfig config, String path, Arguments arguments, Terminal terminal) throws Failure {
     Optional<String> missing = LeaseDevices.missing(path);
     if (missing.isPresent()) {
       throw new Failure(ExitCode.NO_INPUT, Printable.line(missing.get()));
@@ -124,19 +154,12 @@ public final class PlacesCommand implements Command {
       Surroundings host =
           Surroundings.here(
               StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> 0);
-      SetupCommand.requireGood(host, config, Path.of(path), accepted, terminal);
+      SetupCommand.requireGood(
+          host, config, Path.of(path), CheckCommand.accepted(arguments), terminal);
     } else {
       throw new Failure(
           ExitCode.NO_INPUT,
           Printable.line(path) + " is no directory\nMount its storage, and make it there.");
     }
-    boolean isNew = change(config).add(path);
-    terminal.endProgress();
-    terminal.print(
-        Printable.line(path)
-            + (isNew
-                ? " is a place of the cluster now. The lease of a disk on its storage moves there"
-                    + " when its guest is next started, resumed or migrated.\n"
-                : " is a place of the cluster already.\n"));
   }
 }

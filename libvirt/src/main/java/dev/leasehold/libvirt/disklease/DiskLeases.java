@@ -88,9 +88,14 @@ public final class DiskLeases implements AutoCloseable {
     this.world = world;
     this.memory = new OldMemory(manager, world.clock());
     this.log = log;
-    this.places = new Places(manager, world, config, log);
+    this.places = new Places(manager, world, config, this::guests, log);
     this.planner = new Planner(config, new LeaseNaming(config.leaseIdentity()));
-    this.holders = new GuestHolders(manager, world, new LossProgram(config), log);
+    this.holders =
+        new GuestHolders(manager, world, new LossProgram(config), places::requireSteady, log);
+  }
+
+  private List<GuestHolder> guests() {
+    return holders.all();
   }
 
   /**

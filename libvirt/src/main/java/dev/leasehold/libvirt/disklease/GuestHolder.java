@@ -17,6 +17,7 @@ import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.cleanup.Claim;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
@@ -56,6 +57,7 @@ final class GuestHolder {
   private final Processes.Handle process;
   private final Clock clock;
   private final Log log;
+  private final Gate gate;
   private final Repeats repeats;
   private final ReentrantLock turn = new ReentrantLock(true);
   private final Map<Wanted.Key, Entry> wants = new ConcurrentHashMap<>();
@@ -81,13 +83,21 @@ final class GuestHolder {
     }
   }
 
+  /** Is asked before the guest gets a lease, or gets alone one that it shares. */
+  @FunctionalInterface
+  interface Gate {
+    void requireOpen(String lockspace) throws LeaseFailure;
+  }
+
   GuestHolder(
       LeaseManager manager,
       DiskLeases.World world,
       Guest guest,
       HolderId id,
       Processes.Handle process,
+      Gate gate,
       Log log) {
+    this.gate = gate;
     this.manager = manager;
     this.tasks = world.tasks();
     this.guest = guest;
@@ -304,6 +314,9 @@ final class GuestHolder {
       if (mode == HoldMode.SHARED && need.mode() == HoldMode.EXCLUSIVE) {
         stronger.add(need);
       }
+      if (!held.containsKey(need.id()) || stronger.contains(need)) {
+        gate.requireOpen(need.id().lockspace().toString());
+      }
     }
     take(requests, options);
     try {
@@ -448,6 +461,63 @@ final class GuestHolder {
       }
     } catch (LeaseFailure e) {
       log.debug(guest + ": " + e.words()); // not known yet
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  /** Returns when the command has ended that may be under way: the next one meets the gate anew. */
+  void awaitTurn() {
+    turn.lock();
+    turn.unlock();
+  }
+
+  /**
+   * Takes the leases that it has in one place in another one, too, and only then gives the old ones
+   * back. May be broken off anywhere, and done again.
+   *
+   * @param from the lockspace of the old place
+   */
+  void move(String from, LockspaceKeeper keeper) throws LeaseFailure {
+    if (!turn.tryLock()) {
+      return; // the next look will do
+    }
+    try {
+      Map<ResourceId, HoldMode> held = held();
+      List<ResourceId> old =
+          held.keySet().stream().filter(it -> it.lockspace().sameName(Name.of(from))).toList();
+      if (old.isEmpty()) {
+        return;
+      }
+      keeper.await(); // fails if the move is being given up
+      Place to = keeper.place();
+      Map<ResourceId, LeaseRequest> requests = new HashMap<>();
+      wants.values().stream()
+          .flatMap(entry -> entry.needs().stream())
+          .filter(need -> old.contains(need.id()))
+          .forEach(
+              need -> {
+                Need moved = need.in(to);
+                HoldMode mode = held.getOrDefault(need.id(), need.mode());
+                requests.put(moved.id(), moved.request(held.getOrDefault(moved.id(), mode)));
+              });
+      if (!requests.isEmpty()) {
+        take(List.copyOf(requests.values()), AcquireOptions.DEFAULT.withoutWaiting());
+        wants.replaceAll(
+            (_, entry) ->
+                new Entry(
+                    entry.wanted(),
+                    entry.needs().stream()
+                        .map(need -> old.contains(need.id()) ? need.in(to) : need)
+                        .toList()));
+        remember();
+        log.info(guest + " has its leases in " + to.path() + " now");
+      }
+      Map<ResourceId, HoldMode> now = held();
+      giveBack(
+          old.stream()
+              .filter(it -> now.containsKey(new ResourceId(Name.of(to.lockspace()), it.resource())))
+              .toList());
     } finally {
       turn.unlock();
     }

@@ -24,10 +24,17 @@ final class GuestHolders {
   private final LeaseManager manager;
   private final DiskLeases.World world;
   private final LossProgram lossProgram;
+  private final GuestHolder.Gate gate;
   private final Log log;
   private final Map<Integer, GuestHolder> byPid = new HashMap<>();
 
-  GuestHolders(LeaseManager manager, DiskLeases.World world, LossProgram lossProgram, Log log) {
+  GuestHolders(
+      LeaseManager manager,
+      DiskLeases.World world,
+      LossProgram lossProgram,
+      GuestHolder.Gate gate,
+      Log log) {
+    this.gate = gate;
     this.manager = manager;
     this.world = world;
     this.lossProgram = lossProgram;
@@ -78,7 +85,7 @@ final class GuestHolders {
 
   private void goOn(
       Guest guest, Processes.Handle process, HolderSnapshot holder, CreatePolicy create) {
-    GuestHolder made = new GuestHolder(manager, world, guest, holder.id(), process, log);
+    GuestHolder made = new GuestHolder(manager, world, guest, holder.id(), process, gate, log);
     GuestMemo memo = GuestMemo.decode(holder.memo(), create);
     if (!memo.unread().isEmpty()) {
       log.warn(
@@ -113,7 +120,7 @@ final class GuestHolders {
       if (program.isPresent()) {
         manager.leases().setKillPath(id, program.get());
       }
-      return new GuestHolder(manager, world, guest, id, process, log);
+      return new GuestHolder(manager, world, guest, id, process, gate, log);
     } catch (LeaseException e) {
       process.close();
       throw Refusals.of("process " + guest.pid() + " of guest " + guest.name(), e);

@@ -214,13 +214,7 @@ final class LockspaceKeeper implements AutoCloseable {
 
   private void changedOver(KnownDirectory former, Optional<LockspaceIdentity> now) {
     try {
-      boolean _ =
-          looks.get(
-              former.path(),
-              () -> {
-                former.leaveFor(directory, now, storage);
-                return true;
-              });
+      looks.run(former.path(), () -> former.leaveFor(directory, now, storage));
     } catch (LeaseFailure e) {
       log.warn("hosts that come back to " + former.path() + " are not told: " + e.words());
     }
@@ -243,21 +237,10 @@ final class LockspaceKeeper implements AutoCloseable {
               return ready;
             });
     if (!isThere) {
-      files.get(
-          place.lockspacePath(),
-          () -> {
-            file.make();
-            return true;
-          });
+      files.run(place.lockspacePath(), file::make);
     }
     change.require(directory); // last: what is wrong with the new one is said first
-    boolean _ =
-        looks.get(
-            place.path(),
-            () -> {
-              directory.requireNotLeft(storage);
-              return true;
-            });
+    looks.run(place.path(), () -> directory.requireNotLeft(storage));
   }
 
   /** A further place is made by who adds it, and is known by its name. */
@@ -293,7 +276,7 @@ final class LockspaceKeeper implements AutoCloseable {
     beingRemoved = found.filter(this::isOpen).isEmpty();
     if (beingRemoved) {
       throw LeaseFailure.unavailable(
-          "%s is being removed; to finish that: leasehold places remove %s; to keep it: leasehold places add %<s"
+          "%s is being removed or moved; to finish that: leasehold places remove %s; to keep it: leasehold places add %<s"
               .formatted(place.path(), ShellWord.of(place.path())));
     }
   }

@@ -29,6 +29,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,8 +39,8 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * Adds a further place to a cluster, or removes one. The daemons follow by themselves. Each step
- * may be broken off, and done again.
+ * Adds a further place to a cluster, moves it, or removes it. The daemons follow by themselves.
+ * Each step may be broken off, and done again.
  *
  * @param state where this host remembers places
  * @param sleep waits
@@ -77,40 +78,56 @@ public record PlaceChange(
     if (config.restarts().isOn()) {
       throw LeaseFailure.unavailable(LeaseholdConfig.NO_RESTARTS);
     }
-    if (!PlaceList.isPath(path)) {
-      throw LeaseFailure.unavailable("a place has an absolute path without control characters");
-    }
     try {
       Look first = first();
       UUID cluster = first.identity().orElseThrow().id();
       PlaceList list = PlaceList.read(config.diskLeaseDir());
-      boolean isDevice = !Files.isDirectory(Path.of(path));
-      boolean isBare =
-          isDevice
-              && Files.exists(Path.of(path))
-              && new LeaseDevices(storage, path).layout().isEmpty();
-      Optional<Look> found = isBare ? Optional.empty() : look(path);
-      requireNoOther(path, found, list);
-      if (isBare) {
-        format(path, cluster, list);
-      } else if (found.isEmpty()) {
-        new NewLockspace(storage, path)
-            .makeFurther(
-                config.ioTimeout(),
-                image -> NewFile.of(image, config.fileMode(), config.uid(), config.gid()));
-      }
-      if (found.filter(it -> !it.isOpen() && list.used().contains(it.place())).isPresent()) {
-        reopen(found.get());
-      }
-      Place place = usable(path, list);
+      requireNoMove(list);
+      Place place = prepared(path, cluster, list, Optional.empty());
       for (String lease : leases(path)) {
         requireSignpost(lease, place, first.geometry());
       }
-      PlaceList.Entry entry = new PlaceList.Entry(place, cluster, false);
-      PlaceList.write(config.diskLeaseDir(), entry);
-      return !list.entries().contains(entry);
+      PlaceList.write(config.diskLeaseDir(), new PlaceList.Entry(place, cluster, false));
+      return list.entries().stream()
+          .noneMatch(it -> it.place().equals(place) && it.first().equals(cluster));
     } catch (IOException | StorageException | LeaseException e) {
       throw LeaseFailure.unavailable(path + " was not added: " + Reason.of(e));
+    }
+  }
+
+  /**
+   * The place at this path, which is made if there is none.
+   *
+   * @param replaced may be on the same storage
+   */
+  private Place prepared(String path, UUID cluster, PlaceList list, Optional<Place> replaced)
+      throws LeaseFailure, IOException, StorageException, LeaseException {
+    if (!PlaceList.isPath(path)) {
+      throw LeaseFailure.unavailable("a place has an absolute path without control characters");
+    }
+    boolean isBare =
+        !Files.isDirectory(Path.of(path))
+            && Files.exists(Path.of(path))
+            && new LeaseDevices(storage, path).layout().isEmpty();
+    Optional<Look> found = isBare ? Optional.empty() : look(path);
+    requireNoOther(path, found, list, replaced);
+    if (isBare) {
+      format(path, cluster, list);
+    } else if (found.isEmpty()) {
+      new NewLockspace(storage, path)
+          .makeFurther(
+              config.ioTimeout(),
+              image -> NewFile.of(image, config.fileMode(), config.uid(), config.gid()));
+    }
+    if (found.filter(it -> !it.isOpen() && list.used().contains(it.place())).isPresent()) {
+      reopen(found.get());
+    }
+    return usable(path, list);
+  }
+
+  private static void requireNoMove(PlaceList list) throws LeaseFailure {
+    if (list.move().isPresent()) {
+      throw LeaseFailure.unavailable(list.move().get().inWords(list.used()));
     }
   }
 
@@ -136,9 +153,10 @@ public record PlaceChange(
       throws LeaseFailure, IOException, StorageException, LeaseException {
     Path turn = PlaceList.takeTurn(config.diskLeaseDir());
     try {
-      if (PlaceList.read(config.diskLeaseDir()).used().contains(found.place())) {
-        long made = found.identity().map(LockspaceIdentity::madeAt).orElse(0L);
-        identify(found, new LockspaceIdentity(found.place().identity(), made));
+      PlaceList list = PlaceList.read(config.diskLeaseDir());
+      requireNoMove(list);
+      if (list.used().contains(found.place())) {
+        identify(found, found.place().identity());
       }
     } finally {
       Files.deleteIfExists(turn);
@@ -164,7 +182,8 @@ public record PlaceChange(
   }
 
   /** Neither another lockspace under this path, nor another place on this storage. */
-  private void requireNoOther(String path, Optional<Look> found, PlaceList list)
+  private void requireNoOther(
+      String path, Optional<Look> found, PlaceList list, Optional<Place> replaced)
       throws LeaseFailure {
     DiskFacts facts = new DiskFacts();
     Optional<String> on = facts.storage(path);
@@ -183,6 +202,7 @@ public record PlaceChange(
     }
     for (Place known : Stream.concat(Stream.of(config.first()), list.used().stream()).toList()) {
       if ((known.isFirst() || !known.path().equals(path))
+          && !replaced.equals(Optional.of(known))
           && facts.storage(known.path()).equals(on)) {
         throw LeaseFailure.unavailable(
             "%s is on the storage of the place %s; a storage has one place"
@@ -243,11 +263,115 @@ public record PlaceChange(
         .equals(new Signpost.To(place.lockspace()));
   }
 
+  // ---- moving (decision 0074) ----
+
+  /**
+   * Replaces a further place by a new one. Guests run on: their daemons take the leases there.
+   *
+   * @param to absolute; an empty directory, or a volume
+   */
+  public void move(String from, String to) throws LeaseFailure {
+    try {
+      UUID cluster = first().identity().orElseThrow().id();
+      Path turn = PlaceList.takeTurn(config.diskLeaseDir());
+      try {
+        PlaceList list = PlaceList.read(config.diskLeaseDir());
+        Optional<Place> old = at(from, list.used());
+        Optional<Place> next = at(to, list.used());
+        if (old.isPresent() && next.isEmpty()) {
+          requireNoMove(list);
+          begin(old.get(), to, cluster, list);
+        } else if (next.isEmpty()) {
+          throw unknown(from);
+        } else if (old.isPresent()
+            && !successor(old.get(), list).map(PlaceList.Entry::place).equals(next)) {
+          throw LeaseFailure.unavailable(to + " is a place already; take an empty directory");
+        }
+        remove(from, false, cluster);
+      } finally {
+        Files.deleteIfExists(turn);
+      }
+    } catch (IOException | StorageException | LeaseException e) {
+      throw LeaseFailure.unavailable(
+          "the move of %s is not finished: %s; put that right, and do it again"
+              .formatted(from, Reason.of(e)));
+    }
+  }
+
+  /** The old place is closed first: so a host that does not learn of the move grants nothing. */
+  private void begin(Place old, String to, UUID cluster, PlaceList list)
+      throws LeaseFailure, IOException, StorageException, LeaseException {
+    requireListed(old, cluster, list);
+    Look found = required(old);
+    Place next = prepared(to, cluster, list, Optional.of(old));
+    if (!leases(to).isEmpty()) {
+      throw LeaseFailure.unavailable(to + " has leases; take an empty directory");
+    }
+    int leases = leases(old.path()).size();
+    if (LeaseDevices.is(to) && new LeaseDevices(storage, to).room() < leases) {
+      throw LeaseFailure.unavailable(
+          "%s has no room for the %s leases of %s; take a larger volume"
+              .formatted(to, leases, old.path()));
+    }
+    identify(found, UUID.randomUUID());
+    note(old, next, cluster, false);
+  }
+
+  private void note(Place old, Place next, UUID cluster, boolean agreed) throws IOException {
+    PlaceList.Move move = new PlaceList.Move(old.lockspace(), next.lockspace(), agreed);
+    PlaceList.write(
+        config.diskLeaseDir(), new PlaceList.Entry(next, cluster, false, Optional.of(move)));
+  }
+
+  /** The entry of the place that this one is being moved to. */
+  private static Optional<PlaceList.Entry> successor(Place old, PlaceList list) {
+    return list.move()
+        .filter(move -> move.from().equals(old.lockspace()))
+        .flatMap(
+            move ->
+                list.entries().stream()
+                    .filter(it -> it.move().equals(Optional.of(move)))
+                    .findFirst());
+  }
+
+  /** Returns when no guest has a lease in the old place any more. */
+  private void handOver(Place old, PlaceList.Entry entry)
+      throws LeaseFailure, IOException, StorageException, LeaseException {
+    Place next = entry.place();
+    String again =
+        "leasehold places move %s %s"
+            .formatted(ShellWord.of(old.path()), ShellWord.of(next.path()));
+    if (!entry.move().orElseThrow().agreed()) {
+      List<LeaderRecord> outside = staying(old, Optional.of(next), 2);
+      if (!outside.isEmpty()) {
+        throw LeaseFailure.unavailable(
+            ("%s did not join %s, so no lease has moved, and no guest with a lease in %s can be"
+                 + " started. Mount it there (\"leasehold status\" there tells), then: %s. To give"
+                 + " the move up: leasehold places remove %s; leasehold places add %s")
+                .formatted(
+                    names(outside),
+                    next.path(),
+                    old.path(),
+                    again,
+                    ShellWord.of(next.path()),
+                    ShellWord.of(old.path())));
+      }
+      note(old, next, entry.first(), true);
+    }
+    List<LeaderRecord> staying = staying(old, Optional.empty(), 4);
+    if (!staying.isEmpty()) {
+      throw LeaseFailure.unavailable(
+          ("guests on %s still have leases in %s; the daemon's log there says why. No guest with a"
+                  + " lease there can be started until the move is finished: %s")
+              .formatted(names(staying), old.path(), again));
+    }
+  }
+
   // ---- removing ----
 
   /**
    * Takes a place out of the cluster, when no guest has a lease there. Its disks get theirs
-   * elsewhere at their next start.
+   * elsewhere at their next start. If it is being moved, that is finished.
    *
    * @param gone whether somebody has made sure that its storage is gone for good, and that no guest
    *     runs with a lease there
@@ -272,17 +396,17 @@ public record PlaceChange(
   private void remove(String path, boolean gone, UUID cluster)
       throws LeaseFailure, IOException, StorageException, LeaseException {
     PlaceList list = PlaceList.read(config.diskLeaseDir());
-    Optional<Place> used = known(list).stream().filter(it -> it.path().equals(path)).findFirst();
+    Optional<Place> used = at(path, known(list));
     List<Place> all =
         Stream.concat(list.entries().stream().map(PlaceList.Entry::place), used.stream())
             .filter(place -> place.path().equals(path))
             .distinct()
             .toList();
     if (all.isEmpty()) {
-      throw LeaseFailure.unavailable(
-          path + " is no further place of this cluster; \"leasehold places\" lists them");
+      throw unknown(path);
     }
     if (used.isPresent()) {
+      Optional<PlaceList.Entry> next = successor(used.get(), list);
       if (gone) {
         requireGone(used.get());
         if (isThere(used.get())) {
@@ -291,12 +415,19 @@ public record PlaceChange(
                   + " is not gone: this host can read it. Nothing was changed; leave --gone out, or"
                   + " unmount it");
         }
-      } else if (list.entries().contains(new PlaceList.Entry(used.get(), cluster, false))) {
-        close(used.get());
+      } else if (next.isPresent()) {
+        handOver(used.get(), next.get());
       } else {
-        throw LeaseFailure.unavailable(
-            "%s is not in the cluster's list; add it first: leasehold places add %s"
-                .formatted(path, ShellWord.of(path)));
+        requireListed(used.get(), cluster, list);
+        close(used.get());
+      }
+      if (next.isPresent()) {
+        String to = next.get().place().lockspace();
+        for (String lease : leases(config.diskLeaseDir())) {
+          if (leadsTo(lease, used.get())) {
+            Signpost.turn(storage, config.leasePath(lease), used.get().lockspace(), to, TIMEOUT);
+          }
+        }
       }
       PlaceList.write(config.diskLeaseDir(), new PlaceList.Entry(used.get(), cluster, true));
     }
@@ -316,6 +447,27 @@ public record PlaceChange(
         }
       }
       unlink(all.getFirst().lockspacePath());
+    }
+  }
+
+  private static Optional<Place> at(String path, List<Place> places) {
+    return places.stream().filter(place -> place.path().equals(path)).findFirst();
+  }
+
+  private static LeaseFailure unknown(String path) {
+    return LeaseFailure.unavailable(
+        path
+            + " is no further place of this cluster; \"leasehold places\" lists them, after the"
+            + " first");
+  }
+
+  /** Else the first place has no signposts to it. */
+  private static void requireListed(Place place, UUID cluster, PlaceList list) throws LeaseFailure {
+    if (list.entries().stream()
+        .noneMatch(it -> it.place().equals(place) && it.first().equals(cluster))) {
+      throw LeaseFailure.unavailable(
+          "%s is not in the cluster's list; add it first: leasehold places add %s"
+              .formatted(place.path(), ShellWord.of(place.path())));
     }
   }
 
@@ -344,7 +496,7 @@ public record PlaceChange(
   boolean closeIfThere(Place place) throws StorageException, LeaseException {
     Optional<Look> found = look(place.path()).filter(it -> it.place().equals(place));
     if (found.filter(Look::isOpen).isPresent()) {
-      identify(found.get(), new LockspaceIdentity(UUID.randomUUID(), 0));
+      identify(found.get(), UUID.randomUUID());
     }
     return found.isPresent();
   }
@@ -360,20 +512,20 @@ public record PlaceChange(
   /** From then on no host is in it, and none can join. */
   private void close(Place place) throws LeaseFailure, StorageException, LeaseException {
     Look found = required(place);
-    long made = found.identity().map(LockspaceIdentity::madeAt).orElse(0L);
     // Hosts grant nothing more there, and leave when no guest has a lease.
-    identify(found, new LockspaceIdentity(UUID.randomUUID(), made));
-    List<LeaderRecord> staying = staying(place);
+    identify(found, UUID.randomUUID());
+    List<LeaderRecord> staying = staying(place, Optional.empty(), 2);
     if (!staying.isEmpty()) {
-      identify(found, new LockspaceIdentity(place.identity(), made));
+      identify(found, place.identity());
       throw LeaseFailure.unavailable(
           ("guests on %s have leases in %s, so it stays. Shut them down, or pause them until it is"
                   + " removed (virsh suspend); \"leasehold status\" names them")
-              .formatted(
-                  String.join(
-                      ", ", HostNames.ofHosts(staying.stream().map(LeaderRecord::resourceName))),
-                  place.path()));
+              .formatted(names(staying), place.path()));
     }
+  }
+
+  private static String names(List<LeaderRecord> hosts) {
+    return String.join(", ", HostNames.ofHosts(hosts.stream().map(LeaderRecord::resourceName)));
   }
 
   private Look required(Place place) throws LeaseFailure, StorageException, LeaseException {
@@ -387,17 +539,27 @@ public record PlaceChange(
                         .formatted(place.path(), ShellWord.of(place.path()))));
   }
 
-  /** Waits until every host has left or is dead; or gives those that go on renewing. */
-  private List<LeaderRecord> staying(Place place)
+  /**
+   * Waits until every host has left or is dead; or gives those that go on renewing.
+   *
+   * @param unlessIn hosts that have joined this one are not waited for
+   * @param rounds of a renewal and a look at the list that a host is given
+   */
+  private List<LeaderRecord> staying(Place place, Optional<Place> unlessIn, int rounds)
       throws LeaseFailure, StorageException, LeaseException {
     Timing timing = new Timing(config.ioTimeout(), config.watchdogFireTimeout());
     long begun = clock.bootNanos();
     // A host sees it at its next renewal, and acts at its next look.
-    long patience = timing.renewal().plus(Places.FOLLOWS).multipliedBy(2).toNanos();
+    long patience = timing.renewal().plus(Places.FOLLOWS).multipliedBy(rounds).toNanos();
     Map<LeaderRecord, Long> since = new HashMap<>();
     while (true) {
       long before = clock.bootNanos();
-      List<LeaderRecord> members = required(place).members();
+      List<LeaderRecord> members = new ArrayList<>(required(place).members());
+      if (unlessIn.isPresent()) {
+        for (LeaderRecord there : required(unlessIn.get()).members()) {
+          members.removeIf(record -> record.resourceName().equals(there.resourceName()));
+        }
+      }
       members.forEach(record -> since.putIfAbsent(record, clock.bootNanos()));
       List<LeaderRecord> living =
           members.stream()
@@ -419,8 +581,9 @@ public record PlaceChange(
 
   // ---- the storage ----
 
-  private void identify(Look found, LockspaceIdentity identity)
-      throws StorageException, LeaseException {
+  private void identify(Look found, UUID id) throws StorageException, LeaseException {
+    LockspaceIdentity identity =
+        new LockspaceIdentity(id, found.identity().map(LockspaceIdentity::madeAt).orElse(0L));
     Geometry geometry = found.geometry();
     try (BlockStore store = storage.open(found.place().lockspacePath(), TIMEOUT)) {
       new LeaseArea(store, 0, geometry)

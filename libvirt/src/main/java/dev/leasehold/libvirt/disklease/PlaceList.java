@@ -36,6 +36,9 @@ public record PlaceList(List<Entry> entries) {
   private static final String DIRECTORY = "__LEASEHOLD_PLACES__";
   private static final String USED = "used";
   private static final String REMOVED = "removed";
+  private static final String AWAITS = "awaits ";
+  private static final String REPLACES = "replaces ";
+  private static final String MOVING = "moving";
   private static final int LONGEST = 4096;
 
   /**
@@ -43,8 +46,40 @@ public record PlaceList(List<Entry> entries) {
    *
    * @param first the identity of the first place, which has the signposts to it
    * @param removed it stays in the list: so a host that was off tells that from a lost list
+   * @param move by which it is to replace another one
    */
-  public record Entry(Place place, UUID first, boolean removed) {}
+  public record Entry(Place place, UUID first, boolean removed, Optional<Move> move) {
+    /** One that replaces no other. */
+    public Entry(Place place, UUID first, boolean removed) {
+      this(place, first, removed, Optional.empty());
+    }
+  }
+
+  /**
+   * One place replaces another (decision 0074). Until that is over no guest gets anything in either
+   * that it does not have.
+   *
+   * @param from the lockspace of the old one
+   * @param to that of the new one
+   * @param agreed whether all hosts go by that, so that guests may give up the old leases
+   */
+  public record Move(String from, String to, boolean agreed) {
+    /** For people: that it is under way, and how it is ended. */
+    public String inWords(List<Place> places) {
+      return ("%1$s is being moved to %2$s, and until then no guest with a lease there can be"
+              + " started or resumed. If that was broken off, finish it: leasehold places move"
+              + " %1$s %2$s")
+          .formatted(ShellWord.of(path(from, places)), ShellWord.of(path(to, places)));
+    }
+
+    private static String path(String lockspace, List<Place> places) {
+      return places.stream()
+          .filter(place -> place.lockspace().equals(lockspace))
+          .map(Place::path)
+          .findFirst()
+          .orElse(lockspace);
+    }
+  }
 
   /** Copies the list. */
   public PlaceList {
@@ -84,12 +119,23 @@ public record PlaceList(List<Entry> entries) {
       throw new IOException(damaged);
     }
     String[] words = Files.readString(file).split("\n", -1);
-    if (words.length != 4 || !isPath(words[0]) || !List.of(USED, REMOVED).contains(words[2])) {
+    if (words.length != 4 || !isPath(words[0])) {
+      throw new IOException(damaged);
+    }
+    Optional<Move> move =
+        Stream.of(AWAITS, REPLACES)
+            .filter(words[2]::startsWith)
+            .map(
+                word ->
+                    new Move(words[2].substring(word.length()), lockspace, word.equals(REPLACES)))
+            .filter(found -> Place.isFurther(found.from()))
+            .findFirst();
+    if (move.isEmpty() && !List.of(USED, REMOVED).contains(words[2])) {
       throw new IOException(damaged);
     }
     try {
-      return new Entry(
-          new Place(words[0], lockspace), UUID.fromString(words[1]), words[2].equals(REMOVED));
+      Place place = new Place(words[0], lockspace);
+      return new Entry(place, UUID.fromString(words[1]), words[2].equals(REMOVED), move);
     } catch (IllegalArgumentException e) {
       throw new IOException(damaged, e);
     }
@@ -102,9 +148,14 @@ public record PlaceList(List<Entry> entries) {
 
   /** Adds a place, or says something else of it. */
   static void write(String first, Entry entry) throws IOException {
+    String state =
+        entry
+            .move()
+            .map(move -> (move.agreed() ? REPLACES : AWAITS) + move.from())
+            .orElse(entry.removed() ? REMOVED : USED);
     replace(
         directory(first).resolve(entry.place().lockspace()),
-        List.of(entry.place().path(), entry.first().toString(), entry.removed() ? REMOVED : USED));
+        List.of(entry.place().path(), entry.first().toString(), state));
   }
 
   /** All of it or nothing; daemons and commands of other users read it, whatever the umask is. */
@@ -128,7 +179,7 @@ public record PlaceList(List<Entry> entries) {
     }
   }
 
-  /** Makes the file that is there while a place is being removed. */
+  /** Makes the file that is there while a place is being removed or moved. */
   static Path takeTurn(String first) throws IOException, LeaseFailure {
     Path turn = directory(first).resolve("removing");
     make(directory(first));
@@ -136,7 +187,8 @@ public record PlaceList(List<Entry> entries) {
       return Files.createFile(turn);
     } catch (FileAlreadyExistsException e) {
       throw LeaseFailure.unavailable(
-          "a place is being removed; if that was broken off, on whatever host: rm " + turn);
+          "a place is being removed or moved; if that was broken off, on whatever host: rm "
+              + turn);
     }
   }
 
@@ -148,6 +200,17 @@ public record PlaceList(List<Entry> entries) {
   /** Those that leases may lie in. */
   public List<Place> used() {
     return entries.stream().filter(entry -> !entry.removed()).map(Entry::place).toList();
+  }
+
+  /** The one that is under way: it is over when either place is removed. */
+  public Optional<Move> move() {
+    return entries.stream()
+        .flatMap(entry -> entry.move().stream())
+        .filter(
+            move ->
+                entries.stream()
+                    .noneMatch(it -> it.removed() && it.place().lockspace().equals(move.from())))
+        .findFirst();
   }
 
   /**
@@ -209,8 +272,9 @@ public record PlaceList(List<Entry> entries) {
    * The list as a host has seen it last.
    *
    * @param first the path of the place that had it; empty if the host has seen none
+   * @param move that was under way; whether it was agreed is not kept
    */
-  public record Remembered(String first, List<Place> places) {}
+  public record Remembered(String first, List<Place> places, Optional<Move> move) {}
 
   private static Path memory(Path state) {
     return state.resolve("places").resolve("list");
@@ -232,21 +296,27 @@ public record PlaceList(List<Entry> entries) {
               .map(line -> line.split(" ", 2))
               .filter(words -> words.length == 2 && Place.isFurther(words[0]))
               .map(words -> new Place(words[1], words[0]))
-              .toList());
+              .toList(),
+          lines.stream()
+              .map(line -> line.split(" ", -1))
+              .filter(words -> words.length == 3 && words[0].equals(MOVING))
+              .map(words -> new Move(words[1], words[2], false))
+              .findFirst());
     } catch (IOException e) {
-      return new Remembered("", List.of()); // none was seen, or who writes it says what is wrong
+      // None was seen, or who writes it says what is wrong.
+      return new Remembered("", List.of(), Optional.empty());
     }
   }
 
   /** Keeps it there, unless there is nothing new. */
   void remember(String first, Path state) throws IOException {
     Remembered before = remembered(state);
-    if (!before.places().equals(used()) || (!used().isEmpty() && !before.first().equals(first))) {
-      replace(
-          memory(state),
-          Stream.concat(
-                  Stream.of(first), used().stream().map(one -> one.lockspace() + " " + one.path()))
-              .toList());
+    Optional<Move> move = move().map(it -> new Move(it.from(), it.to(), false));
+    if (!before.equals(new Remembered(used().isEmpty() ? before.first() : first, used(), move))) {
+      List<String> lines = new ArrayList<>(List.of(first));
+      used().forEach(place -> lines.add(place.lockspace() + " " + place.path()));
+      move.ifPresent(it -> lines.add(String.join(" ", MOVING, it.from(), it.to())));
+      replace(memory(state), lines);
     }
   }
 }

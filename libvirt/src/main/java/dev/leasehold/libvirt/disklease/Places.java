@@ -35,6 +35,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -46,6 +47,9 @@ final class Places implements AutoCloseable {
   /** How often the list is read. */
   static final Duration FOLLOWS = Duration.ofSeconds(5);
 
+  /** How often guests are looked at whose leases are to move. */
+  private static final Duration MOVES = Duration.ofSeconds(2);
+
   private static final Duration LOOK = Duration.ofSeconds(10);
 
   /** Others may make and remove the file at the same time. */
@@ -54,6 +58,7 @@ final class Places implements AutoCloseable {
   private final LeaseManager manager;
   private final DiskLeases.World world;
   private final LeaseholdConfig config;
+  private final Supplier<List<GuestHolder>> guests;
   private final Log log;
   private final LockspaceKeeper first;
   private final Duration io;
@@ -70,10 +75,28 @@ final class Places implements AutoCloseable {
   private volatile Optional<String> disagreement = Optional.empty();
   private volatile Optional<String> unremembered = Optional.empty();
   private volatile List<Place> removed = List.of();
+  private volatile Optional<Moving> moving = Optional.empty();
   private volatile boolean listed;
   private volatile boolean closed;
 
-  Places(LeaseManager manager, DiskLeases.World world, LeaseholdConfig config, Log log) {
+  /** A move that is under way, and what people are told of it. */
+  private record Moving(PlaceList.Move move, String words) {
+    static Optional<Moving> of(Optional<PlaceList.Move> move, List<Place> places) {
+      return move.map(found -> new Moving(found, found.inWords(places)));
+    }
+
+    boolean concerns(String lockspace) {
+      return move.from().equals(lockspace) || move.to().equals(lockspace);
+    }
+  }
+
+  Places(
+      LeaseManager manager,
+      DiskLeases.World world,
+      LeaseholdConfig config,
+      Supplier<List<GuestHolder>> guests,
+      Log log) {
+    this.guests = guests;
     this.manager = manager;
     this.world = world;
     this.config = config;
@@ -86,10 +109,13 @@ final class Places implements AutoCloseable {
 
   /** Begins to join; those that are remembered also while the first place is away. */
   void start() {
-    keep(PlaceList.remembered(world.stateDirectory()).places());
+    PlaceList.Remembered known = PlaceList.remembered(world.stateDirectory());
+    moving = Moving.of(known.move(), known.places());
+    keep(known.places());
     first.start(this::readList);
     world.tasks().start("places of the cluster", this::follow);
     world.tasks().start("places that were removed", this::closeRemoved);
+    world.tasks().start("leases that move", this::moveLeases);
   }
 
   /**
@@ -196,6 +222,7 @@ final class Places implements AutoCloseable {
               "the places of the cluster cannot be kept in %s: %s; see that the daemon can write there"
                   .formatted(world.stateDirectory(), Reason.of(e)));
     }
+    moving = Moving.of(list.move(), list.used());
     keep(list.used());
     removed =
         list.entries().stream()
@@ -219,7 +246,7 @@ final class Places implements AutoCloseable {
     for (Place place : places) {
       if (!closed && kept.stream().noneMatch(keeper -> keeper.place().equals(place))) {
         kept.add(new LockspaceKeeper(manager, world, config, place, log));
-        kept.getLast().start(() -> {});
+        kept.getLast().start(() -> agree(place));
       }
     }
     further = List.copyOf(kept);
@@ -257,11 +284,15 @@ final class Places implements AutoCloseable {
   /** What is wrong with the further ones. */
   List<DiskLeases.Trouble> troubles() {
     List<DiskLeases.Trouble> troubles = new ArrayList<>();
+    Optional<Moving> now = moving;
+    now.ifPresent(it -> troubles.add(new DiskLeases.Trouble(it.words(), false)));
     for (LockspaceKeeper keeper : further) {
       String what = "no guest with a lease in " + keeper.place().path() + " can be started: ";
       keeper
           .obstacle()
           .filter(_ -> !keeper.isLost()) // the loss says more
+          .filter(
+              _ -> now.filter(it -> it.move().from().equals(keeper.place().lockspace())).isEmpty())
           .ifPresent(
               // A host need not have all storages.
               why -> troubles.add(new DiskLeases.Trouble(what + why.words(), keeper.isMissed())));
@@ -271,6 +302,52 @@ final class Places implements AutoCloseable {
     }
     unremembered.ifPresent(words -> troubles.add(new DiskLeases.Trouble(words, false)));
     return troubles;
+  }
+
+  // ---- a place that replaces another (decision 0074) ----
+
+  /** Checks that a place is not being moved, and is not the one that another is moved to. */
+  void requireSteady(String lockspace) throws LeaseFailure {
+    Optional<Moving> now = moving.filter(it -> it.concerns(lockspace));
+    if (now.isPresent()) {
+      throw LeaseFailure.unavailable(now.get().words());
+    }
+  }
+
+  /**
+   * By joining the new place a host says that no guest gets anything in the old one any more: not
+   * by a request that is under way, and not after a restart.
+   */
+  private void agree(Place place) throws LeaseFailure {
+    if (moving.filter(it -> it.move().to().equals(place.lockspace())).isPresent()) {
+      Optional<String> fault = unremembered;
+      if (fault.isPresent()) {
+        throw LeaseFailure.unavailable(fault.get());
+      }
+      guests.get().forEach(GuestHolder::awaitTurn);
+    }
+  }
+
+  private void moveLeases() {
+    while (!closed) {
+      moving
+          .map(Moving::move)
+          .filter(PlaceList.Move::agreed)
+          .ifPresent(move -> keeper(move.to()).ifPresent(to -> moveLeases(move.from(), to)));
+      world.tasks().sleep(MOVES);
+    }
+  }
+
+  private void moveLeases(String from, LockspaceKeeper to) {
+    for (GuestHolder guest : guests.get()) {
+      try {
+        if (to.isWell()) {
+          guest.move(from, to);
+        }
+      } catch (LeaseFailure e) {
+        log.warn(guest.guest() + " keeps its leases where they are for now: " + e.words());
+      }
+    }
   }
 
   // ---- where a lease is ----
@@ -331,6 +408,7 @@ final class Places implements AutoCloseable {
     if (!found.place().isFirst() && config.restarts().isOn()) {
       throw LeaseFailure.unavailable(subject(need) + ": " + LeaseholdConfig.NO_RESTARTS);
     }
+    requireSteady(found.place().lockspace());
     found.await();
     return found;
   }

@@ -65,6 +65,30 @@ public sealed interface Signpost {
     }
   }
 
+  /**
+   * Has a signpost to one place lead to another; anything else stays. One sector is written, so the
+   * name is never free.
+   */
+  static void turn(Storage storage, String file, String from, String to, Duration timeout)
+      throws StorageException, LeaseException {
+    try (BlockStore store = storage.open(file, timeout);
+        Block head = new LeaseArea(store, 0, Geometry.SECTOR_512).read(0, 4096, timeout)) {
+      LeaderRecord old = LeaderRecord.decode(head.bytes(), 0);
+      if (of(old, old.resourceName().toString()).equals(new To(from))) {
+        Geometry geometry = Geometry.ofLeader(old.flags(), old.sectorSize());
+        LeaderRecord next =
+            LeaderRecord.freshPaxos(Name.of(to), old.resourceName(), geometry, old.numHosts());
+        new LeaseArea(store, 0, geometry)
+            .writeSector(
+                0,
+                sector -> next.encodeSector(sector, 0, geometry.sectorSize()),
+                timeout,
+                timeout,
+                () -> {});
+      }
+    }
+  }
+
   private static Signpost unread(LeaseException e) throws LeaseFailure {
     return switch (e.code()) {
       case ENOENT, ESTALE -> new Missing();

@@ -27,6 +27,7 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,6 +39,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -111,12 +113,12 @@ class PlacesTest {
 
   /** As on host a. */
   private PlaceChange change() throws ConfException {
+    return changeThatWaits(pause -> LockSupport.parkNanos(pause.toNanos()));
+  }
+
+  private PlaceChange changeThatWaits(Consumer<Duration> wait) throws ConfException {
     return new PlaceChange(
-        config(usual()),
-        storage,
-        near.resolve("a/state"),
-        new LinuxClock(),
-        pause -> LockSupport.parkNanos(pause.toNanos()));
+        config(usual()), storage, near.resolve("a/state"), new LinuxClock(), wait);
   }
 
   private static void until(BooleanSupplier condition) {
@@ -271,11 +273,7 @@ class PlacesTest {
 
       assertThat(web.release(disk)).isEmpty();
       PlaceChange brokenOff =
-          new PlaceChange(
-              config(usual()),
-              storage,
-              near.resolve("a/state"),
-              new LinuxClock(),
+          changeThatWaits(
               _ -> {
                 throw new IllegalStateException("broken off");
               });
@@ -291,6 +289,89 @@ class PlacesTest {
       assertThat(Path.of(second).toFile().listFiles()).containsExactly(image.toFile());
       assertThat(web.acquire(disk)).isEmpty();
       assertThat(inFirst()).isInstanceOf(Signpost.Here.class);
+    }
+  }
+
+  private String third() throws IOException {
+    return Files.createDirectories(far.resolve("new")).toString();
+  }
+
+  private static List<String> heldIn(TestDoor host) {
+    return host.manager.leases().snapshot().leases().stream()
+        .map(lease -> Path.of(lease.where().disks().getFirst().path()).getParent().toString())
+        .distinct()
+        .toList();
+  }
+
+  @Test
+  void aPlaceIsMovedWhileItsGuestsRun() throws Exception {
+    String third = third();
+    String common = Files.createFile(far.resolve("common.raw")).toString();
+    TestDoor a = withBoth();
+    TestDoor b = host("b", usual());
+    try (LibvirtClient web = guest(a, "web");
+        LibvirtClient db = guest(b, "db")) {
+      assertThat(web.acquire(disk)).isEmpty();
+      assertThat(web.acquireShared(common)).isEmpty();
+      awaitPlaces(b, 2);
+      assertThat(db.acquireShared(common)).isEmpty();
+      List<String> answers = new ArrayList<>();
+      List<String> alone = new ArrayList<>();
+      changeThatWaits(
+              pause -> {
+                try {
+                  answers.add(refusal(b, "twin"));
+                  alone.add(db.acquire(common).orElseThrow().message());
+                } catch (IOException e) {
+                  throw new UncheckedIOException(e);
+                }
+                LockSupport.parkNanos(pause.toNanos());
+              })
+          .move(second, third);
+
+      assertThat(answers).anyMatch(words -> words.contains("is being moved to " + third));
+      assertThat(alone)
+          .as("web may have left the old lease")
+          .anyMatch(words -> words.contains("is being moved"));
+      assertThat(heldIn(a)).containsExactly(third);
+      assertThat(heldIn(b)).containsExactly(third);
+      assertThat(Path.of(second)).isEmptyDirectory();
+      change().move(second, third);
+      until(() -> a.leases.troubles().isEmpty() && b.leases.troubles().isEmpty());
+      assertThat(refusal(b, "twin")).contains("is in use by guest web");
+      assertThat(db.acquire(common).orElseThrow().message()).doesNotContain("moved");
+      assertThat(web.release(disk)).isEmpty();
+      assertThat(db.acquire(disk)).isEmpty();
+    }
+  }
+
+  /** It could still give a lease of the old place to a guest. */
+  @Test
+  void noLeaseMovesBeforeEveryHostKnowsOfTheMove() throws Exception {
+    String third = third();
+    TestDoor a = withBoth();
+    TestDoor b = host("b", usual());
+    awaitPlaces(b, 2);
+    try (LibvirtClient web = guest(a, "web");
+        LibvirtClient db = guest(b, "db")) {
+      assertThat(web.acquire(disk)).isEmpty();
+      assertThat(db.acquire(Files.createFile(far.resolve("db.raw")).toString())).isEmpty();
+      Path memory = near.resolve("b/state/places/list");
+      Files.delete(memory);
+      Files.createDirectories(memory.resolve("in the way"));
+
+      assertThatThrownBy(() -> change().move(second, third))
+          .hasMessageStartingWith("b did not join " + third);
+      assertThat(heldIn(a)).containsExactly(second);
+      assertThatThrownBy(() -> change().add(second)).hasMessageContaining("is being moved");
+      assertThatThrownBy(() -> change().add(third)).hasMessageContaining("is being moved");
+
+      change().remove(third, false);
+      assertThat(change().add(second)).isFalse();
+      until(() -> a.leases.troubles().isEmpty());
+      assertThat(web.release(disk)).isEmpty();
+      assertThat(web.acquire(disk)).isEmpty();
+      assertThat(heldIn(a)).containsExactly(second);
     }
   }
 
