@@ -80,13 +80,8 @@ public final class AbandonedHostId {
     if (!isHeldBy(record, lockspace, owner)) {
       return false;
     }
-    DeltaRecords.replace(
-        area,
-        hostId,
-        record,
-        record.deltaReleased(),
-        timing.io(),
-        () -> requireInTime(record, unseenSeconds, timing, clock));
+    ValidityCheck inTime = () -> requireInTime(record, unseenSeconds, timing, clock);
+    area.replaceDelta(hostId, record, record.deltaReleased(), timing.io(), inTime);
     return true;
   }
 

@@ -13,20 +13,15 @@ public final class AcquireException extends LeaseException {
   private final transient Optional<LeaderRecord> leader;
   private final transient Optional<PendingRelease> retract;
 
-  AcquireException(
-      ErrorCode code,
-      String detail,
-      Optional<LeaderRecord> leader,
-      Optional<PendingRelease> retract) {
+  AcquireException(ErrorCode code, String detail, Optional<LeaderRecord> leader) {
     super(code, detail);
     this.leader = leader;
-    this.retract = retract;
+    this.retract = Optional.empty();
   }
 
-  AcquireException(
-      LeaseException cause, Optional<LeaderRecord> leader, Optional<PendingRelease> retract) {
+  AcquireException(LeaseException cause, Optional<PendingRelease> retract) {
     super(cause.code(), cause.detail(), cause);
-    this.leader = leader;
+    this.leader = cause instanceof AcquireException refused ? refused.leader : Optional.empty();
     this.retract = retract;
   }
 

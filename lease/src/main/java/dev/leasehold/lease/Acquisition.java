@@ -24,33 +24,37 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
   PaxosHold run(AcquireTerms terms) throws AcquireException {
     PaxosHold taken =
         switch (terms.mode()) {
-          case EXCLUSIVE -> exclusive(core(terms));
+          case EXCLUSIVE -> exclusive(core(terms, ModeBlock.NONE, new Footprint(env.member())));
           case SHARED -> shared(terms);
         };
-    try {
-      env.validity().ensureValid();
-    } catch (LeaseException e) {
-      // Too late to take anything back: the leases of this host are void as a whole.
-      throw failed(e);
-    }
+    ensureStillValid(env);
     return taken;
   }
 
-  private Won core(AcquireTerms terms) throws AcquireException {
-    Footprint footprint = new Footprint(env.member());
+  /** If not, it is too late to take anything back: the leases of this host are void as a whole. */
+  static void ensureStillValid(LeaseEnvironment env) throws AcquireException {
     try {
-      return new PaxosAcquire(
-              disks,
-              env,
-              terms,
-              ModeBlock.NONE,
-              footprint,
-              pause,
-              listener,
-              BackOff.afterTries(env))
+      env.validity().ensureValid();
+    } catch (LeaseException e) {
+      throw failed(e);
+    }
+  }
+
+  /**
+   * Also the first half of a conversion. If it fails, a proposal of ours that may still win is
+   * taken back.
+   *
+   * @param ownMode what our sector is to say beside the dblock
+   */
+  Won core(AcquireTerms terms, ModeBlock ownMode, Footprint footprint) throws AcquireException {
+    BackOff backOff = new BackOff(env.random(), Duration.ZERO); // as long as the first try takes
+    try {
+      return new PaxosAcquire(disks, env, terms, ownMode, footprint, pause, listener, backOff)
           .run();
     } catch (LeaseException e) {
-      throw takeBack(e, footprint, ModeBlock.NONE, disks, env);
+      throw footprint.needsRetract()
+          ? takeBack(e, PaxosRelease.retract(disks, footprint.own(), ownMode))
+          : failed(e);
     }
   }
 
@@ -58,15 +62,20 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
 
   private PaxosHold exclusive(Won won) throws AcquireException {
     try {
-      List<Long> living = new SharedHolders(disks, env).living(won.sharers());
-      if (!living.isEmpty()) {
-        throw sharedBy(living, won.leader(), disks);
-      }
+      requireUnshared(won);
     } catch (LeaseException e) {
-      throw takeBack(e, release(won, ModeBlock.NONE, new LeaderPart.Free(won.leader())));
+      throw takeBack(e, release(won, ModeBlock.NONE));
     }
     return new PaxosHold(
         HoldMode.EXCLUSIVE, won.leader(), won.dblock(), disks.geometry(), won.maxMbal());
+  }
+
+  /** Also the second half of a conversion. */
+  void requireUnshared(Won won) throws LeaseException {
+    List<Long> living = new SharedHolders(disks, env).living(won.sharers());
+    if (!living.isEmpty()) {
+      throw sharedBy(living, won.leader(), disks);
+    }
   }
 
   /** Others hold it shared and live. */
@@ -83,7 +92,7 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
     int retries = 0;
     while (true) {
       try {
-        return share(core(terms));
+        return share(core(terms, ModeBlock.NONE, new Footprint(env.member())));
       } catch (AcquireException e) {
         if (!mayBeMomentary(e)) {
           throw e;
@@ -121,88 +130,49 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
   }
 
   private AcquireException retriesUsedUp(AcquireException last) {
-    return new AcquireException(
-        ErrorCode.ACQUIRE_SHRETRY,
-        disks.name() + ": other hosts kept taking it for a moment",
-        last.leader(),
-        Optional.empty());
+    String words = disks.name() + ": other hosts kept taking it for a moment";
+    return new AcquireException(ErrorCode.ACQUIRE_SHRETRY, words, last.leader());
   }
 
   private PaxosHold share(Won won) throws AcquireException {
-    ModeBlock shared = ModeBlock.shared(env.member().generation());
-    PaxosRelease release = release(won, shared, new LeaderPart.Free(won.leader()));
+    PaxosRelease release = release(won, ModeBlock.shared(env.member().generation()));
     try {
       release.run();
     } catch (LeaseException e) {
-      throw takeBack(e, release(won, ModeBlock.NONE, new LeaderPart.Retract()));
+      throw takeBack(e, PaxosRelease.retract(disks, won.dblock(), ModeBlock.NONE));
     }
-    return sharedHold(won, release, disks, env);
-  }
-
-  private PaxosRelease release(Won won, ModeBlock mode, LeaderPart leaderPart) {
-    return PaxosRelease.of(disks, env, won.dblock(), mode, leaderPart, ReleaseTerms.PLAIN);
-  }
-
-  /** Held shared from now on, the leader record done with. */
-  static PaxosHold sharedHold(Won won, PaxosRelease release, DiskSet disks, LeaseEnvironment env) {
+    LeaderRecord leader = release.freed().orElseGet(() -> asFreed(won.leader(), env));
     return new PaxosHold(
-        HoldMode.SHARED,
-        release.freed().orElseGet(() -> asFreed(won.leader(), env)),
-        won.dblock().released(),
-        disks.geometry(),
-        won.maxMbal());
+        HoldMode.SHARED, leader, won.dblock().released(), disks.geometry(), won.maxMbal());
+  }
+
+  private PaxosRelease release(Won won, ModeBlock mode) {
+    LeaderPart free = new LeaderPart.Free(won.leader());
+    return PaxosRelease.of(disks, won.dblock(), mode, free, ReleaseTerms.PLAIN);
   }
 
   /** A record that another host wrote for us, as it would be if we had freed it. */
   static LeaderRecord asFreed(LeaderRecord leader, LeaseEnvironment env) {
-    return leader.paxosReleased(
-        env.member().hostId(),
-        env.member().generation(),
-        env.clock().monotonicSeconds(),
-        Optional.empty());
+    return PaxosRelease.asFreed(leader, env, Optional.empty());
   }
 
   // --- taking back what failed, also for conversions -------------------------------------------
 
   /** A failure after which nothing has to be taken back. */
   static AcquireException failed(LeaseException cause) {
-    return new AcquireException(cause, leaderOf(cause), Optional.empty());
+    return new AcquireException(cause, Optional.empty());
   }
 
   /**
-   * The core failed: a proposal of ours that may still win is taken back.
-   *
-   * @param mode what our sector is to say beside the dblock
-   */
-  static AcquireException takeBack(
-      LeaseException cause,
-      Footprint footprint,
-      ModeBlock mode,
-      DiskSet disks,
-      LeaseEnvironment env) {
-    return footprint.needsRetract()
-        ? takeBack(
-            cause,
-            PaxosRelease.of(
-                disks, env, footprint.own(), mode, new LeaderPart.Retract(), ReleaseTerms.PLAIN))
-        : failed(cause);
-  }
-
-  /**
-   * What came after the core failed: makes one attempt of {@code release}. The caller is told of
-   * the first fault, and of the release if it is not done yet.
+   * Something failed: makes one attempt of {@code release}. The caller is told of the first fault,
+   * and of the release if it is not done yet.
    */
   static AcquireException takeBack(LeaseException cause, PaxosRelease release) {
     if (cause instanceof NotValidException) {
       return failed(cause);
     }
-    PendingRelease retract = new PendingRelease(release, settled -> {});
+    PendingRelease retract = new PendingRelease(release, () -> {});
     retract.attempt();
-    return new AcquireException(
-        cause, leaderOf(cause), retract.settled() ? Optional.empty() : Optional.of(retract));
-  }
-
-  private static Optional<LeaderRecord> leaderOf(LeaseException cause) {
-    return cause instanceof AcquireException refused ? refused.leader() : Optional.empty();
+    return new AcquireException(cause, retract.settled() ? Optional.empty() : Optional.of(retract));
   }
 }

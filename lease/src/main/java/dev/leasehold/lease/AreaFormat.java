@@ -86,7 +86,7 @@ public final class AreaFormat {
     }
     LeaderRecord record =
         found.deltaInitialised(host.hostId(), host.generation(), hostName, ioTimeout);
-    DeltaRecords.replace(area, host.hostId(), found, record, timeout, fresh);
+    area.replaceDelta(host.hostId(), found, record, timeout, fresh);
   }
 
   /**
@@ -152,18 +152,13 @@ public final class AreaFormat {
         on ? found.flags() | LeaderRecord.NO_TIMEOUT : found.flags() & ~LeaderRecord.NO_TIMEOUT;
     if (flags != found.flags()) {
       LeaderRecord record = found.toBuilder().flags(flags).build();
-      DeltaRecords.replace(area, hostId, found, record, timeout, fresh);
+      area.replaceDelta(hostId, found, record, timeout, fresh);
     }
   }
 
   private static void write(LeaseArea area, AreaImage image, Duration timeout)
       throws LeaseException {
-    area.write(
-        0,
-        area.geometry().alignSize(),
-        bytes -> image.writeTo(bytes, 0),
-        timeout,
-        timeout,
-        ValidityCheck.NONE);
+    int length = area.geometry().alignSize();
+    area.write(0, length, bytes -> image.writeTo(bytes, 0), timeout, timeout, ValidityCheck.NONE);
   }
 }

@@ -22,11 +22,6 @@ final class BackOff {
     this.bound = Math.clamp(first.toNanos(), LEAST, MOST);
   }
 
-  /** Begins with as much as the first try will have taken. */
-  static BackOff afterTries(LeaseEnvironment env) {
-    return new BackOff(env.random(), Duration.ZERO);
-  }
-
   /**
    * The next wait.
    *

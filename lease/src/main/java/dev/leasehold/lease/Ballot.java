@@ -8,7 +8,6 @@ import dev.leasehold.ondisk.HostSector;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ModeBlock;
 import dev.leasehold.storage.Block;
-import java.util.List;
 import java.util.Optional;
 
 /**
@@ -94,7 +93,7 @@ record Ballot(
       throw disks.as(ErrorCode.DBLOCK_READ, read.faults().getFirst());
     }
     disks.ifItHangs(ErrorCode.AIO_TIMEOUT);
-    return merged(read.results());
+    return read.results().stream().reduce(Scan::after).orElseThrow();
   }
 
   private Scan scan(LeaseArea area, Dblock mine) throws LeaseException {
@@ -115,13 +114,5 @@ record Ballot(
       scan.read(new BallotArea(block.bytes(), disks.geometry(), numHosts));
       return scan;
     }
-  }
-
-  private static Scan merged(List<Scan> scans) {
-    Scan all = scans.getFirst();
-    for (Scan scan : scans.subList(1, scans.size())) {
-      all = all.after(scan);
-    }
-    return all;
   }
 }

@@ -10,7 +10,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ModeBlock;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 
 /**
@@ -23,9 +22,9 @@ final class Conversion {
   private final ModeBlock shared;
   private PaxosHold hold;
 
-  Conversion(DiskSet disks, LeaseEnvironment env, PaxosHold hold) {
+  Conversion(DiskSet disks, PaxosHold hold) {
     this.disks = disks;
-    this.env = env;
+    this.env = disks.env();
     this.shared = ModeBlock.shared(env.member().generation());
     this.hold = hold;
   }
@@ -40,56 +39,38 @@ final class Conversion {
 
   // --- shared to exclusive ---------------------------------------------------------------------
 
-  void toExclusive(AcquireTerms terms, Pause pause, OwnerWait.Listener listener)
-      throws AcquireException {
+  void toExclusive(Acquisition acquisition, AcquireTerms terms) throws AcquireException {
     Footprint footprint = new Footprint(env.member());
     Won won;
     try {
-      won =
-          new PaxosAcquire(
-                  disks, env, terms, shared, footprint, pause, listener, BackOff.afterTries(env))
-              .run();
-    } catch (LeaseException e) {
-      throw stillShared(footprint, Acquisition.takeBack(e, footprint, shared, disks, env));
+      won = acquisition.core(terms, shared, footprint);
+    } catch (AcquireException e) {
+      LeaderRecord leader = e.retract().isPresent() ? asOwned(hold.leader()) : hold.leader();
+      Dblock dblock = footprint.wroteOwn() ? footprint.own() : hold.dblock();
+      hold = held(HoldMode.SHARED, leader, dblock, hold.maxMbal());
+      throw e;
     }
-    List<Long> living;
     try {
-      living = new SharedHolders(disks, env).living(won.sharers());
+      acquisition.requireUnshared(won);
     } catch (LeaseException e) {
       throw backToShared(won, e);
     }
-    if (!living.isEmpty()) {
-      throw backToShared(won, Acquisition.sharedBy(living, won.leader(), disks));
-    }
     hold = held(HoldMode.EXCLUSIVE, won.leader(), won.dblock(), won.maxMbal());
     clearOwnMode(won.dblock());
-  }
-
-  private AcquireException stillShared(Footprint footprint, AcquireException failure) {
-    boolean open = failure.retract().isPresent();
-    hold =
-        held(
-            HoldMode.SHARED,
-            open ? asOwned(hold.leader()) : hold.leader(),
-            footprint.wroteOwn() ? footprint.own() : hold.dblock(),
-            hold.maxMbal());
-    return failure;
   }
 
   /** We own it, but may not: the leader is freed, our sector stays as it is, we share again. */
   private AcquireException backToShared(Won won, LeaseException cause) {
     hold =
         held(HoldMode.SHARED, Acquisition.asFreed(won.leader(), env), won.dblock(), won.maxMbal());
-    PaxosRelease release = PaxosRelease.ofLeader(disks, env, won.leader());
+    PaxosRelease release = PaxosRelease.ofLeader(disks, won.leader());
     AcquireException failure = Acquisition.takeBack(cause, release);
     if (release.skipped()) {
       // Another host wrote the leader for us, and we must not: then RELEASED must say that the
       // lease is not ours alone (8, item 11).
-      failure =
-          Acquisition.takeBack(
-              cause,
-              PaxosRelease.of(
-                  disks, env, won.dblock(), shared, new LeaderPart.Leave(), ReleaseTerms.PLAIN));
+      PaxosRelease mark =
+          PaxosRelease.of(disks, won.dblock(), shared, new LeaderPart.Leave(), ReleaseTerms.PLAIN);
+      failure = Acquisition.takeBack(cause, mark);
     }
     if (failure.retract().isPresent()) {
       hold = held(HoldMode.SHARED, won.leader(), won.dblock(), won.maxMbal());
@@ -112,25 +93,17 @@ final class Conversion {
   // --- exclusive to shared ---------------------------------------------------------------------
 
   void toShared(Optional<byte[]> lvb, Pause pause) throws AcquireException {
-    PaxosHold exclusive = hold;
+    LeaderRecord leader = hold.leader();
+    Dblock dblock = hold.dblock();
+    ReleaseTerms terms = new ReleaseTerms(lvb, Optional.empty());
     PaxosRelease release =
-        PaxosRelease.of(
-            disks,
-            env,
-            exclusive.dblock(),
-            shared,
-            new LeaderPart.Free(exclusive.leader()),
-            new ReleaseTerms(lvb, Optional.empty()));
-    patiently(() -> release.requireNoSuccessor(exclusive.leader()), pause);
+        PaxosRelease.of(disks, dblock, shared, new LeaderPart.Free(leader), terms);
+    patiently(() -> release.requireNoSuccessor(leader), pause);
     // From the first write on others may share the lease, whatever we get to know of it.
-    hold = held(HoldMode.SHARED, exclusive.leader(), exclusive.dblock(), exclusive.maxMbal());
+    hold = held(HoldMode.SHARED, leader, dblock, hold.maxMbal());
     patiently(release::run, pause);
-    hold =
-        held(
-            HoldMode.SHARED,
-            release.freed().orElseGet(() -> Acquisition.asFreed(exclusive.leader(), env)),
-            exclusive.dblock().released(),
-            exclusive.maxMbal());
+    LeaderRecord freed = release.freed().orElseGet(() -> Acquisition.asFreed(leader, env));
+    hold = held(HoldMode.SHARED, freed, dblock.released(), hold.maxMbal());
   }
 
   private interface Step {

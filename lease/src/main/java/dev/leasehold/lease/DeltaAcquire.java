@@ -172,11 +172,9 @@ final class DeltaAcquire {
   // --- taking it -------------------------------------------------------------------------------
 
   private Written take(Found found) throws LeaseException {
+    long now = clock.monotonicSeconds();
     return write(
-        found,
-        found
-            .record()
-            .deltaAcquired(own.hostId(), own.name(), clock.monotonicSeconds(), timing.ioTimeout()));
+        found, found.record().deltaAcquired(own.hostId(), own.name(), now, timing.ioTimeout()));
   }
 
   /**

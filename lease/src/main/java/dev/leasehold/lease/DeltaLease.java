@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.lease;
 
+import dev.leasehold.lease.LockspaceReader.AreaRead;
+import dev.leasehold.ondisk.DeltaSector;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostBitmap;
 import dev.leasehold.ondisk.HostEvent;
@@ -151,12 +153,75 @@ public final class DeltaLease {
    * @param observer shown the area before the self-check
    */
   public RenewalResult renew(HostEvent event, HostBitmap bitmap, AreaObserver observer) {
-    Written before = written();
-    Renewal.Outcome outcome =
-        new Renewal(own, before, lastAttemptSucceeded, event, bitmap, observer).run();
-    lastAttemptSucceeded = outcome.written().isPresent();
-    last = outcome.written().or(() -> Optional.of(before));
-    return outcome.result();
+    RenewalResult result = tryToRenew(written(), event, bitmap, observer);
+    lastAttemptSucceeded = result instanceof RenewalResult.Renewed;
+    return result;
+  }
+
+  private RenewalResult tryToRenew(
+      Written before, HostEvent event, HostBitmap bitmap, AreaObserver observer) {
+    Clock clock = own.clock();
+    Timing timing = own.timing();
+    long begun = clock.bootNanos();
+    long runsOut = before.bootNanos() + timing.renewalFail().toNanos();
+    try (AreaRead read = own.reader().read(runsOut)) {
+      long readMillis = (clock.bootNanos() - begun) / 1_000_000;
+      read.show(observer);
+      LeaderRecord found = LeaderRecord.decode(read.bytes(), own.offset());
+      Optional<LeaseException> overwritten = selfCheck(found, before.record());
+      if (overwritten.isPresent()) {
+        return new RenewalResult.Corrupt(overwritten.get());
+      }
+      boolean late = read.startedNanos() >= runsOut;
+      // A late renewal too must follow its read closely, since the id may be taken any moment.
+      long writeBy = late ? read.startedNanos() + timing.renewal().toNanos() : runsOut;
+      long bootNanos = clock.bootNanos();
+      LeaderRecord renewed =
+          found.deltaRenewed(clock.monotonicSeconds(), timing.ioTimeout(), event);
+      own.renew(found, new DeltaSector(renewed, bitmap), new ValidityDeadline(clock, writeBy));
+      last = Optional.of(new Written(renewed, bootNanos));
+      long writeMillis = (clock.bootNanos() - bootNanos) / 1_000_000;
+      return new RenewalResult.Renewed(hold(), readMillis, writeMillis, late);
+    } catch (ValidityDeadline.Passed e) {
+      return new RenewalResult.Expired();
+    } catch (LeaseException e) {
+      return new RenewalResult.Failed(e);
+    }
+  }
+
+  /** Why our record is not what we left on the disk; empty if it is. */
+  private Optional<LeaseException> selfCheck(LeaderRecord found, LeaderRecord before) {
+    try {
+      found.verifyDelta(own.lockspace());
+    } catch (LeaseException e) {
+      return Optional.of(e);
+    }
+    if (found.hasFlag(LeaderRecord.DECLARED_DEAD)) {
+      return changed(ErrorCode.RENEW_DEAD_EXT, "a mark by which a host declares us dead", found);
+    }
+    // All 48 bytes of the name, residue included.
+    if (found.ownerId() != before.ownerId()
+        || found.ownerGeneration() != before.ownerGeneration()
+        || !found.resourceName().equals(before.resourceName())) {
+      return changed(ErrorCode.RENEW_OWNER, "another owner", found);
+    }
+    // After a failed attempt it is not known which of two records is there.
+    return lastAttemptSucceeded && !found.equals(before)
+        ? changed(ErrorCode.RENEW_DIFF, "other content than we wrote", found)
+        : Optional.empty();
+  }
+
+  private Optional<LeaseException> changed(ErrorCode code, String what, LeaderRecord found) {
+    return Optional.of(
+        code.fault(
+            "%s: the delta record of our host id %s has %s: owner %s, generation %s, name %s"
+                .formatted(
+                    own.area().store().path(),
+                    own.hostId(),
+                    what,
+                    Long.toUnsignedString(found.ownerId()),
+                    Long.toUnsignedString(found.ownerGeneration()),
+                    found.resourceName())));
   }
 
   /**

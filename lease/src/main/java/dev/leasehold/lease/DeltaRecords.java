@@ -54,8 +54,9 @@ public final class DeltaRecords {
           "host id %s is not in 1 to %s"
               .formatted(Long.toUnsignedString(hostId), area.geometry().maxHosts()));
     }
-    try (Block block = area.readSector(area.geometry().deltaOffset(hostId), timeout)) {
-      LeaderRecord record = LeaderRecord.decode(block.bytes(), 0);
+    try {
+      long at = area.geometry().deltaOffset(hostId);
+      LeaderRecord record = area.readRecord(at, timeout, LeaderRecord::decode);
       record.verifyDelta(lockspace);
       return record;
     } catch (LeaseException e) {
@@ -94,26 +95,8 @@ public final class DeltaRecords {
       return false;
     }
     LeaderRecord marked = found.deltaDeclaredDead(dead.generation(), by.hostId(), by.generation());
-    replace(area, dead.hostId(), found, marked, timeout, fresh);
+    area.replaceDelta(dead.hostId(), found, marked, timeout, fresh);
     return true;
-  }
-
-  /** Writes one host's sector in the place of the one found, with nothing for other hosts in it. */
-  static void replace(
-      LeaseArea area,
-      long hostId,
-      LeaderRecord found,
-      LeaderRecord record,
-      Duration timeout,
-      ValidityCheck validity)
-      throws LeaseException {
-    area.replaceSector(
-        area.geometry().deltaOffset(hostId),
-        found,
-        bytes -> record.encodeSector(bytes, 0, area.geometry().sectorSize()),
-        timeout,
-        timeout,
-        validity);
   }
 
   /** The same fault, naming the file and the remedy; faults of the transfer do so already. */

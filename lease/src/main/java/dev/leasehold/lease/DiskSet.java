@@ -12,6 +12,7 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BrokenOffException;
 import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,6 +40,11 @@ final class DiskSet {
     this.env = env;
     this.validity = NotValidException.marking(env.validity());
     this.geometry = firstGuess;
+  }
+
+  /** Of the lockspace that the lease belongs to. */
+  LeaseEnvironment env() {
+    return env;
   }
 
   Geometry geometry() {
@@ -114,7 +120,7 @@ final class DiskSet {
 
   /** Why it cannot be had, and the leader record that stands in the way. */
   AcquireException refused(ErrorCode code, String why, LeaderRecord leader) {
-    return new AcquireException(code, name() + ": " + why, Optional.of(leader), Optional.empty());
+    return new AcquireException(code, name() + ": " + why, Optional.of(leader));
   }
 
   // --- many transfers --------------------------------------------------------------------------
@@ -191,19 +197,19 @@ final class DiskSet {
     return new Results<>(results, faults);
   }
 
-  /** Reads and verifies the leader record. */
-  LeaderRecord readLeader() throws LeaseException {
-    Results<LeaderRecord> read = each(areas(), this::leaderOf);
+  /** One sector as each disk has it; for a majority of disks at least. */
+  private <T> List<T> readCopies(long at, LeaseArea.Decoder<T> decoder, ErrorCode general)
+      throws LeaseException {
+    Results<T> read = each(areas(), area -> area.readRecord(at, timeout(), decoder));
     if (read.results().size() < majority()) {
-      throw fault(read.faults(), ErrorCode.LEADER_READ);
+      throw fault(read.faults(), general);
     }
-    return agreed(read.results());
+    return read.results();
   }
 
-  private LeaderRecord leaderOf(LeaseArea area) throws LeaseException {
-    try (Block block = area.readSector(0, timeout())) {
-      return verified(block.bytes());
-    }
+  /** Reads and verifies the leader record. */
+  LeaderRecord readLeader() throws LeaseException {
+    return agreed(readCopies(0, (bytes, _) -> verified(bytes), ErrorCode.LEADER_READ));
   }
 
   /** The verified leader record at the start of {@code bytes}. */
@@ -218,17 +224,12 @@ final class DiskSet {
   }
 
   private LeaseException withRemedy(LeaseException e, LeaderRecord leader) {
+    String most = Long.toUnsignedString(leader.maxHosts());
     return ErrorCode.LEADER_NUMHOSTS.fault(
-        name()
-            + ": "
-            + e.detail()
-            + "; our host id is "
-            + env.member().hostId()
-            + ". Let a host whose id the lease has room for acquire it with a higher num_hosts (at"
-            + " most "
-            + Long.toUnsignedString(leader.maxHosts())
-            + "), create the lease anew for more hosts (min_hosts in leasehold.conf, where"
-            + " leasehold creates it), or give this host a lower id",
+        ("%s: %s; our host id is %s. Let a host whose id the lease has room for acquire it with a"
+                + " higher num_hosts (at most %s), create the lease anew for more hosts (min_hosts"
+                + " in leasehold.conf, where leasehold creates it), or give this host a lower id")
+            .formatted(name(), e.detail(), env.member().hostId(), most),
         e);
   }
 
@@ -267,18 +268,7 @@ final class DiskSet {
 
   /** A host's sector as each disk has it; for a majority of disks at least. */
   List<HostSector> readHostSectors(long hostId) throws LeaseException {
-    Results<HostSector> read =
-        each(
-            areas(),
-            area -> {
-              try (Block block = area.readSector(geometry.hostSectorOffset(hostId), timeout())) {
-                return HostSector.decode(block.bytes(), 0);
-              }
-            });
-    if (read.results().size() < majority()) {
-      throw fault(read.faults(), ErrorCode.DBLOCK_READ);
-    }
-    return read.results();
+    return readCopies(geometry.hostSectorOffset(hostId), HostSector::decode, ErrorCode.DBLOCK_READ);
   }
 
   /**
@@ -341,14 +331,11 @@ final class DiskSet {
       throw ErrorCode.EINVAL.fault(
           name() + " has several disks, which compare-and-write leases cannot");
     }
-    firstArea()
-        .replaceSector(
-            0,
-            found,
-            sector -> leader.encodeSector(sector, 0, geometry.sectorSize()),
-            timeout(),
-            timeout(),
-            validity);
+    firstArea().replaceSector(0, found, encoded(leader), timeout(), timeout(), validity);
+  }
+
+  private Consumer<MemorySegment> encoded(LeaderRecord leader) {
+    return sector -> leader.encodeSector(sector, 0, geometry.sectorSize());
   }
 
   /**
@@ -358,8 +345,7 @@ final class DiskSet {
    *     first I/O error; what is on the disks is then not known
    */
   void writeLeader(LeaderRecord leader) throws LeaseException {
-    Results<LeaseArea> written =
-        writeEach(0, sector -> leader.encodeSector(sector, 0, geometry.sectorSize()));
+    Results<LeaseArea> written = writeEach(0, encoded(leader));
     if (written.results().size() < majority()) {
       throw written.faults().stream()
           .filter(fault -> fault.code() == ErrorCode.AIO_TIMEOUT)
@@ -388,5 +374,27 @@ final class DiskSet {
   /** Writes one sector of the first disk. */
   void writeFirst(long at, Consumer<MemorySegment> content) throws LeaseException {
     firstArea().writeSector(at, content, timeout(), timeout(), validity);
+  }
+
+  // --- the lock value block: one sector of the first disk (5.7) --------------------------------
+
+  byte[] readLvb() throws LeaseException {
+    return firstArea()
+        .readRecord(lvbOffset(), timeout(), (bytes, _) -> bytes.toArray(ValueLayout.JAVA_BYTE));
+  }
+
+  void writeLvb(byte[] value) throws LeaseException {
+    int sector = geometry.sectorSize();
+    if (value.length > sector) {
+      throw ErrorCode.E2BIG.fault("a lock value block has at most " + sector + " bytes");
+    }
+    writeFirst(lvbOffset(), bytes -> bytes.copyFrom(MemorySegment.ofArray(value)));
+  }
+
+  private long lvbOffset() throws LeaseException {
+    if (!geometry.lvbFits()) {
+      throw ErrorCode.EINVAL.fault(name() + " has no room for a lock value block");
+    }
+    return geometry.lvbOffset();
   }
 }

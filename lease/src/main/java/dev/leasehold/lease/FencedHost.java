@@ -184,7 +184,7 @@ public record FencedHost(
     ValidityDeadline fresh = fresh(expected);
     LeaderRecord found = read(expected);
     requireUnchanged(expected, found);
-    write(found, record, fresh);
+    area.replaceDelta(record.ownerId(), found, record, timeout, fresh);
     return record;
   }
 
@@ -193,11 +193,6 @@ public record FencedHost(
     Duration least = Duration.ofSeconds(Math.max(1, of.ioTimeout()));
     Duration time = least.compareTo(timeout) < 0 ? least : timeout;
     return new ValidityDeadline(clock, clock.bootNanos() + time.toNanos());
-  }
-
-  private void write(LeaderRecord found, LeaderRecord record, ValidityCheck validity)
-      throws LeaseException {
-    DeltaRecords.replace(area, record.ownerId(), found, record, timeout, validity);
   }
 
   /**
@@ -213,7 +208,7 @@ public record FencedHost(
         ValidityDeadline fresh = fresh(record.before());
         LeaderRecord found = read(record.after());
         if (isOf(record.before(), found)) {
-          write(found, record.after(), fresh);
+          area.replaceDelta(record.after().ownerId(), found, record.after(), timeout, fresh);
           revived = true;
         } else if (!found.sameCopy(record.after())) {
           free.remove(record);
@@ -229,13 +224,10 @@ public record FencedHost(
 
   /** Whether the host wrote it that had the record before, or it is its marked one. */
   private boolean isOf(LeaderRecord before, LeaderRecord found) {
-    return isAlive(found)
+    return !found.isFree()
+        && !found.hasFlag(LeaderRecord.DECLARED_DEAD)
         && found.ownerGeneration() == before.ownerGeneration()
         && (found.resourceName().equals(before.resourceName())
             || found.resourceName().equals(mark()));
-  }
-
-  private static boolean isAlive(LeaderRecord record) {
-    return !record.isFree() && !record.hasFlag(LeaderRecord.DECLARED_DEAD);
   }
 }

@@ -7,7 +7,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.RequestRecord;
-import dev.leasehold.storage.Block;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -91,10 +90,8 @@ public final class HolderRequests {
   }
 
   private RequestRecord read() throws LeaseException {
-    LeaseArea area = disks.firstArea();
-    try (Block block = area.readSector(disks.geometry().requestOffset(), disks.timeout())) {
-      return RequestRecord.decode(block.bytes(), 0);
-    }
+    long at = disks.geometry().requestOffset();
+    return disks.firstArea().readRecord(at, disks.timeout(), RequestRecord::decode);
   }
 
   private void write(RequestRecord record) throws LeaseException {

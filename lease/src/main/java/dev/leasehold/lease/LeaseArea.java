@@ -61,6 +61,25 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
     return read(at, geometry.sectorSize(), timeout);
   }
 
+  /** Makes a record of its bytes. */
+  @FunctionalInterface
+  public interface Decoder<T> {
+    /** The record that begins so many bytes into them; it must not keep the bytes. */
+    T decode(MemorySegment bytes, long offset) throws LeaseException;
+  }
+
+  /**
+   * Reads one sector, and tells what it says.
+   *
+   * @param at bytes from the start of the area
+   * @throws LeaseException AIO_TIMEOUT or the errno; what the decoder throws
+   */
+  public <T> T readRecord(long at, Duration timeout, Decoder<T> decoder) throws LeaseException {
+    try (Block block = readSector(at, timeout)) {
+      return decoder.decode(block.bytes(), 0);
+    }
+  }
+
   /**
    * Writes one sector.
    *
@@ -128,6 +147,18 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
         case Outcome.Failed failed -> throw failed(failed);
       }
     }
+  }
+
+  /** As {@link #replaceSector}, of a host in a lockspace, with nothing for other hosts in it. */
+  void replaceDelta(
+      long hostId,
+      LeaderRecord found,
+      LeaderRecord record,
+      Duration timeout,
+      ValidityCheck validity)
+      throws LeaseException {
+    Consumer<MemorySegment> content = bytes -> record.encodeSector(bytes, 0, geometry.sectorSize());
+    replaceSector(geometry.deltaOffset(hostId), found, content, timeout, timeout, validity);
   }
 
   private LeaseException miscompare(long at) {

@@ -211,11 +211,7 @@ record OwnerLiveness(
 
   /** Written for the owner by a third host: maybe after the owner had released it already. */
   static boolean hasGivenUpUnasked(DiskSet disks, LeaderRecord leader) {
-    return leader.writeId() != leader.ownerId() && hasGivenUp(disks, leader);
-  }
-
-  private static boolean hasGivenUp(DiskSet disks, LeaderRecord leader) {
-    if (leader.ownerId() > disks.geometry().maxHosts()) {
+    if (leader.writeId() == leader.ownerId() || leader.ownerId() > disks.geometry().maxHosts()) {
       return false;
     }
     List<HostSector> copies;

@@ -11,8 +11,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ModeBlock;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.storage.Block;
-import java.lang.foreign.ValueLayout;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -174,10 +172,8 @@ public final class PaxosLease {
     if (own.dblock().isUnused() && !own.mode().isShared() && !named) {
       return Optional.empty();
     }
-    PaxosRelease release =
-        PaxosRelease.of(
-            disks, env, own.dblock(), ModeBlock.NONE, new LeaderPart.Retract(), ReleaseTerms.PLAIN);
-    pending = Optional.of(new PendingRelease(release, settled -> {}));
+    PaxosRelease release = PaxosRelease.retract(disks, own.dblock(), ModeBlock.NONE);
+    pending = Optional.of(new PendingRelease(release, () -> {}));
     return pending;
   }
 
@@ -218,9 +214,8 @@ public final class PaxosLease {
     hold = Optional.empty();
     pending.ifPresent(PendingRelease::supersede);
     PaxosRelease release =
-        PaxosRelease.of(disks, env, held.dblock(), ModeBlock.NONE, leaderPart(held), terms);
-    PendingRelease begun =
-        new PendingRelease(release, settled -> remember(release, held, terms, settled));
+        PaxosRelease.of(disks, held.dblock(), ModeBlock.NONE, leaderPart(held), terms);
+    PendingRelease begun = new PendingRelease(release, () -> remember(release, held, terms));
     pending = Optional.of(begun);
     return begun;
   }
@@ -249,9 +244,8 @@ public final class PaxosLease {
     };
   }
 
-  private void remember(
-      PaxosRelease release, PaxosHold held, ReleaseTerms terms, PendingRelease.Attempt settled) {
-    if (settled instanceof PendingRelease.Attempt.Done && terms.rename().isEmpty()) {
+  private void remember(PaxosRelease release, PaxosHold held, ReleaseTerms terms) {
+    if (terms.rename().isEmpty()) {
       release.freed().ifPresent(leader -> disks.remember(new AcquireHint(leader, held.maxMbal())));
     }
   }
@@ -274,16 +268,17 @@ public final class PaxosLease {
         AcquireTerms.of(HoldMode.EXCLUSIVE)
             .with(Term.EXPECTED_NUM_HOSTS, held.leader().numHosts())
             .with(Term.OWNER_NO_WAIT, ownerNoWait ? 1 : 0);
-    Conversion conversion = new Conversion(disks, env, held);
+    Conversion conversion = new Conversion(disks, held);
     try {
-      conversion.toExclusive(terms, pause, listener);
+      conversion.toExclusive(new Acquisition(disks, env, pause, listener), terms);
     } catch (AcquireException e) {
       pending = e.retract();
       throw e;
     } finally {
       hold = Optional.of(conversion.hold());
     }
-    return ensureStillValid();
+    Acquisition.ensureStillValid(env);
+    return requireHeld();
   }
 
   /**
@@ -297,13 +292,14 @@ public final class PaxosLease {
    */
   public PaxosHold convertToShared(Optional<byte[]> lvb, Pause pause) throws AcquireException {
     PaxosHold held = requireMode(HoldMode.EXCLUSIVE);
-    Conversion conversion = new Conversion(disks, env, held);
+    Conversion conversion = new Conversion(disks, held);
     try {
       conversion.toShared(lvb, pause);
     } finally {
       hold = Optional.of(conversion.hold());
     }
-    return ensureStillValid();
+    Acquisition.ensureStillValid(env);
+    return requireHeld();
   }
 
   /** What is held. */
@@ -333,10 +329,7 @@ public final class PaxosLease {
    */
   public byte[] readLvb() throws LeaseException {
     requireHeld();
-    LeaseArea area = disks.firstArea();
-    try (Block block = area.readSector(PaxosRelease.Lvb.offset(disks), disks.timeout())) {
-      return block.bytes().toArray(ValueLayout.JAVA_BYTE);
-    }
+    return disks.readLvb();
   }
 
   private void requireNotHeld() {
@@ -365,17 +358,7 @@ public final class PaxosLease {
     }
   }
 
-  private PaxosHold ensureStillValid() throws AcquireException {
-    try {
-      env.validity().ensureValid();
-    } catch (LeaseException e) {
-      throw new AcquireException(e, Optional.empty(), Optional.empty());
-    }
-    return requireHeld();
-  }
-
   private AcquireException refused(ErrorCode code, String why) {
-    return new AcquireException(
-        code, disks.name() + ": " + why, Optional.empty(), Optional.empty());
+    return new AcquireException(code, disks.name() + ": " + why, Optional.empty());
   }
 }

@@ -8,7 +8,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ModeBlock;
 import dev.leasehold.ondisk.Name;
-import java.lang.foreign.MemorySegment;
 import java.util.Optional;
 
 /**
@@ -48,13 +47,9 @@ final class PaxosRelease {
   }
 
   private PaxosRelease(
-      DiskSet disks,
-      LeaseEnvironment env,
-      Optional<HostSector> ownSector,
-      LeaderPart leaderPart,
-      ReleaseTerms terms) {
+      DiskSet disks, Optional<HostSector> ownSector, LeaderPart leaderPart, ReleaseTerms terms) {
     this.disks = disks;
-    this.env = env;
+    this.env = disks.env();
     this.ownSector = ownSector;
     this.leaderPart = leaderPart;
     this.terms = terms;
@@ -68,22 +63,20 @@ final class PaxosRelease {
    * @param mode what our sector says beside it
    */
   static PaxosRelease of(
-      DiskSet disks,
-      LeaseEnvironment env,
-      Dblock dblock,
-      ModeBlock mode,
-      LeaderPart leaderPart,
-      ReleaseTerms terms) {
+      DiskSet disks, Dblock dblock, ModeBlock mode, LeaderPart leaderPart, ReleaseTerms terms) {
     // Where there are no ballots our sector says only whether we share the lease.
     Dblock own = disks.swaps() ? Dblock.EMPTY : dblock.released();
-    HostSector ownSector = new HostSector(own, mode);
-    return new PaxosRelease(disks, env, Optional.of(ownSector), leaderPart, terms);
+    return new PaxosRelease(disks, Optional.of(new HostSector(own, mode)), leaderPart, terms);
+  }
+
+  /** Takes back what would let others make us the owner (3.6); else as {@link #of}. */
+  static PaxosRelease retract(DiskSet disks, Dblock dblock, ModeBlock mode) {
+    return of(disks, dblock, mode, new LeaderPart.Retract(), ReleaseTerms.PLAIN);
   }
 
   /** A release of the leader record alone: our own sector stays as it is (3.8). */
-  static PaxosRelease ofLeader(DiskSet disks, LeaseEnvironment env, LeaderRecord held) {
-    return new PaxosRelease(
-        disks, env, Optional.empty(), new LeaderPart.Free(held), ReleaseTerms.PLAIN);
+  static PaxosRelease ofLeader(DiskSet disks, LeaderRecord held) {
+    return new PaxosRelease(disks, Optional.empty(), new LeaderPart.Free(held), ReleaseTerms.PLAIN);
   }
 
   /**
@@ -92,7 +85,7 @@ final class PaxosRelease {
    */
   PaxosRelease on(DiskSet fresh) {
     fresh.adopt(disks);
-    PaxosRelease release = new PaxosRelease(fresh, env, ownSector, leaderPart, terms);
+    PaxosRelease release = new PaxosRelease(fresh, ownSector, leaderPart, terms);
     release.lvbDone = lvbDone;
     release.freed = freed;
     release.doubtful = true;
@@ -187,7 +180,7 @@ final class PaxosRelease {
       return; // Another host may have the lease by now, and have written a newer value.
     }
     try {
-      Lvb.write(disks, terms.lvb().get());
+      disks.writeLvb(terms.lvb().get());
       lvbDone = true;
     } catch (NotValidException e) {
       throw e;
@@ -268,15 +261,15 @@ final class PaxosRelease {
   }
 
   private void free(LeaderRecord now) throws LeaseException {
-    Optional<Name> rename = terms.rename();
-    LeaderRecord free =
-        now.paxosReleased(
-            env.member().hostId(),
-            env.member().generation(),
-            env.clock().monotonicSeconds(),
-            rename);
-    freed = Optional.of(free);
-    disks.replaceLeader(now, free);
+    freed = Optional.of(asFreed(now, env, terms.rename()));
+    disks.replaceLeader(now, freed.get());
+  }
+
+  /** A record as it is when we have freed it just now. */
+  static LeaderRecord asFreed(LeaderRecord leader, LeaseEnvironment env, Optional<Name> rename) {
+    Member us = env.member();
+    return leader.paxosReleased(
+        us.hostId(), us.generation(), env.clock().monotonicSeconds(), rename);
   }
 
   private LeaseException changed(ErrorCode code, String what, LeaderRecord now) {
@@ -289,27 +282,5 @@ final class PaxosRelease {
                 now.isFree() ? " and is free" : "",
                 Long.toUnsignedString(now.ownerId()),
                 Long.toUnsignedString(now.writeId())));
-  }
-
-  /** The lock value block: one sector of the first disk (5.7). */
-  static final class Lvb {
-    private Lvb() {}
-
-    static void write(DiskSet disks, byte[] value) throws LeaseException {
-      int sector = disks.geometry().sectorSize();
-      if (value.length > sector) {
-        throw ErrorCode.E2BIG.fault("a lock value block has at most " + sector + " bytes");
-      }
-      disks.writeFirst(
-          offset(disks),
-          bytes -> MemorySegment.copy(MemorySegment.ofArray(value), 0, bytes, 0, value.length));
-    }
-
-    static long offset(DiskSet disks) throws LeaseException {
-      if (!disks.geometry().lvbFits()) {
-        throw ErrorCode.EINVAL.fault(disks.name() + " has no room for a lock value block");
-      }
-      return disks.geometry().lvbOffset();
-    }
   }
 }

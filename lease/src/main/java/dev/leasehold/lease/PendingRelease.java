@@ -3,7 +3,6 @@ package dev.leasehold.lease;
 
 import dev.leasehold.ondisk.LeaseException;
 import java.util.Optional;
-import java.util.function.Consumer;
 
 /**
  * A release or retract that may take several attempts (docs/spec/algorithms.md 3.5, 3.6). The
@@ -37,17 +36,17 @@ public final class PendingRelease {
   }
 
   private final PaxosRelease release;
-  private final Consumer<Attempt> whenSettled;
+  private final Runnable whenDone;
   private Optional<Attempt> settled = Optional.empty();
 
   /**
    * Not attempted yet.
    *
-   * @param whenSettled told once of Done or GivenUp
+   * @param whenDone run once, if an attempt ends with Done
    */
-  PendingRelease(PaxosRelease release, Consumer<Attempt> whenSettled) {
+  PendingRelease(PaxosRelease release, Runnable whenDone) {
     this.release = release;
-    this.whenSettled = whenSettled;
+    this.whenDone = whenDone;
   }
 
   /**
@@ -58,30 +57,24 @@ public final class PendingRelease {
     if (settled.isPresent()) {
       return settled.get();
     }
-    Attempt attempt = attemptOnce();
-    if (!(attempt instanceof Attempt.StillPending)) {
-      settled = Optional.of(attempt);
-      whenSettled.accept(attempt);
-    }
-    return attempt;
-  }
-
-  private Attempt attemptOnce() {
     try {
       release.run();
-      return new Attempt.Done();
-    } catch (NotValidException e) {
-      return new Attempt.GivenUp(e);
+      settled = Optional.of(new Attempt.Done());
+      whenDone.run();
     } catch (LeaseException e) {
       // Retrying all I/O errors, not only time-outs, is compatible (8, item 12): otherwise the
       // lease would stay owned until this host leaves the lockspace.
-      return IoFaults.isIo(e) ? new Attempt.StillPending(e) : new Attempt.GivenUp(e);
+      if (!(e instanceof NotValidException) && IoFaults.isIo(e)) {
+        return new Attempt.StillPending(e);
+      }
+      settled = Optional.of(new Attempt.GivenUp(e));
     }
+    return settled.get();
   }
 
   /** The same release on disks that were opened afresh; this one is not attempted any more. */
   PendingRelease on(DiskSet fresh) {
-    return new PendingRelease(release.on(fresh), attempt -> {});
+    return new PendingRelease(release.on(fresh), () -> {});
   }
 
   /** Whether no further attempt is needed. */
