@@ -53,22 +53,17 @@ public final class LeaseSession implements AutoCloseable {
    */
   public List<Lease> acquire(List<LeaseRequest> requests, AcquireOptions options)
       throws LeaseException {
+    // Before the acquire: a lockspace that is lost and joined again meanwhile is another one, and
+    // this one says so.
     List<MemberLockspace> members = new ArrayList<>();
     for (LeaseRequest request : requests) {
       members.add(lockspaces.usable(request.where().id().lockspace()));
     }
-    return switch (leases.acquire(holder, new AcquireRequest(requests, options))) {
-      case AcquireResult.Granted granted -> acquired(granted.leases(), members);
-      case AcquireResult.Refused refused -> throw new LeaseRefusedException(refused.refusal());
-    };
-  }
-
-  /**
-   * @param members looked up before the acquire: a lockspace that was lost and joined again
-   *     meanwhile is another one, and this one says so
-   */
-  private List<Lease> acquired(List<GrantedLease> granted, List<MemberLockspace> members)
-      throws LeaseException {
+    List<GrantedLease> granted =
+        switch (leases.acquire(holder, new AcquireRequest(requests, options))) {
+          case AcquireResult.Granted all -> all.leases();
+          case AcquireResult.Refused refused -> throw new LeaseRefusedException(refused.refusal());
+        };
     List<Lease> acquired = new ArrayList<>();
     for (GrantedLease held : granted) {
       acquired.add(new Lease(leases, holder, members.get(acquired.size()), held));

@@ -49,9 +49,6 @@ public interface Leases {
    */
   HolderId register(int pid, Lifetime lifetime, HolderLabel label) throws LeaseException;
 
-  /** The oldest registration of a process that has not ended. */
-  Optional<HolderId> holderOf(int pid);
-
   /**
    * Replaces the restrictions of a holder.
    *

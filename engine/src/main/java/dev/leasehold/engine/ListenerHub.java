@@ -4,10 +4,10 @@ package dev.leasehold.engine;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.spi.EngineEvents;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
 /** Takes calls for listeners and makes them on a task per listener, in order. Thread-safe. */
@@ -17,33 +17,23 @@ final class ListenerHub implements EngineEvents {
   static final int QUEUE = 1024;
 
   private final Tasks tasks;
-  private final List<Outbox> outboxes = new ArrayList<>();
+  private final List<Outbox> outboxes = new CopyOnWriteArrayList<>();
 
   ListenerHub(Tasks tasks) {
     this.tasks = tasks;
   }
 
   void add(LeaseListener listener) {
-    synchronized (outboxes) {
-      outboxes.add(new Outbox(listener));
-    }
+    outboxes.add(new Outbox(listener));
   }
 
   void remove(LeaseListener listener) {
-    synchronized (outboxes) {
-      outboxes.removeIf(outbox -> outbox.listener.equals(listener));
-    }
+    outboxes.removeIf(outbox -> outbox.listener.equals(listener));
   }
 
   @Override
   public void tell(Consumer<LeaseListener> call) {
-    current().forEach(outbox -> outbox.put(call));
-  }
-
-  private List<Outbox> current() {
-    synchronized (outboxes) {
-      return List.copyOf(outboxes);
-    }
+    outboxes.forEach(outbox -> outbox.put(call));
   }
 
   private final class Outbox {
@@ -94,7 +84,7 @@ final class ListenerHub implements EngineEvents {
     }
 
     private void tellOthers(String words) {
-      for (Outbox other : current()) {
+      for (Outbox other : outboxes) {
         if (other != this) {
           other.put(told -> told.note(words));
         }

@@ -165,7 +165,7 @@ public final class DeltaLease {
     long begun = clock.bootNanos();
     long runsOut = before.bootNanos() + timing.renewalFail().toNanos();
     try (AreaRead read = own.reader().read(runsOut)) {
-      long readMillis = (clock.bootNanos() - begun) / 1_000_000;
+      Duration readTime = since(begun);
       read.show(observer);
       LeaderRecord found = LeaderRecord.decode(read.bytes(), own.offset());
       Optional<LeaseException> overwritten = selfCheck(found, before.record());
@@ -180,13 +180,17 @@ public final class DeltaLease {
           found.deltaRenewed(clock.monotonicSeconds(), timing.ioTimeout(), event);
       own.renew(found, new DeltaSector(renewed, bitmap), new ValidityDeadline(clock, writeBy));
       last = Optional.of(new Written(renewed, bootNanos));
-      long writeMillis = (clock.bootNanos() - bootNanos) / 1_000_000;
-      return new RenewalResult.Renewed(hold(), readMillis, writeMillis, late);
+
+      return new RenewalResult.Renewed(hold(), readTime, since(bootNanos), late);
     } catch (ValidityDeadline.Passed e) {
       return new RenewalResult.Expired();
     } catch (LeaseException e) {
       return new RenewalResult.Failed(e);
     }
+  }
+
+  private Duration since(long bootNanos) {
+    return Duration.ofMillis((own.clock().bootNanos() - bootNanos) / 1_000_000);
   }
 
   /** Why our record is not what we left on the disk; empty if it is. */

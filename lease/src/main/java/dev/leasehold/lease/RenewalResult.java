@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.lease;
 
-import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
+import java.time.Duration;
 
 /** How a renewal ended (docs/spec/algorithms.md 2.3). */
 public sealed interface RenewalResult {
@@ -11,13 +11,13 @@ public sealed interface RenewalResult {
    * The new timestamp is on the disk.
    *
    * @param hold the new state
-   * @param readMillis how long the read took, the first wait of an extended read included
-   * @param writeMillis how long the write took
+   * @param read how long the read took, the first wait of an extended read included
+   * @param write how long the write took; both in whole milliseconds
    * @param late whether our lease had already run out (8N) when this renewal read the disk. The
    *     record was still our own, and telling others that we live keeps them away while holders are
    *     being stopped, but the lockspace is lost all the same
    */
-  record Renewed(DeltaHold hold, long readMillis, long writeMillis, boolean late)
+  record Renewed(DeltaHold hold, Duration read, Duration write, boolean late)
       implements RenewalResult {}
 
   /**
@@ -25,12 +25,7 @@ public sealed interface RenewalResult {
    *
    * @param cause AIO_TIMEOUT or another I/O error
    */
-  record Failed(LeaseException cause) implements RenewalResult {
-    /** Whether a transfer missed its deadline, for the renewal history (4.7). */
-    public boolean timedOut() {
-      return cause.code() == ErrorCode.AIO_TIMEOUT;
-    }
-  }
+  record Failed(LeaseException cause) implements RenewalResult {}
 
   /**
    * Our record was overwritten: the lockspace is lost at once, without waiting for 8N. Nothing was

@@ -53,7 +53,6 @@ class RenewalTest {
   private static void failed(RenewalResult result, ErrorCode code) {
     assertThat(result).isInstanceOf(Failed.class);
     assertThat(((Failed) result).cause().code()).isEqualTo(code);
-    assertThat(((Failed) result).timedOut()).isEqualTo(code == ErrorCode.AIO_TIMEOUT);
   }
 
   @Test
@@ -62,7 +61,7 @@ class RenewalTest {
     HostEvent event = new HostEvent(1, 2, 3);
     RenewalResult result = joiner.lease.renew(event, HostBitmap.of(List.of(7L)), AreaObserver.NONE);
     DeltaHold hold = new DeltaHold(new Member(1, 1), 5020, now);
-    assertThat(result).isEqualTo(new Renewed(hold, 0, 0, false));
+    assertThat(result).isEqualTo(new Renewed(hold, Duration.ZERO, Duration.ZERO, false));
     assertThat(joiner.lease.hold()).isEqualTo(hold);
     assertThat(joiner.store.trace()).hasSize(2);
     assertThat(joiner.store.trace().getFirst().length()).isEqualTo(1 << 20);
@@ -77,7 +76,7 @@ class RenewalTest {
     Renewed renewed = (Renewed) renew();
     assertThat(renewed.hold().timestamp()).isEqualTo(5020);
     assertThat(renewed.hold().bootNanos()).isEqualTo(now);
-    assertThat(renewed.writeMillis()).isEqualTo(30_000);
+    assertThat(renewed.write()).isEqualTo(Duration.ofSeconds(30));
   }
 
   static Stream<Arguments> changes() {

@@ -3,6 +3,7 @@ package dev.leasehold.engine.holder;
 
 import dev.leasehold.engine.port.Processes;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** What the table knows of one registration. Guarded by the table's lock. */
 final class Holder {
@@ -20,7 +21,7 @@ final class Holder {
   /** Whether the attempts counted are those that do not ask any more. */
   boolean killedForGood;
 
-  private Optional<PendingWrites> pendingWrites = Optional.empty();
+  private @Nullable PendingWrites pendingWrites;
 
   long lastKillNanos;
   boolean killPathRun;
@@ -34,10 +35,16 @@ final class Holder {
 
   /** Always the same object. */
   PendingWrites pendingWrites() {
-    PendingWrites found =
-        pendingWrites.orElseGet(() -> new PendingWrites(process, HolderTable.describe(this)));
-    pendingWrites = Optional.of(found);
-    return found;
+    if (pendingWrites == null) {
+      pendingWrites = new PendingWrites(process, HolderTable.describe(this));
+    }
+    return pendingWrites;
+  }
+
+  void cancelStop() {
+    killAttempts = 0;
+    killedForGood = false;
+    killPathRun = false;
   }
 
   HolderSnapshot snapshot() {

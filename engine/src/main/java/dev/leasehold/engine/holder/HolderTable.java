@@ -91,16 +91,6 @@ public final class HolderTable {
     }
   }
 
-  /** The oldest registration of a process that has not ended. */
-  public Optional<HolderId> oldestOf(int pid) {
-    synchronized (lock) {
-      return holders.values().stream()
-          .filter(holder -> holder.process.id().pid() == pid && !holder.ended)
-          .map(holder -> holder.id)
-          .findFirst();
-    }
-  }
-
   /** One registration as it is now, or empty if it is gone. */
   public Optional<HolderSnapshot> get(HolderId id) {
     synchronized (lock) {

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.holder;
 
+import static dev.leasehold.engine.holder.Restrictions.SIGKILL;
+import static dev.leasehold.engine.holder.Restrictions.SIGTERM;
+
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.lease.Clock;
 import java.time.Duration;
@@ -32,13 +35,6 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
    */
   public record Step(HolderSnapshot holder, Optional<String> action, boolean stuck) {}
 
-  private record Plan(
-      Holder holder,
-      HolderSnapshot before,
-      boolean last,
-      Optional<List<String>> program,
-      int signal) {}
-
   /**
    * One step of killing a holder, at most one a second and {@link #MAX_ATTEMPTS} of each kind. The
    * first that is not graceful is not held up by those that were: a long graceful period must not
@@ -49,50 +45,48 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
    */
   public Optional<Step> step(HolderId id, boolean graceful) {
     long now = clock.bootNanos();
-    Optional<Plan> plan;
+    Holder holder;
+    HolderSnapshot before;
+    boolean last;
+    boolean killPathRun;
     synchronized (table.lock()) {
-      plan = table.find(id).flatMap(holder -> plan(holder, graceful, now));
+      holder = table.find(id).orElse(null);
+      if (holder == null) {
+        return Optional.empty();
+      }
+      int attempts = !graceful && !holder.killedForGood ? 0 : holder.killAttempts;
+      boolean tooSoon = attempts > 0 && now - holder.lastKillNanos < INTERVAL_NANOS;
+      if (holder.ended || tooSoon || attempts >= MAX_ATTEMPTS) {
+        return Optional.empty();
+      }
+      before = holder.snapshot();
+      holder.killAttempts = attempts + 1;
+      holder.killedForGood |= !graceful;
+      holder.lastKillNanos = now;
+      last = !graceful && holder.killAttempts == MAX_ATTEMPTS;
+      killPathRun = holder.killPathRun;
     }
-    return plan.map(this::carryOut);
+    if (graceful && before.killPath().isPresent()) {
+      Optional<String> action =
+          killPathRun ? Optional.empty() : run(before.killPath().get(), holder);
+      return Optional.of(new Step(before, action, last));
+    }
+    int signal = before.restrictions().substitute(graceful ? SIGTERM : SIGKILL);
+    holder.process.signal(signal);
+    return Optional.of(
+        new Step(before, Optional.of(signal == SIGKILL ? "SIGKILL" : "SIGTERM"), last));
   }
 
-  private static Optional<Plan> plan(Holder holder, boolean graceful, long now) {
-    boolean firstKill = !graceful && !holder.killedForGood;
-    int before = firstKill ? 0 : holder.killAttempts;
-    boolean tooSoon = before > 0 && now - holder.lastKillNanos < INTERVAL_NANOS;
-    if (holder.ended || tooSoon || before >= MAX_ATTEMPTS) {
+  /** What was done, in words; empty if the program could not be started. */
+  private Optional<String> run(KillPath killPath, Holder holder) {
+    List<String> program = killPath.argv(OptionalInt.of(holder.process.id().pid()));
+    if (!processes.run(program)) {
       return Optional.empty();
     }
-    HolderSnapshot seen = holder.snapshot();
-    holder.killAttempts = before + 1;
-    holder.killedForGood |= !graceful;
-    holder.lastKillNanos = now;
-    boolean last = !graceful && holder.killAttempts == MAX_ATTEMPTS;
-    if (graceful && holder.killPath.isPresent()) {
-      OptionalInt pid = OptionalInt.of(holder.process.id().pid());
-      Optional<List<String>> program =
-          holder.killPathRun ? Optional.empty() : holder.killPath.map(path -> path.argv(pid));
-      return Optional.of(new Plan(holder, seen, last, program, 0));
+    synchronized (table.lock()) {
+      holder.killPathRun = true;
     }
-    int wanted = graceful ? Restrictions.SIGTERM : Restrictions.SIGKILL;
-    int signal = holder.restrictions.substitute(wanted);
-    return Optional.of(new Plan(holder, seen, last, Optional.empty(), signal));
-  }
-
-  private Step carryOut(Plan plan) {
-    Optional<String> action = Optional.empty();
-    if (plan.program.isPresent()) {
-      if (processes.run(plan.program.get())) {
-        synchronized (table.lock()) {
-          plan.holder.killPathRun = true;
-        }
-        action = Optional.of("killpath " + String.join(" ", plan.program.get()));
-      }
-    } else if (plan.signal != 0) {
-      plan.holder.process.signal(plan.signal);
-      action = Optional.of(plan.signal == Restrictions.SIGKILL ? "SIGKILL" : "SIGTERM");
-    }
-    return new Step(plan.before, action, plan.last);
+    return Optional.of("killpath " + String.join(" ", program));
   }
 
   /**
@@ -116,11 +110,8 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
       return;
     }
     // Each request knows one substitution only, unlike recovery.
-    int signal =
-        force
-            ? (restrictions.sigkill() ? Restrictions.SIGTERM : Restrictions.SIGKILL)
-            : (restrictions.sigterm() ? Restrictions.SIGKILL : Restrictions.SIGTERM);
-    process.get().signal(signal);
+    boolean kill = force ? !restrictions.sigkill() : restrictions.sigterm();
+    process.get().signal(kill ? SIGKILL : SIGTERM);
   }
 
   /**
@@ -156,14 +147,7 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
   /** A holder that has given up all its leases is no longer to be stopped (4.6). */
   public void cancelStop(HolderId id) {
     synchronized (table.lock()) {
-      table
-          .find(id)
-          .ifPresent(
-              holder -> {
-                holder.killAttempts = 0;
-                holder.killedForGood = false;
-                holder.killPathRun = false;
-              });
+      table.find(id).ifPresent(Holder::cancelStop);
     }
   }
 }

@@ -8,10 +8,10 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 
 /** The subscribers to the events of one lockspace (docs/spec/algorithms.md 4.5). Thread-safe. */
 final class EventHub {
@@ -23,7 +23,7 @@ final class EventHub {
   static final int QUEUE = 1024;
 
   private final Tasks tasks;
-  private final List<Subscription> subscriptions = new ArrayList<>();
+  private final List<Subscription> subscriptions = new CopyOnWriteArrayList<>();
   private boolean closed;
 
   EventHub(Tasks tasks) {
@@ -56,22 +56,16 @@ final class EventHub {
    * @return how many were dropped because they do not read
    */
   int deliver(ReceivedEvent event) {
-    List<Subscription> now;
-    synchronized (this) {
-      now = List.copyOf(subscriptions);
-    }
-    return (int) now.stream().filter(subscription -> !subscription.offer(event)).count();
+
+    return (int) subscriptions.stream().filter(subscription -> !subscription.offer(event)).count();
   }
 
   /** Ends all subscriptions: the lockspace is gone. */
   void close() {
-    List<Subscription> ending;
     synchronized (this) {
       closed = true;
-      ending = List.copyOf(subscriptions);
-      subscriptions.clear();
     }
-    ending.forEach(Subscription::close);
+    subscriptions.forEach(Subscription::close);
   }
 
   private static final class Subscription implements EventSubscription {

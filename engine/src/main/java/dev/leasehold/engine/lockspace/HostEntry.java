@@ -67,15 +67,12 @@ final class HostEntry {
 
   /** When its record, if it is used, was first seen as it is. */
   Optional<Resumption.Seen> seen() {
-    return free() || lastLive.isEmpty()
-        ? Optional.empty()
-        : Optional.of(
-            new Resumption.Seen(
-                hostId,
-                last.ownerId(),
-                last.ownerGeneration(),
-                last.timestamp(),
-                lastLive.getAsLong()));
+    if (free() || lastLive.isEmpty()) {
+      return Optional.empty();
+    }
+    long at = lastLive.getAsLong();
+    return Optional.of(
+        new Resumption.Seen(hostId, last.ownerId(), last.ownerGeneration(), last.timestamp(), at));
   }
 
   /** After the first look: the program before this one has seen the same record, or another one. */
@@ -98,16 +95,12 @@ final class HostEntry {
   /** The event in the sector, if there is one. */
   Optional<ReceivedEvent> event(DeltaSector sector, long own) {
     HostEvent event = sector.leader().event();
-    return event.isNone()
-        ? Optional.empty()
-        : Optional.of(
-            new ReceivedEvent(
-                own,
-                event.generation(),
-                event.event(),
-                event.data(),
-                hostId,
-                good.ownerGeneration()));
+    if (event.isNone()) {
+      return Optional.empty();
+    }
+    long from = good.ownerGeneration();
+    return Optional.of(
+        new ReceivedEvent(own, event.generation(), event.event(), event.data(), hostId, from));
   }
 
   /** Whether a request of this host is to be looked at: not too soon after the last one. */

@@ -248,8 +248,7 @@ final class HostLease {
    * @return boot-time nanoseconds; already past if there is no time left
    */
   synchronized long graceEnds(int gracePeriod) {
-    boolean taken = renewedTooLate || loss.map(Loss::leasesMayBeTaken).orElse(false);
-    if (taken) {
+    if (tooLateForWatchdog()) {
       return loss.map(Loss::atBootNanos).orElse(hold.bootNanos());
     }
     long afterSuccess = timing.renewalFail().plusSeconds(gracePeriod).toNanos();

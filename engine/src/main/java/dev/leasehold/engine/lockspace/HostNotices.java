@@ -6,7 +6,6 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostBitmap;
 import dev.leasehold.ondisk.HostEvent;
 import dev.leasehold.ondisk.LeaseException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -81,8 +80,7 @@ final class HostNotices {
   /** The bits that go out with a renewal at {@code now}. */
   synchronized HostBitmap bitmap(long now) {
     bitSince.values().removeIf(since -> now - since >= keepNanos);
-    List<Long> hosts = new ArrayList<>(bitSince.keySet());
-    return hosts.isEmpty() ? HostBitmap.EMPTY : HostBitmap.of(hosts);
+    return bitSince.isEmpty() ? HostBitmap.EMPTY : HostBitmap.of(List.copyOf(bitSince.keySet()));
   }
 
   /** The event that goes out with a renewal; it stays when its bits have expired. */

@@ -5,6 +5,7 @@ import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.LossReason;
+import dev.leasehold.engine.Resumption;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
@@ -13,11 +14,13 @@ import dev.leasehold.lease.DeltaHold;
 import dev.leasehold.lease.DeltaLease;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.LeaseArea;
+import dev.leasehold.lease.Predecessor;
 import dev.leasehold.lease.ReacquirePolicy;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.BlockStore;
 import java.time.Duration;
 import java.util.List;
@@ -112,8 +115,8 @@ final class LockspaceLife {
     watchdog.close();
     lost.events().close();
     services.holders().lockspaceGone(lost);
-    table.toSettling(
-        lockspace, Optional.empty()); // whoever waits for its end need not wait for this
+    // Whoever waits for its end need not wait for what follows.
+    table.toSettling(lockspace, Optional.empty());
     // Landing after the next join, it would set the record back; landing late, it may have wiped
     // out that of a host that has taken our id since.
     long soon = services.clock().bootNanos() + timing.io().toNanos();
@@ -198,13 +201,9 @@ final class LockspaceLife {
   }
 
   private HostStatusTable hostsOf(Geometry geometry) {
-    return new HostStatusTable(
-        geometry,
-        spec.name(),
-        spec.hostId(),
-        timing,
-        lockspace.tellsFor().toNanos(),
-        former.map(before -> before.noted().hosts()).orElse(List.of()));
+    List<Resumption.Seen> noted = former.map(before -> before.noted().hosts()).orElse(List.of());
+    long tellsFor = lockspace.tellsFor().toNanos();
+    return new HostStatusTable(geometry, spec.name(), spec.hostId(), timing, tellsFor, noted);
   }
 
   private WatchdogGuard connectWatchdog() throws LeaseException {
@@ -225,14 +224,9 @@ final class LockspaceLife {
     int set = services.config().get(Setting.RENEWAL_READ_EXTEND);
     int configured = set < 0 ? timing.ioTimeout() : set;
     Duration extension = configured == 0 ? Duration.ofMillis(500) : Duration.ofSeconds(configured);
+    Name hostName = services.config().hostName();
     return new DeltaLease(
-        area,
-        spec.name(),
-        spec.hostId(),
-        services.config().hostName(),
-        timing,
-        extension,
-        services.clock());
+        area, spec.name(), spec.hostId(), hostName, timing, extension, services.clock());
   }
 
   private Membership join(
@@ -246,15 +240,11 @@ final class LockspaceLife {
         };
     ReacquirePolicy policy =
         services.config().uniqueToMachine() ? ReacquirePolicy.IF_REBOOTED : ReacquirePolicy.WAIT;
+    Optional<Predecessor> predecessor = lockspace.options().predecessor();
     DeltaHold hold =
         former.isPresent()
             ? resume(delta, area, former.get())
-            : delta.acquire(
-                policy,
-                lockspace.options().predecessor(),
-                lockspace.stop(),
-                observer,
-                this::joining);
+            : delta.acquire(policy, predecessor, lockspace.stop(), observer, this::joining);
     Membership membership = new Membership(lockspace, Optional.of(area), seen, hold);
     membership.history().succeeded(hold.timestamp(), Duration.ZERO, Duration.ZERO);
     membership.lease().missed(seen.missed());

@@ -39,7 +39,6 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LeaseFormat;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Publication;
@@ -156,15 +155,12 @@ public final class LockspaceManager implements Lockspaces {
 
   @Override
   public LockspaceView inquireLockspace(LockspaceSpec spec) throws LeaseException {
-    Lockspace lockspace = find(spec);
-    if (lockspace.state() != LockspaceState.JOINED) {
-      throw ErrorCode.EINPROGRESS.fault(
-          lockspace.spec()
-              + (lockspace.state() == LockspaceState.ADDING
-                  ? " is being joined"
-                  : " is being left"));
-    }
-    return lockspace.view();
+    Lockspace lockspace = table.find(spec).orElseThrow(() -> notJoined(spec.name()));
+    return switch (lockspace.state()) {
+      case JOINED -> lockspace.view();
+      case ADDING -> throw ErrorCode.EINPROGRESS.fault(lockspace.spec() + " is being joined");
+      case REMOVING -> throw ErrorCode.EINPROGRESS.fault(lockspace.spec() + " is being left");
+    };
   }
 
   @Override
@@ -243,11 +239,7 @@ public final class LockspaceManager implements Lockspaces {
 
   @Override
   public void declareDead(Name lockspace, long hostId, long generation) throws LeaseException {
-    Membership member = joined(lockspace);
-    if (!member.geometry().isHostId(hostId)) {
-      throw ErrorCode.EINVAL.fault(
-          "lockspace " + lockspace + " has host ids 1 to " + member.geometry().maxHosts());
-    }
+    Membership member = joinedWithRoomFor(lockspace, hostId);
     if (hostId == member.member().hostId()) {
       throw ErrorCode.EINVAL.fault(
           "host " + hostId + " of lockspace " + lockspace + " is this host");
@@ -321,16 +313,11 @@ public final class LockspaceManager implements Lockspaces {
     if (lockspace.isEmpty() || hostId < 1 || hostId > Geometry.SECTOR_512.maxHosts()) {
       throw ErrorCode.EINVAL.fault("an event needs a lockspace and a host id of 1 to 2000");
     }
-    Membership member = joined(lockspace);
-    if (!member.geometry().isHostId(hostId)) {
-      throw ErrorCode.EINVAL.fault(
-          "lockspace " + lockspace + " has host ids 1 to " + member.geometry().maxHosts());
-    }
+    Membership member = joinedWithRoomFor(lockspace, hostId);
     boolean fill = generation == 0 && flags.contains(HostEventFlag.CURRENT_GENERATION);
     long told = fill ? member.table().generation(hostId) : generation;
-    member
-        .notices()
-        .setEvent(hostId, new HostEvent(told, event, data), flags, services.clock().bootNanos());
+    HostEvent wanted = new HostEvent(told, event, data);
+    member.notices().setEvent(hostId, wanted, flags, services.clock().bootNanos());
   }
 
   @Override
@@ -378,15 +365,20 @@ public final class LockspaceManager implements Lockspaces {
     return table.closeIfEmpty();
   }
 
-  private Lockspace find(LockspaceSpec spec) throws LeaseException {
-    return table.find(spec).orElseThrow(() -> notJoined(spec.name()));
-  }
-
   private Membership joined(Name lockspace) throws LeaseException {
     return table
         .findJoined(lockspace)
         .flatMap(Lockspace::membership)
         .orElseThrow(() -> notJoined(lockspace));
+  }
+
+  private Membership joinedWithRoomFor(Name lockspace, long hostId) throws LeaseException {
+    Membership member = joined(lockspace);
+    if (!member.geometry().isHostId(hostId)) {
+      throw ErrorCode.EINVAL.fault(
+          "lockspace " + lockspace + " has host ids 1 to " + member.geometry().maxHosts());
+    }
+    return member;
   }
 
   private static LeaseException notJoined(Name lockspace) {
@@ -480,19 +472,17 @@ public final class LockspaceManager implements Lockspaces {
       String path, long offset, long hostId, Optional<Name> expected) throws LeaseException {
     try (BlockStore store = services.open(path, false, ioTimeout())) {
       LeaseArea area = area(store, offset);
-      LeaderRecord record =
-          DeltaRecords.read(
-              area, expected.orElse(Name.EMPTY), hostId == 0 ? 1 : hostId, ioTimeout());
-      try (Block spare = area.readSector(area.geometry().identityOffset(), ioTimeout())) {
-        return new LockspaceOnDisk(
-            record.spaceName(),
-            area.geometry(),
-            record.ioTimeout(),
-            record.ownerGeneration(),
-            record.timestamp(),
-            record.hasFlag(LeaderRecord.NO_TIMEOUT),
-            LockspaceIdentity.decode(spare.bytes(), 0));
-      }
+      Name name = expected.orElse(Name.EMPTY);
+      LeaderRecord record = DeltaRecords.read(area, name, hostId == 0 ? 1 : hostId, ioTimeout());
+      return new LockspaceOnDisk(
+          record.spaceName(),
+          area.geometry(),
+          record.ioTimeout(),
+          record.ownerGeneration(),
+          record.timestamp(),
+          record.hasFlag(LeaderRecord.NO_TIMEOUT),
+          area.readRecord(
+              area.geometry().identityOffset(), ioTimeout(), LockspaceIdentity::decode));
     }
   }
 

@@ -112,13 +112,12 @@ public final class LockspaceTable implements LockspaceDirectory {
   /** With what is known of that, so that this host comes back to its own record. */
   synchronized JoinOptions knowing(LockspaceSpec spec, JoinOptions options) {
     Resumption.Joined last = left.get(spec.withHostId(0));
-    return last == null
-        ? options
-        : options.withPredecessor(
-            new Predecessor(
-                hostName,
-                last.renewed().member().generation(),
-                OptionalLong.of(last.renewed().timestamp())));
+    if (last == null) {
+      return options;
+    }
+    long generation = last.renewed().member().generation();
+    OptionalLong written = OptionalLong.of(last.renewed().timestamp());
+    return options.withPredecessor(new Predecessor(hostName, generation, written));
   }
 
   /**
@@ -158,7 +157,7 @@ public final class LockspaceTable implements LockspaceDirectory {
   }
 
   private void checkIdentical(LockspaceSpec spec) throws LeaseException {
-    Optional<Lockspace> same = all().filter(other -> other.spec().matches(spec)).findFirst();
+    Optional<Lockspace> same = find(spec);
     if (same.isPresent()) {
       throw switch (same.get().state()) {
         case JOINED -> ErrorCode.EEXIST.fault(spec + " is joined already");
@@ -181,11 +180,9 @@ public final class LockspaceTable implements LockspaceDirectory {
   }
 
   private void checkUser(int user) throws LeaseException {
-    if (user != 0
-        && all().filter(lockspace -> lockspace.options().user() == user).count()
-            >= JoinOptions.MOST_OF_ONE_USER) {
-      throw ErrorCode.EPERM.fault(
-          "user " + user + " has " + JoinOptions.MOST_OF_ONE_USER + " lockspaces already");
+    int most = JoinOptions.MOST_OF_ONE_USER;
+    if (user != 0 && all().filter(other -> other.options().user() == user).count() >= most) {
+      throw ErrorCode.EPERM.fault("user " + user + " has " + most + " lockspaces already");
     }
   }
 
@@ -293,15 +290,6 @@ public final class LockspaceTable implements LockspaceDirectory {
   @Override
   public Optional<MemberLockspace> joined(Name name) {
     return findJoined(name).flatMap(Lockspace::membership).map(MemberLockspace.class::cast);
-  }
-
-  @Override
-  public List<MemberLockspace> joined() {
-    return list().stream()
-        .filter(lockspace -> lockspace.state() == LockspaceState.JOINED)
-        .flatMap(lockspace -> lockspace.membership().stream())
-        .map(MemberLockspace.class::cast)
-        .toList();
   }
 
   @Override

@@ -17,7 +17,7 @@ import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
-import dev.leasehold.storage.Block;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
@@ -49,7 +49,7 @@ final class Membership implements MemberLockspace {
     this.area = area;
     this.table = table;
     this.lease = new HostLease(timing, services.clock(), joined, () -> lockspace.changed().raise());
-    this.file = new NamedFile(spec, services, area, lease, timing);
+    this.file = new NamedFile(lockspace, area, lease);
     this.notices =
         new HostNotices(spec.hostId(), table.geometry().maxHosts(), lockspace.tellsFor().toNanos());
     this.events = new EventHub(services.tasks());
@@ -160,24 +160,17 @@ final class Membership implements MemberLockspace {
 
   /** See {@code Lockspaces.identify}. */
   void identify() throws LeaseException {
+    LeaseArea open = area.orElseThrow();
     long at = geometry().identityOffset();
-    try (Block found = area.orElseThrow().readSector(at, timing().io())) {
-      if (!LockspaceIdentity.isVacant(found.bytes(), 0)) {
-        return;
-      }
+    Duration timeout = timing().io();
+    if (open.readRecord(at, timeout, LockspaceIdentity::isVacant)) {
+      RandomGenerator random = services.ports().random();
+      UUID id = new UUID(random.nextLong(), random.nextLong());
+      LockspaceIdentity fresh =
+          new LockspaceIdentity(id, services.clock().wallTime().getEpochSecond());
+      int size = geometry().sectorSize();
+      open.writeSector(at, sector -> fresh.encode(sector, 0, size), timeout, timeout, this);
     }
-    RandomGenerator random = services.ports().random();
-    LockspaceIdentity fresh =
-        new LockspaceIdentity(
-            new UUID(random.nextLong(), random.nextLong()),
-            services.clock().wallTime().getEpochSecond());
-    area.orElseThrow()
-        .writeSector(
-            at,
-            sector -> fresh.encode(sector, 0, geometry().sectorSize()),
-            timing().io(),
-            timing().io(),
-            this);
   }
 
   // ---- the other hosts ----

@@ -58,17 +58,12 @@ final class NamedFile {
   /**
    * @param area in which the host lease is renewed; empty if it could not be opened
    */
-  NamedFile(
-      LockspaceSpec spec,
-      Services services,
-      Optional<LeaseArea> area,
-      HostLease lease,
-      Timing timing) {
-    this.spec = spec;
-    this.services = services;
+  NamedFile(Lockspace lockspace, Optional<LeaseArea> area, HostLease lease) {
+    this.spec = lockspace.spec();
+    this.services = lockspace.services();
+    this.timing = lockspace.timing();
     this.area = area;
     this.lease = lease;
-    this.timing = timing;
   }
 
   /** Looks until told to stop, on a task of its own: a look that hangs delays no renewal. */
@@ -199,12 +194,8 @@ final class NamedFile {
   private Place named(Storage storage, LeaseArea open, Duration timeout) {
     DeltaHold last = lease.hold();
     try (BlockStore found = storage.openReadOnly(spec.path(), timeout)) {
-      LeaderRecord record =
-          DeltaRecords.read(
-              new LeaseArea(found, spec.offset(), open.geometry()),
-              spec.name(),
-              spec.hostId(),
-              timeout);
+      LeaseArea there = new LeaseArea(found, spec.offset(), open.geometry());
+      LeaderRecord record = DeltaRecords.read(there, spec.name(), spec.hostId(), timeout);
       boolean ours =
           record.ownerGeneration() == last.member().generation()
               && record.resourceName().equals(services.config().hostName())

@@ -52,12 +52,11 @@ record RenewalLoop(
     lease().attempting();
     long now = services.clock().bootNanos();
     try {
-      take(
-          delta.renew(
-              membership.notices().event(), membership.notices().bitmap(now), this::observe));
+      HostNotices notices = membership.notices();
+      take(delta.renew(notices.event(), notices.bitmap(now), this::observe));
     } catch (RuntimeException e) {
       // A fault of ours must not end the renewals: while it lasts it counts as a failed attempt.
-      failed(ErrorCode.EPERM.fault("internal fault: " + e, e), false);
+      failed(ErrorCode.EPERM.fault("internal fault: " + e, e));
     }
   }
 
@@ -65,18 +64,13 @@ record RenewalLoop(
     switch (result) {
       case RenewalResult.Renewed renewed -> {
         lease().renewed(renewed.hold(), renewed.late());
-        membership
-            .history()
-            .succeeded(
-                renewed.hold().timestamp(),
-                Duration.ofMillis(renewed.readMillis()),
-                Duration.ofMillis(renewed.writeMillis()));
+        membership.history().succeeded(renewed.hold().timestamp(), renewed.read(), renewed.write());
         feedWatchdog(renewed.hold());
         services.tell(listener -> listener.renewed(membership.name(), renewed.hold().timestamp()));
         // The check task has a new deadline to wait for.
         lockspace.changed().raise();
       }
-      case RenewalResult.Failed failed -> failed(failed.cause(), failed.timedOut());
+      case RenewalResult.Failed failed -> failed(failed.cause());
       case RenewalResult.Corrupt corrupt -> {
         membership.history().failed(false);
         lease().corrupted(corrupt.cause());
@@ -89,8 +83,8 @@ record RenewalLoop(
     }
   }
 
-  private void failed(LeaseException cause, boolean timedOut) {
-    membership.history().failed(timedOut);
+  private void failed(LeaseException cause) {
+    membership.history().failed(cause.code() == ErrorCode.AIO_TIMEOUT);
     lease().failed(cause);
     tellFailure(cause);
   }

@@ -3,8 +3,10 @@ package dev.leasehold.engine.resource;
 
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.resource.LeaseAcquirer.Failure;
 import dev.leasehold.engine.resource.ResourceTable.Place;
 import dev.leasehold.engine.spi.MemberLockspace;
+import dev.leasehold.lease.Clock;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
@@ -16,7 +18,6 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The acquire command: all leases of a request or none (docs/spec/algorithms.md 5.4), tried again
@@ -25,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 record AcquireCommand(
     EngineContext context,
-    LeaseAcquirer acquirer,
+    LeaseFiles files,
     Releaser releaser,
     LeaseHolders holders,
     HolderNotes notes) {
@@ -37,10 +38,9 @@ record AcquireCommand(
       return new AcquireResult.Refused(
           Refusal.of(ErrorCode.ESRCH.fault(id + " is not registered")));
     }
+    Optional<Duration> patience = request.options().patience();
     long deadline =
-        request
-            .options()
-            .patience()
+        patience
             .map(limit -> context.clock().bootNanos() + limit.toNanos())
             .orElse(CommandWaits.NO_LIMIT);
     OptionalInt doubtful = OptionalInt.empty();
@@ -102,11 +102,8 @@ record AcquireCommand(
   }
 
   private LeaseException resetComing(long monotonicSeconds) {
-    Instant at =
-        context
-            .clock()
-            .wallTime()
-            .plusSeconds(monotonicSeconds - context.clock().monotonicSeconds());
+    Clock clock = context.clock();
+    Instant at = clock.wallTime().plusSeconds(monotonicSeconds - clock.monotonicSeconds());
     return ErrorCode.EPERM.fault(
         "this host is reset by its watchdog at "
             + DateTimeFormatter.ofPattern("HH:mm:ss", Locale.ROOT)
@@ -115,14 +112,12 @@ record AcquireCommand(
   }
 
   private static void checkArguments(LeaseRequest lease) throws LeaseException {
-    LeaseFiles.checkDisks(lease.where());
-    boolean simple =
-        lease.where().disks().size() == 1 && lease.where().disks().getFirst().offset() == 0;
-    if (lease.create().isPresent() && !simple) {
+    ResourceLocation where = lease.where();
+    LeaseFiles.checkDisks(where);
+    boolean ownFile = where.disks().size() == 1 && where.disks().getFirst().offset() == 0;
+    if (lease.create().isPresent() && !ownFile) {
       throw ErrorCode.EINVAL.fault(
-          "resource "
-              + lease.where().id()
-              + ": only a lease that is a file of its own can be made");
+          "resource " + where.id() + ": only a lease that is a file of its own can be made");
     }
   }
 
@@ -139,7 +134,8 @@ record AcquireCommand(
       private final int index;
       private final LeaseRequest lease;
       private final Place place;
-      private volatile LeaseAcquirer.@Nullable Result result;
+      private volatile boolean acquired;
+      private volatile Optional<Failure> failure = Optional.empty();
 
       Part(int index, LeaseRequest lease, Place place) {
         this.index = index;
@@ -155,13 +151,9 @@ record AcquireCommand(
       }
 
       Optional<Token> token() {
-        return switch (place) {
-          case Place.Fresh fresh -> Optional.of(fresh.token());
-          case Place.Joined joined -> Optional.of(joined.token());
-          case Place.Adopted adopted -> Optional.of(adopted.token());
-          case Place.Again again -> Optional.of(again.token());
-          case Place.Refused _ -> Optional.empty();
-        };
+        return place instanceof Place.Admitted admitted
+            ? Optional.of(admitted.token())
+            : Optional.empty();
       }
 
       Refusal refusal(ErrorCode code, String words, Optional<LeaseHolder> culprit) {
@@ -243,12 +235,13 @@ record AcquireCommand(
         Part first = parts.get(doubtful.getAsInt());
         if (first.fresh().isPresent()) {
           acquire(first, first.fresh().get());
-          useful = first.result instanceof LeaseAcquirer.Result.Held;
+          useful = first.acquired;
         }
       }
       List<Runnable> jobs = new ArrayList<>();
       for (Part part : parts) {
-        Optional<Resource> resource = part.result == null ? part.fresh() : Optional.empty();
+        boolean tried = part.acquired || part.failure.isPresent();
+        Optional<Resource> resource = tried ? Optional.empty() : part.fresh();
         if (resource.isPresent() && useful) {
           jobs.add(() -> acquire(part, resource.get()));
         } else if (resource.isPresent()) {
@@ -260,11 +253,13 @@ record AcquireCommand(
     }
 
     private void acquire(Part part, Resource resource) {
-      LeaseAcquirer.Result result = acquirer.acquire(resource, part.lease, request.options(), wait);
-      if (result instanceof LeaseAcquirer.Result.Failed) {
-        wait.callOff(CommandWaits.Reason.OTHER_REFUSED);
-      }
-      part.result = result;
+      Optional<Failure> failure =
+          new LeaseAcquirer(
+                  context, files, holders, releaser, resource, part.lease, request.options(), wait)
+              .acquire();
+      failure.ifPresent(_ -> wait.callOff(CommandWaits.Reason.OTHER_REFUSED));
+      part.failure = failure;
+      part.acquired = failure.isEmpty();
     }
 
     // ---- why not ----
@@ -273,41 +268,25 @@ record AcquireCommand(
     private Optional<Refusal> firstRefusal() {
       Optional<Refusal> calledOff = Optional.empty();
       for (Part part : parts) {
-        Optional<Refusal> refusal = refusal(part);
-        if (refusal.isPresent()) {
-          boolean onlyCalledOff =
-              part.result instanceof LeaseAcquirer.Result.Failed failed && failed.calledOff();
-          if (!onlyCalledOff) {
-            return refusal;
-          }
-          calledOff = calledOff.or(() -> refusal);
+        if (part.place instanceof Place.Refused refused) {
+          return Optional.of(usedHere(part, refused));
         }
+        Optional<Refusal> refusal = part.failure.map(failure -> notAcquired(part, failure));
+        if (part.failure.filter(failure -> !failure.calledOff()).isPresent()) {
+          return refusal;
+        }
+        calledOff = calledOff.or(() -> refusal);
       }
       return calledOff.or(this::unaccounted);
     }
 
     /** A lease whose acquisition ended without a result is not held, though nobody refused it. */
     private Optional<Refusal> unaccounted() {
+      String why = "internal error: its acquisition broke off; try again";
       return parts.stream()
-          .filter(part -> part.fresh().isPresent())
-          .filter(part -> !(part.result instanceof LeaseAcquirer.Result.Held))
+          .filter(part -> part.fresh().isPresent() && !part.acquired)
           .findFirst()
-          .map(
-              part ->
-                  part.refusal(
-                      ErrorCode.ERROR,
-                      part.lease.described()
-                          + ": internal error: its acquisition broke off; try again",
-                      Optional.empty()));
-    }
-
-    private Optional<Refusal> refusal(Part part) {
-      if (part.place instanceof Place.Refused refused) {
-        return Optional.of(usedHere(part, refused));
-      }
-      return part.result instanceof LeaseAcquirer.Result.Failed failed
-          ? Optional.of(notAcquired(part, failed))
-          : Optional.empty();
+          .map(part -> Refusal.of(part.index, part.lease, ErrorCode.ERROR.fault(why)));
     }
 
     private Refusal usedHere(Part part, Place.Refused refused) {
@@ -319,7 +298,7 @@ record AcquireCommand(
           refused.code(), addReason ? words + "; " + refused.detail() : words, culprit);
     }
 
-    private Refusal notAcquired(Part part, LeaseAcquirer.Result.Failed failed) {
+    private Refusal notAcquired(Part part, Failure failed) {
       ErrorCode code = failed.why().code();
       String addition =
           code == ErrorCode.ACQUIRE_OWNED_RETRY
@@ -369,7 +348,7 @@ record AcquireCommand(
           case Place.Again _, Place.Refused _ -> {}
         }
       }
-      releaser.nowAll(toRelease);
+      releaser.nowAll(toRelease, Optional.empty());
     }
 
     private void drop(Token token, List<Resource> toRelease) {

@@ -27,8 +27,10 @@ record ConvertCommand(
     Resource resource = token.resource;
     resource.beginConversion(mode);
     try {
-      if (mode == HoldMode.EXCLUSIVE) {
-        awaitFormerSharers(resource);
+      // What those who shared it here have written must not land on the exclusive holder's disk.
+      if (mode == HoldMode.EXCLUSIVE
+          && !lateWrites.await(resource, resource.member().timing().io())) {
+        throw ErrorCode.EAGAIN.fault("resource " + id + ": " + lateWrites.words(resource));
       }
       resource.member().ensureValid();
       convertOnDisk(holder, resource, mode, ownerNowait);
@@ -40,20 +42,17 @@ record ConvertCommand(
     return token.view();
   }
 
-  /** What those who shared it here have written must not land on the exclusive holder's disk. */
-  private void awaitFormerSharers(Resource resource) throws LeaseException {
-    if (!lateWrites.await(resource, resource.member().timing().io())) {
-      throw ErrorCode.EAGAIN.fault("resource " + resource.id() + ": " + lateWrites.words(resource));
-    }
-  }
-
   private void convertOnDisk(HolderId holder, Resource resource, HoldMode mode, boolean ownerNowait)
       throws LeaseException {
     List<MemberLockspace> members = List.of(resource.member());
     try (CommandWaits.Wait wait = context.waits().begin(holder, members, CommandWaits.NO_LIMIT)) {
       resource.takeDisk();
       try {
-        PaxosHold hold = convert(resource, mode, ownerNowait, wait);
+        PaxosLease lease = resource.open().orElseThrow().lease();
+        PaxosHold hold =
+            mode == HoldMode.EXCLUSIVE
+                ? lease.convertToExclusive(ownerNowait, wait, OwnerWait.Listener.SILENT)
+                : lease.convertToShared(resource.changedLvb(), wait);
         resource.converted(hold, context.clock().wallTime());
       } catch (AcquireException e) {
         resource.conversionFailed(mode, e.retract().isPresent());
@@ -63,15 +62,5 @@ record ConvertCommand(
         resource.giveDisk();
       }
     }
-  }
-
-  private static PaxosHold convert(
-      Resource resource, HoldMode mode, boolean ownerNowait, CommandWaits.Wait wait)
-      throws AcquireException {
-    PaxosLease lease = resource.open().orElseThrow().lease();
-    return switch (mode) {
-      case EXCLUSIVE -> lease.convertToExclusive(ownerNowait, wait, OwnerWait.Listener.SILENT);
-      case SHARED -> lease.convertToShared(resource.changedLvb(), wait);
-    };
   }
 }

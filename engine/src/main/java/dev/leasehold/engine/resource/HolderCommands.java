@@ -79,8 +79,8 @@ public final class HolderCommands implements Leases {
     LeaseHolders holders = new LeaseHolders(context);
     this.lateWrites = new UnsettledLeases(context);
     this.releaser = new Releaser(context, files, lateWrites);
-    LeaseAcquirer acquirer = new LeaseAcquirer(context, files, holders, releaser);
-    this.acquireCommand = new AcquireCommand(context, acquirer, releaser, holders, notes);
+
+    this.acquireCommand = new AcquireCommand(context, files, releaser, holders, notes);
     this.converter = new ConvertCommand(context, releaser, lateWrites, notes);
     this.asks = new RequestCommand(context, stopper);
     this.areas = new LeaseAreas(context, holders);
@@ -110,23 +110,15 @@ public final class HolderCommands implements Leases {
   }
 
   @Override
-  public Optional<HolderId> holderOf(int pid) {
-    return context.holders().oldestOf(pid);
-  }
-
-  @Override
   public void restrict(HolderId holder, Restrictions restrictions) throws LeaseException {
     context.holders().restrict(holder, restrictions);
   }
 
   @Override
   public void setKillPath(HolderId holder, KillPath killPath) throws LeaseException {
-    command(
-        holder,
-        () -> {
-          context.holders().setKillPath(holder, killPath);
-          return true;
-        });
+    try (Command _ = begin(holder, false)) {
+      context.holders().setKillPath(holder, killPath);
+    }
   }
 
   @Override
@@ -207,19 +199,15 @@ public final class HolderCommands implements Leases {
 
   // ---- one command at a time for a holder ----
 
-  /** A tied command (docs/spec/algorithms.md 5.1). */
-  @FunctionalInterface
-  private interface Command<T> {
-    T run() throws LeaseException;
+  /** A tied command (docs/spec/algorithms.md 5.1) that is under way. */
+  private interface Command extends AutoCloseable {
+    @Override
+    void close();
   }
 
-  private <T> T command(HolderId holder, Command<T> command) throws LeaseException {
-    context.holders().begin(holder, false);
-    try {
-      return command.run();
-    } finally {
-      endCommand(holder);
-    }
+  private Command begin(HolderId holder, boolean acquiring) throws LeaseException {
+    context.holders().begin(holder, acquiring);
+    return () -> endCommand(holder);
   }
 
   /** If the holder ended meanwhile, its leases are given up now. */
@@ -249,14 +237,11 @@ public final class HolderCommands implements Leases {
       if (context.waits().stopped()) {
         throw ErrorCode.EPERM.fault("the engine is being stopped");
       }
-      context.holders().begin(holder, true);
+      try (Command _ = begin(holder, true)) {
+        return acquireCommand.run(holder, request);
+      }
     } catch (LeaseException e) {
       return new AcquireResult.Refused(Refusal.of(e));
-    }
-    try {
-      return acquireCommand.run(holder, request);
-    } finally {
-      endCommand(holder);
     }
   }
 
@@ -264,76 +249,74 @@ public final class HolderCommands implements Leases {
 
   @Override
   public void release(HolderId holder, List<ResourceId> resources) throws LeaseException {
-    releaseCommand(holder, () -> releaseEach(holder, resources, releaser::nowAll));
+    releaseEach(holder, resources, this::releaseOnDisk);
   }
 
   @Override
   public void forget(HolderId holder, List<ResourceId> resources) throws LeaseException {
-    releaseCommand(holder, () -> releaseEach(holder, resources, this::settleAll));
-  }
-
-  private List<Optional<LeaseException>> settleAll(List<Resource> resources) {
-    resources.forEach(releaser::settle);
-    return List.of();
-  }
-
-  @Override
-  public void releaseAll(HolderId holder) throws LeaseException {
-    releaseCommand(
-        holder, () -> releaseTokens(holder, context.table().tokensOf(holder), releaser::nowAll));
+    releaseEach(holder, resources, this::leaveOnDisk);
   }
 
   @Override
   public void releaseRenamed(HolderId holder, ResourceId resource, Name newName)
       throws LeaseException {
-    releaseCommand(
-        holder,
-        () ->
-            releaseEach(
-                holder,
-                List.of(resource),
-                lease ->
-                    lease.stream().map(it -> releaser.now(it, Optional.of(newName))).toList()));
+    releaseEach(holder, List.of(resource), free -> releaser.nowAll(free, Optional.of(newName)));
   }
 
-  /** Throws what the command returns, or throws itself. */
-  private void releaseCommand(HolderId holder, Command<Optional<LeaseException>> command)
-      throws LeaseException {
+  @Override
+  public void releaseAll(HolderId holder) throws LeaseException {
     try {
-      Optional<LeaseException> fault = command(holder, command);
+      releaseAllOf(holder);
+    } finally {
+      context.journal().writeIfPossible();
+    }
+  }
+
+  private void releaseAllOf(HolderId holder) throws LeaseException {
+    try (Command _ = begin(holder, false)) {
+      Optional<LeaseException> fault =
+          releaseTokens(holder, context.table().tokensOf(holder), this::releaseOnDisk);
+      if (fault.isPresent()) {
+        throw fault.get();
+      }
+    }
+  }
+
+  /** What becomes of leases that nobody here holds any more; tells the last fault. */
+  private interface Disposal {
+    Optional<LeaseException> of(List<Resource> resources);
+  }
+
+  private Optional<LeaseException> releaseOnDisk(List<Resource> resources) {
+    return releaser.nowAll(resources, Optional.empty());
+  }
+
+  private Optional<LeaseException> leaveOnDisk(List<Resource> resources) {
+    resources.forEach(releaser::settle);
+    return Optional.empty();
+  }
+
+  private void releaseEach(HolderId holder, List<ResourceId> resources, Disposal disposal)
+      throws LeaseException {
+    try (Command _ = begin(holder, false)) {
+      List<Token> tokens = new ArrayList<>();
+      List<ResourceId> missing = new ArrayList<>();
+      for (ResourceId id : resources) {
+        context.table().tokensOf(holder, id).stream()
+            .filter(token -> !tokens.contains(token))
+            .findFirst()
+            .ifPresentOrElse(tokens::add, () -> missing.add(id));
+      }
+      Optional<LeaseException> fault = releaseTokens(holder, tokens, disposal);
+      if (!missing.isEmpty()) {
+        throw ErrorCode.EPERM.fault("resource " + missing.getLast() + " is not held by " + holder);
+      }
       if (fault.isPresent()) {
         throw fault.get();
       }
     } finally {
       context.journal().writeIfPossible();
     }
-  }
-
-  /** What becomes of leases that nobody here holds any more; results in their order. */
-  @FunctionalInterface
-  private interface Disposal {
-    List<Optional<LeaseException>> of(List<Resource> resources);
-  }
-
-  private Optional<LeaseException> releaseEach(
-      HolderId holder, List<ResourceId> resources, Disposal disposal) {
-    List<Token> tokens = new ArrayList<>();
-    Optional<ResourceId> missing = Optional.empty();
-    for (ResourceId id : resources) {
-      Optional<Token> token =
-          context.table().tokensOf(holder, id).stream()
-              .filter(t -> !tokens.contains(t))
-              .findFirst();
-      if (token.isPresent()) {
-        tokens.add(token.get());
-      } else {
-        missing = Optional.of(id);
-      }
-    }
-    Optional<LeaseException> fault = releaseTokens(holder, tokens, disposal);
-    return missing
-        .map(id -> ErrorCode.EPERM.fault("resource " + id + " is not held by " + holder))
-        .or(() -> fault);
   }
 
   /** Takes the tokens away at once; the result is that of the last that failed, in their order. */
@@ -347,9 +330,11 @@ public final class HolderCommands implements Leases {
         toRelease.add(token.resource);
       }
     }
-    List<Optional<LeaseException>> results = disposal.of(toRelease);
-    cancelStopIfEmpty(holder);
-    return results.stream().flatMap(Optional::stream).reduce((earlier, later) -> later);
+    Optional<LeaseException> fault = disposal.of(toRelease);
+    if (!context.table().hasLeases(holder)) {
+      stopper.cancelStop(holder); // a holder that gave up everything lives on (4.6)
+    }
+    return fault;
   }
 
   private Resource.Outcome drop(
@@ -362,22 +347,13 @@ public final class HolderCommands implements Leases {
     return result;
   }
 
-  /** A holder that gave up everything lives on (4.6). */
-  private void cancelStopIfEmpty(HolderId holder) {
-    if (!context.table().hasLeases(holder)) {
-      stopper.cancelStop(holder);
-    }
-  }
-
   @Override
   public int releaseOrphans(Name lockspace, Optional<Name> resource) {
-    List<Resource> orphans =
-        context
-            .table()
-            .takeOrphans(
-                orphan ->
-                    orphan.id().lockspace().sameName(lockspace)
-                        && (resource.isEmpty() || orphan.id().resource().sameName(resource.get())));
+    Predicate<ResourceId> meant =
+        id ->
+            id.lockspace().sameName(lockspace)
+                && resource.map(id.resource()::sameName).orElse(true);
+    List<Resource> orphans = context.table().takeOrphans(orphan -> meant.test(orphan.id()));
     orphans.forEach(releaser::later);
     return orphans.size();
   }
@@ -388,8 +364,8 @@ public final class HolderCommands implements Leases {
   public GrantedLease convert(
       HolderId holder, ResourceId resource, HoldMode mode, boolean ownerNowait)
       throws LeaseException {
-    try {
-      return command(holder, () -> converter.convert(holder, resource, mode, ownerNowait));
+    try (Command _ = begin(holder, false)) {
+      return converter.convert(holder, resource, mode, ownerNowait);
     } finally {
       context.journal().writeIfPossible();
     }
@@ -489,13 +465,9 @@ public final class HolderCommands implements Leases {
 
   private void releaseAndEnd(HolderId holder) {
     try {
-      Optional<LeaseException> fault =
-          command(
-              holder,
-              () -> releaseTokens(holder, context.table().tokensOf(holder), releaser::nowAll));
-      // Free for others all the same, as soon as the host lease is given back.
-      fault.ifPresent(e -> context.note("a lease was not released: " + e.getMessage()));
+      releaseAllOf(holder);
     } catch (LeaseException e) {
+      // Free for others all the same, as soon as the host lease is given back.
       context.note("a lease was not released: " + e.getMessage());
     }
     ended(holder);

@@ -2,13 +2,16 @@
 package dev.leasehold.engine.resource;
 
 import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.spi.MemberLockspace;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.PaxosHold;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.LeaseException;
+import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * Writes the holder's note of a lease, after it was granted and without delaying that. It waits a
@@ -34,28 +37,21 @@ record HolderNotes(EngineContext context) {
 
   private void writeSoon(Resource resource) {
     context.tasks().sleep(MOMENT);
-    if (!context.waits().stopped()) {
-      write(resource);
-    }
-  }
-
-  private void write(Resource resource) {
-    if (!resource.takeDiskIfKept()) {
+    if (context.waits().stopped() || !resource.takeDiskIfKept()) {
       return;
     }
     try {
       Optional<Resource.InUse> lease = resource.inUse();
-      Optional<HolderNote> note = lease.flatMap(held -> note(resource, held));
-      if (note.isPresent() && !resource.member().dead()) {
-        write(resource, lease.get(), note.get());
+      Optional<HolderSnapshot> holder =
+          lease.flatMap(it -> context.holders().get(it.token().holder));
+      if (holder.isPresent() && !resource.member().dead()) {
+        write(resource.member(), lease.get(), note(resource, lease.get(), holder.get()));
       }
+    } catch (LeaseException e) {
+      // Only words are missing; the storage's troubles are reported by those that matter.
     } finally {
       resource.giveDisk();
     }
-  }
-
-  private Optional<HolderNote> note(Resource resource, Resource.InUse lease) {
-    return context.holders().get(lease.token().holder).map(holder -> note(resource, lease, holder));
   }
 
   private HolderNote note(Resource resource, Resource.InUse lease, HolderSnapshot holder) {
@@ -76,24 +72,14 @@ record HolderNotes(EngineContext context) {
         resource.diskPath().orElse(""));
   }
 
-  private static void write(Resource resource, Resource.InUse lease, HolderNote note) {
+  private static void write(MemberLockspace member, Resource.InUse lease, HolderNote note)
+      throws LeaseException {
     Geometry sizes = lease.hold().geometry();
-    long at =
-        note.shared() ? sizes.sharedNoteOffset(resource.member().hostId()) : sizes.noteOffset();
-    Duration timeout = resource.member().timing().io();
-    try {
-      lease
-          .open()
-          .firstArea(sizes)
-          .writeSector(
-              at,
-              sector -> note.encode(sector, 0, sizes.sectorSize()),
-              Duration.ZERO,
-              timeout,
-              resource.member());
-    } catch (LeaseException e) {
-      // Only words are missing; the storage's troubles are reported by those that matter.
-      return;
-    }
+    long at = note.shared() ? sizes.sharedNoteOffset(member.hostId()) : sizes.noteOffset();
+    Consumer<MemorySegment> content = sector -> note.encode(sector, 0, sizes.sectorSize());
+    lease
+        .open()
+        .firstArea(sizes)
+        .writeSector(at, content, Duration.ZERO, member.timing().io(), member);
   }
 }

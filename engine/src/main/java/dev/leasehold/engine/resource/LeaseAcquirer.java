@@ -15,6 +15,7 @@ import dev.leasehold.lease.PaxosHold;
 import dev.leasehold.lease.PendingRelease;
 import dev.leasehold.lease.ReleaseTerms;
 import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
 import java.util.Optional;
@@ -22,64 +23,65 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Acquires one lease on the disk (docs/spec/algorithms.md 3.7), from opening or making its file to
- * the check that the file's name still leads to what was acquired. Thread-safe; each resource is
- * acquired by one command.
+ * the check that the file's name still leads to what was acquired. Used once, by one task.
+ *
+ * @param waits of the command, which can be called off
  */
 record LeaseAcquirer(
-    EngineContext context, LeaseFiles files, LeaseHolders holders, Releaser releaser) {
+    EngineContext context,
+    LeaseFiles files,
+    LeaseHolders holders,
+    Releaser releaser,
+    Resource resource,
+    LeaseRequest request,
+    AcquireOptions options,
+    CommandWaits.Wait waits) {
 
   private static final Duration LONGEST_CREATION = Duration.ofSeconds(5);
   private static final Duration FIRST_PAUSE = Duration.ofMillis(5);
   private static final Duration LONGEST_PAUSE = Duration.ofMillis(250);
 
-  /** How the acquisition of one lease ended. */
-  sealed interface Result {
-    /** The leader record (or the mode block) names us; the resource knows what is held. */
-    record Held() implements Result {}
-
-    /**
-     * It is not held. What is to be undone on the disk is being undone, and the resource is given
-     * up.
-     *
-     * @param calledOff only because the wait was called off
-     */
-    record Failed(LeaseException why, Optional<LeaseHolder> culprit, boolean calledOff)
-        implements Result {}
-  }
-
-  /** Acquires a lease; the waits of the command can be called off. */
-  Result acquire(
-      Resource resource, LeaseRequest request, AcquireOptions options, CommandWaits.Wait wait) {
-    try {
-      acquireUntilSettled(resource, request, options, wait);
-      return new Result.Held();
-    } catch (AcquireException e) {
-      return refused(resource, e, options, wait);
-    } catch (LeaseException e) {
-      giveUp(resource, null);
-      return new Result.Failed(e, Optional.empty(), false);
-    } catch (RuntimeException | Error e) {
-      // A fault of our own must not leave the resource in limbo.
-      giveUp(resource, null);
-      String words = "internal error while acquiring resource " + resource.id() + ": " + e;
-      context.note(words);
-      return new Result.Failed(ErrorCode.ERROR.fault(words, e), Optional.empty(), false);
+  /**
+   * It is not held. What is to be undone on the disk is being undone, and the resource is given up.
+   *
+   * @param calledOff only because the wait was called off
+   */
+  record Failure(LeaseException why, Optional<LeaseHolder> culprit, boolean calledOff) {
+    Failure(LeaseException why) {
+      this(why, Optional.empty(), false);
     }
   }
 
-  private void acquireUntilSettled(
-      Resource resource, LeaseRequest request, AcquireOptions options, CommandWaits.Wait wait)
-      throws LeaseException {
+  /** Empty if the leader record (or the mode block) names us; the resource knows what is held. */
+  Optional<Failure> acquire() {
+    try {
+      acquireUntilSettled();
+      return Optional.empty();
+    } catch (AcquireException e) {
+      return Optional.of(refused(e));
+    } catch (LeaseException e) {
+      giveUp(null);
+      return Optional.of(new Failure(e));
+    } catch (RuntimeException | Error e) {
+      // A fault of our own must not leave the resource in limbo.
+      giveUp(null);
+      String words = "internal error while acquiring resource " + resource.id() + ": " + e;
+      context.note(words);
+      return Optional.of(new Failure(ErrorCode.ERROR.fault(words, e)));
+    }
+  }
+
+  private void acquireUntilSettled() throws LeaseException {
     // Another host may need as long to make or to remove a lease file.
     long window = Math.min(resource.member().timing().io().toNanos(), LONGEST_CREATION.toNanos());
     long end = context.clock().bootNanos() + window;
     Duration pause = FIRST_PAUSE;
     while (true) {
       try {
-        acquireOnce(resource, request, options, wait);
+        acquireOnce();
         return;
       } catch (FileChanging again) {
-        if (context.clock().bootNanos() >= end || !wait.sleep(pause)) {
+        if (context.clock().bootNanos() >= end || !waits.sleep(pause)) {
           throw again.reason();
         }
         pause = pause.multipliedBy(2);
@@ -88,36 +90,29 @@ record LeaseAcquirer(
     }
   }
 
-  private void acquireOnce(
-      Resource resource, LeaseRequest request, AcquireOptions options, CommandWaits.Wait wait)
-      throws LeaseException, FileChanging {
-    LeaseFiles.Opened file = files.openOrMake(resource, request, wait);
-    resource.opened(file.open());
-    file.born().ifPresent(hold -> resource.acquired(hold, context.clock().wallTime()));
+  private void acquireOnce() throws LeaseException, FileChanging {
+    OpenLease open = files.openOrMake(resource, request, waits);
+    Optional<PaxosHold> born = open.lease().hold();
+    resource.opened(open);
+    born.ifPresent(hold -> resource.acquired(hold, context.clock().wallTime()));
     // If the directory was unmounted, this file was found or made below: no other host sees it.
     resource.member().lookAtName();
-    if (file.born().isEmpty()) {
-      FormerOwner former = new FormerOwner(request, options, wait);
-      PaxosHold hold = ballot(resource, file.open(), request, options, former);
+    if (born.isEmpty()) {
+      FormerOwner former = new FormerOwner();
+      PaxosHold hold = ballot(open, former);
       resource.acquired(hold, context.clock().wallTime());
-      checkName(resource, file.open());
+      checkName(open);
       former.tellTakeOver();
     }
     if (options.has(Choice.LVB)) {
-      readLvb(resource, file.open());
+      readLvb(open);
     }
   }
 
-  private PaxosHold ballot(
-      Resource resource,
-      OpenLease open,
-      LeaseRequest request,
-      AcquireOptions options,
-      FormerOwner former)
-      throws LeaseException, FileChanging {
+  private PaxosHold ballot(OpenLease open, FormerOwner former) throws LeaseException, FileChanging {
     context.table().recall(resource.id()).ifPresent(open.lease()::remember);
     try {
-      return open.lease().acquire(terms(request, options), former.wait, former);
+      return open.lease().acquire(terms(), waits, former);
     } catch (AcquireException e) {
       if (e.retract().isPresent() || open.unsettled() || resource.where().disks().size() > 1) {
         throw e;
@@ -125,14 +120,14 @@ record LeaseAcquirer(
       boolean managed = request.create().isPresent();
       LeaseFiles.Unusable file = LeaseFiles.explain(resource, open, e, managed);
       if ((file.mayChange() && managed) || LeaseFiles.isStale(e)) {
-        close(resource, open);
+        resource.closeDisks();
         throw new FileChanging(file.why());
       }
       throw file.why();
     }
   }
 
-  private AcquireTerms terms(LeaseRequest request, AcquireOptions options) {
+  private AcquireTerms terms() {
     // Who does not wait has many leases to try, like a cleanup: small reads count there.
     long noWait = options.has(Choice.OWNER_NOWAIT) ? 1 : 0;
     return AcquireTerms.of(request.mode())
@@ -149,7 +144,7 @@ record LeaseAcquirer(
    * The file may have been removed, and made anew, between its opening and its acquisition: then
    * what we hold is nothing.
    */
-  private void checkName(Resource resource, OpenLease open) throws LeaseException, FileChanging {
+  private void checkName(OpenLease open) throws LeaseException, FileChanging {
     if (files.namesLeadTo(open, resource)) {
       return;
     }
@@ -161,18 +156,13 @@ record LeaseAcquirer(
       throw ErrorCode.AIO_TIMEOUT.fault(
           path + " was removed by another host, and our last write to it is still in flight");
     }
-    close(resource, open);
+    resource.closeDisks();
     throw new FileChanging(
         ErrorCode.EAGAIN.fault(path + " is removed and made anew again and again"));
   }
 
-  private static void close(Resource resource, OpenLease open) {
-    resource.opened(null);
-    open.close();
-  }
-
   /** Errors are only told (docs/spec/algorithms.md 3.7): the value is then zero. */
-  private void readLvb(Resource resource, OpenLease open) throws LeaseException {
+  private void readLvb(OpenLease open) throws LeaseException {
     byte[] value;
     try {
       value = open.lease().readLvb();
@@ -183,63 +173,50 @@ record LeaseAcquirer(
       context.note(
           "resource %s: its lock value block is taken as zero: %s"
               .formatted(resource.id(), e.getMessage()));
-      value = new byte[sectorSize(resource)];
+      value = new byte[resource.hold().orElseThrow().geometry().sectorSize()];
     }
     resource.lvbRead(value);
-  }
-
-  private static int sectorSize(Resource resource) {
-    return resource
-        .hold()
-        .map(PaxosHold::geometry)
-        .orElse(resource.member().geometry())
-        .sectorSize();
   }
 
   // ---- when it cannot be had ----
 
   /** The resource is nobody's any more; what may still happen on the disk is dealt with. */
-  private void giveUp(Resource resource, @Nullable PendingRelease retract) {
+  private void giveUp(@Nullable PendingRelease retract) {
     resource.abandon();
     if (retract != null) {
       releaser.retract(resource, retract);
     } else if (resource.hold().isPresent()) {
       releaser.now(resource, Optional.empty());
     } else if (resource.latePublication().isPresent()) {
-      releaser.releaseIfItAppears(resource);
+      releaser.releaseIfItAppears(resource, resource.latePublication().get());
     } else {
       releaser.settle(resource);
     }
   }
 
   /** A fault while the words are looked for costs the words, never the refusal. */
-  private Result.Failed refused(
-      Resource resource, AcquireException e, AcquireOptions options, CommandWaits.Wait wait) {
+  private Failure refused(AcquireException e) {
     try {
-      return explained(resource, e, !options.has(Choice.UNEXPLAINED), wait);
+      return explained(e, !options.has(Choice.UNEXPLAINED));
     } catch (RuntimeException | Error fault) {
       context.note("who holds resource " + resource.id() + " cannot be told: " + fault);
-      return new Result.Failed(e, Optional.empty(), false);
+      return new Failure(e);
     } finally {
-      giveUp(resource, e.retract().orElse(null));
+      giveUp(e.retract().orElse(null));
     }
   }
 
   /** Why the lease was refused, and because of whom if that is asked; its disks are still open. */
-  private Result.Failed explained(
-      Resource resource, AcquireException e, boolean naming, CommandWaits.Wait wait) {
+  private Failure explained(AcquireException e, boolean naming) {
     Optional<CommandWaits.Reason> calledOff =
-        e.code() == ErrorCode.EPERM ? wait.reason() : Optional.empty();
+        e.code() == ErrorCode.EPERM ? waits.reason() : Optional.empty();
     if (calledOff.isPresent()) {
       LeaseException why = new LeaseException(calledOff.get().code, calledOff.get().words, e);
-      Optional<LeaseHolder> owner =
-          naming
-              ? wait.lastLeader(resource).flatMap(leader -> holders.owner(resource, leader))
-              : Optional.empty();
-      return new Result.Failed(why, owner, true);
+      Optional<LeaderRecord> awaited = waits.lastLeader(resource).filter(_ -> naming);
+      return new Failure(why, awaited.flatMap(leader -> holders.owner(resource, leader)), true);
     }
     if (!naming) {
-      return new Result.Failed(e, Optional.empty(), false);
+      return new Failure(e);
     }
     Optional<LeaseHolder> culprit =
         switch (e.code()) {
@@ -253,7 +230,7 @@ record LeaseAcquirer(
           case EAGAIN -> holders.sharer(resource);
           default -> Optional.empty();
         };
-    return new Result.Failed(e, culprit, false);
+    return new Failure(e, culprit, false);
   }
 
   /**
@@ -261,20 +238,11 @@ record LeaseAcquirer(
    * listens to the engine when the lease is ours. Used by one task.
    */
   private final class FormerOwner implements OwnerWait.Listener {
-    private final LeaseRequest request;
-    private final AcquireOptions options;
-    private final CommandWaits.Wait wait;
     private @Nullable LostOwner lost;
-
-    FormerOwner(LeaseRequest request, AcquireOptions options, CommandWaits.Wait wait) {
-      this.request = request;
-      this.options = options;
-      this.wait = wait;
-    }
 
     @Override
     public void waiting(OwnerWait owner) {
-      wait.saw(owner);
+      waits.saw(owner);
       options.progress().waitingForDeadHost(request, owner);
       ResourceId lease = request.where().id();
       HolderLabel who = options.label().orElse(HolderLabel.NONE);
@@ -292,7 +260,7 @@ record LeaseAcquirer(
       if (owner != null) {
         context
             .holders()
-            .get(wait.holder())
+            .get(waits.holder())
             .map(us -> new TakeOver(request, owner, us.process().pid(), us.label()))
             .ifPresent(news -> context.tell(ear -> ear.leaseTakenOver(news)));
       }

@@ -108,7 +108,7 @@ record LeaseAreas(EngineContext context, LeaseHolders holders) {
           () -> {
             // It would wipe out a lease that was acquired meanwhile.
             stores.forEach(store -> store.awaitWritesSettled());
-            OpenLease.closeAll(stores);
+            stores.forEach(BlockStore::close);
             context.table().endFormat(where.id());
           };
       if (stores.stream().anyMatch(store -> store.unsettledWrites() > 0)) {

@@ -2,6 +2,7 @@
 package dev.leasehold.engine.resource;
 
 import dev.leasehold.engine.EnginePorts;
+import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.spi.DeviceLeases;
 import dev.leasehold.engine.spi.MemberLockspace;
 import dev.leasehold.lease.AcquireException;
@@ -9,13 +10,14 @@ import dev.leasehold.lease.BornHeld;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.LeaseDisk;
 import dev.leasehold.lease.LeaseOwners;
+import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Pause;
-import dev.leasehold.lease.PaxosHold;
 import dev.leasehold.lease.PaxosLease;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.NewFile;
@@ -77,25 +79,23 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
    *
    * @throws LeaseException the errno of the first disk that cannot be opened, unless a majority can
    */
-  OpenLease open(ResourceLocation where, MemberLockspace member) throws LeaseException {
-    return lease(where, member, openAll(where, member.timing().io()));
+  OpenLease open(Resource resource) throws LeaseException {
+    return lease(resource, openAll(resource.where(), resource.member().timing().io()));
   }
 
   /** A lease on disks that are open already; they are closed if it cannot be made. */
-  private static OpenLease lease(
-      ResourceLocation where, MemberLockspace member, List<BlockStore> stores)
-      throws LeaseException {
+  private static OpenLease lease(Resource resource, List<BlockStore> stores) throws LeaseException {
     List<LeaseDisk> disks = new ArrayList<>();
     for (int i = 0; i < stores.size(); i++) {
-      disks.add(new LeaseDisk(stores.get(i), where.disks().get(i).offset()));
+      disks.add(new LeaseDisk(stores.get(i), resource.where().disks().get(i).offset()));
     }
+    MemberLockspace member = resource.member();
+    Name name = resource.id().resource();
     try {
-      PaxosLease lease =
-          new PaxosLease(
-              where.id().resource(), List.copyOf(disks), member.geometry(), member.environment());
+      PaxosLease lease = new PaxosLease(name, disks, member.geometry(), member.environment());
       return new OpenLease(lease, List.copyOf(disks));
     } catch (LeaseException e) {
-      OpenLease.closeAll(stores);
+      stores.forEach(BlockStore::close);
       throw e;
     }
   }
@@ -117,7 +117,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
       }
     }
     if (present.size() <= where.disks().size() / 2) {
-      OpenLease.closeAll(present);
+      present.forEach(BlockStore::close);
       throw failures.getFirst().toLeaseException();
     }
     return stores;
@@ -170,13 +170,6 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   // ---- making ----
 
   /**
-   * An open lease.
-   *
-   * @param born what is held if the file was made by this call
-   */
-  record Opened(OpenLease open, Optional<PaxosHold> born) {}
-
-  /**
    * A file that may appear.
    *
    * @param underWay whether the kernel still works on it
@@ -187,11 +180,12 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
    * Opens a lease, and makes its file if it is missing and that is wanted: complete, and already
    * held by us, so that the creation is the acquisition (docs/design.md, "Cheap leases").
    *
+   * @return with a {@link PaxosLease#hold} if the file was made by this call
    * @throws FileChanging somebody else made the file at the same moment
    * @throws LeaseException open errno; AIO_TIMEOUT also if it is not known whether the file was
    *     made (then {@link Resource#latePublication} is set); LEADER_NUMHOSTS; I/O
    */
-  Opened openOrMake(Resource resource, LeaseRequest request, Pause wait)
+  OpenLease openOrMake(Resource resource, LeaseRequest request, Pause wait)
       throws LeaseException, FileChanging {
     resource.member().ensureNamed();
     try {
@@ -204,9 +198,9 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     }
   }
 
-  private Opened existing(Resource resource) throws LeaseException, FileChanging {
+  private OpenLease existing(Resource resource) throws LeaseException, FileChanging {
     try {
-      return new Opened(open(resource.where(), resource.member()), Optional.empty());
+      return open(resource);
     } catch (LeaseException e) {
       if (e.code() == ErrorCode.EBUSY) {
         throw new FileChanging(e); // a slot of a lease device that has just got another name
@@ -216,7 +210,8 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   }
 
   /** Its directory is none, so it is a lease device. Nothing is born held there. */
-  private Opened makeOnDevice(Resource resource, Pause wait) throws LeaseException, FileChanging {
+  private OpenLease makeOnDevice(Resource resource, Pause wait)
+      throws LeaseException, FileChanging {
     String path = resource.firstDisk().path();
     String device = path.substring(0, path.lastIndexOf('/'));
     devices.add(device, resource.id().resource(), resource.member(), wait);
@@ -230,7 +225,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     }
   }
 
-  private Opened make(Resource resource, LeaseRequest request, CreatePolicy policy, Pause wait)
+  private OpenLease make(Resource resource, LeaseRequest request, CreatePolicy policy, Pause wait)
       throws LeaseException, FileChanging {
     requireNoVersion(request);
     MemberLockspace member = resource.member();
@@ -250,11 +245,11 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     String path = resource.firstDisk().path();
     member.lookAtName();
     member.ensureValid();
-    return switch (ports.storage().publish(path, file, patience(member))) {
+    return switch (ports.storage().publish(path, file, member.timing().renewal())) {
       case Publication.Created created -> {
-        OpenLease open = lease(resource.where(), member, List.of(created.store()));
+        OpenLease open = lease(resource, List.of(created.store()));
         open.lease().adopt(born.hold());
-        yield new Opened(open, Optional.of(born.hold()));
+        yield open;
       }
       case Publication.NameTaken _ ->
           throw new FileChanging(
@@ -267,7 +262,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
         OpenLease open = awaitAppearance(resource, path, unknown.underWay(), wait);
         // Whoever made it: the ordinary acquisition finds out who owns it.
         resource.mayAppear(null);
-        yield new Opened(open, Optional.empty());
+        yield open;
       }
     };
   }
@@ -282,10 +277,6 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     }
   }
 
-  private static Duration patience(MemberLockspace member) {
-    return member.timing().renewal();
-  }
-
   /**
    * The highest host id that was ever used in a lockspace: a released delta record keeps its owner.
    * Reads the lockspace area if nothing is known of it yet.
@@ -298,7 +289,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
 
   private int highestOnDisk(MemberLockspace member) throws LeaseException {
     Geometry geometry = member.geometry();
-    DiskLocation place = new DiskLocation(member.spec().path(), member.spec().offset());
+    LockspaceSpec place = member.spec();
     Duration timeout = member.timing().io();
     try (BlockStore store = ports.open(place.path(), false, timeout);
         Block block =
@@ -318,7 +309,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
    */
   private OpenLease awaitAppearance(
       Resource resource, String path, BooleanSupplier underWay, Pause wait) throws LeaseException {
-    long end = ports.clock().bootNanos() + patience(resource.member()).toNanos();
+    long end = ports.clock().bootNanos() + resource.member().timing().renewal().toNanos();
     while (ports.clock().bootNanos() < end && wait.sleep(POLL)) {
       if (underWay.getAsBoolean()) {
         continue;
@@ -326,7 +317,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
       try {
         // If the directory was unmounted meanwhile, it was made below, and no other host sees it.
         resource.member().lookAtName();
-        return open(resource.where(), resource.member());
+        return open(resource);
       } catch (LeaseException notYet) {
         // Looked for again.
       }
@@ -339,54 +330,34 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
 
   // ---- a file that was made late ----
 
-  /** What a later look at a file that may have been published late found. */
-  sealed interface Late {
-    /** The file is not there. */
-    record Missing() implements Late {}
-
-    /** It cannot be told. */
-    record Unreadable() implements Late {}
-
-    /** It is there, and not ours to release: somebody else's, or acquired since. */
-    record Others() implements Late {}
-
-    /** It is there, as we published it. */
-    record Ours(OpenLease open) implements Late {}
-  }
-
-  /** Looks whether a publication took effect after all. */
-  Late lookFor(Resource resource, BornHeld born) {
+  /**
+   * Looks whether a publication took effect after all.
+   *
+   * @return empty if the file is there, and not ours to release: somebody else's, or acquired since
+   * @throws LeaseException ENOENT it is not there; else it cannot be told
+   */
+  Optional<OpenLease> lookFor(Resource resource, BornHeld born) throws LeaseException {
     Duration timeout = resource.member().timing().io();
-    DiskLocation disk = resource.firstDisk();
-    try (BlockStore store = ports.open(disk.path(), false, timeout)) {
-      LeaseOwners owners =
-          LeaseOwners.read(
-              new LeaseDisk(store, disk.offset()),
-              resource.id().lockspace(),
-              resource.id().resource(),
-              Optional.of(born.hold().geometry()),
-              timeout);
-      if (!isOurs(owners, born, resource.member())) {
-        return new Late.Others();
+    try (BlockStore store = ports.open(resource.firstDisk().path(), false, timeout)) {
+      LeaseDisk disk = new LeaseDisk(store, resource.firstDisk().offset());
+      Optional<Geometry> sizes = Optional.of(born.hold().geometry());
+      ResourceId id = resource.id();
+      LeaseOwners owners = LeaseOwners.read(disk, id.lockspace(), id.resource(), sizes, timeout);
+      if (!isOurs(owners, born, resource.member().member())) {
+        return Optional.empty();
       }
-      OpenLease open = open(resource.where(), resource.member());
+      OpenLease open = open(resource);
       open.lease().adopt(born.hold());
-      return new Late.Ours(open);
-    } catch (LeaseException e) {
-      return e.code() == ErrorCode.ENOENT ? new Late.Missing() : new Late.Unreadable();
+      return Optional.of(open);
     }
   }
 
-  private static boolean isOurs(LeaseOwners owners, BornHeld born, MemberLockspace member) {
+  private static boolean isOurs(LeaseOwners owners, BornHeld born, Member us) {
     return switch (born.hold().mode()) {
       case EXCLUSIVE -> owners.leader().equals(born.hold().leader());
       // Others may have shared it since; our own mode block stays until we clear it.
       case SHARED ->
-          owners.sharers().stream()
-              .anyMatch(
-                  sharer ->
-                      sharer.hostId() == member.hostId()
-                          && sharer.generation() == member.member().generation());
+          owners.sharers().contains(new LeaseOwners.Owner(us.hostId(), us.generation(), 0));
     };
   }
 
@@ -503,9 +474,9 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   }
 
   private static Optional<LeaderRecord> head(Resource resource, OpenLease open) {
-    MemberLockspace member = resource.member();
-    try (Block block = open.firstArea(member.geometry()).readSector(0, member.timing().io())) {
-      return Optional.of(LeaderRecord.decode(block.bytes(), 0));
+    LeaseArea area = open.firstArea(resource.member().geometry());
+    try {
+      return Optional.of(area.readRecord(0, resource.member().timing().io(), LeaderRecord::decode));
     } catch (LeaseException unreadable) {
       return Optional.empty();
     }

@@ -9,6 +9,7 @@ import dev.leasehold.lease.HostSighting;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.LeaseDisk;
 import dev.leasehold.lease.LeaseOwners;
+import dev.leasehold.lease.LeaseOwners.Owner;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
@@ -112,14 +113,8 @@ record LeaseHolders(EngineContext context) {
     Optional<HostSighting> seen = sighting(member, leader.ownerId());
     Optional<Instant> reckoned =
         delta.flatMap(record -> reckonSince(leader.timestamp(), record, seen));
-    return Optional.of(
-        holding(
-            new LeaseOwners.Owner(leader.ownerId(), leader.ownerGeneration(), leader.timestamp()),
-            HoldMode.EXCLUSIVE,
-            member,
-            delta,
-            note,
-            reckoned));
+    Owner owner = new Owner(leader.ownerId(), leader.ownerGeneration(), leader.timestamp());
+    return Optional.of(holding(owner, HoldMode.EXCLUSIVE, member, delta, note, reckoned));
   }
 
   /**
@@ -133,21 +128,16 @@ record LeaseHolders(EngineContext context) {
     if (!owners.givenBack()) {
       owner(disk, owners.leader(), member, timeout).ifPresent(found::add);
     }
-    for (LeaseOwners.Owner sharer : owners.sharers()) {
-      found.add(
-          holding(
-              sharer,
-              HoldMode.SHARED,
-              member,
-              delta(member, sharer.hostId(), sharer.generation()),
-              sharedNote(disk, owners.geometry(), sharer.hostId(), timeout),
-              Optional.empty()));
+    for (Owner sharer : owners.sharers()) {
+      Optional<LeaderRecord> delta = delta(member, sharer.hostId(), sharer.generation());
+      Optional<HolderNote> note = sharedNote(disk, owners.geometry(), sharer.hostId(), timeout);
+      found.add(holding(sharer, HoldMode.SHARED, member, delta, note, Optional.empty()));
     }
     return found;
   }
 
   private LeaseHolder holding(
-      LeaseOwners.Owner owner,
+      Owner owner,
       HoldMode mode,
       @Nullable MemberLockspace member,
       Optional<LeaderRecord> delta,
@@ -189,8 +179,8 @@ record LeaseHolders(EngineContext context) {
   private static Optional<HolderNote> note(
       LeaseDisk disk, Geometry sizes, long at, Duration timeout) {
     LeaseArea area = new LeaseArea(disk.store(), disk.offset(), sizes);
-    try (Block block = area.readSector(at, timeout)) {
-      return HolderNote.decode(block.bytes(), 0);
+    try {
+      return area.readRecord(at, timeout, HolderNote::decode);
     } catch (LeaseException e) {
       return Optional.empty();
     }
@@ -211,8 +201,9 @@ record LeaseHolders(EngineContext context) {
   private static Optional<HolderNote> sharedNote(
       LeaseDisk disk, Geometry sizes, long hostId, Duration timeout) {
     LeaseArea area = new LeaseArea(disk.store(), disk.offset(), sizes);
-    try (Block block = area.readSector(sizes.hostSectorOffset(hostId), timeout)) {
-      HostSector sector = HostSector.decode(block.bytes(), 0);
+    try {
+      HostSector sector =
+          area.readRecord(sizes.hostSectorOffset(hostId), timeout, HostSector::decode);
       return note(disk, sizes, sizes.sharedNoteOffset(hostId), timeout)
           .filter(found -> found.describes(hostId, sector));
     } catch (LeaseException e) {
@@ -264,7 +255,7 @@ record LeaseHolders(EngineContext context) {
   }
 
   /** Whether a host is alive, where that is certain (docs/spec/algorithms.md 4.4). */
-  private Optional<Boolean> alive(MemberLockspace member, LeaseOwners.Owner owner) {
+  private Optional<Boolean> alive(MemberLockspace member, Owner owner) {
     Optional<HostSighting> sighting = sighting(member, owner.hostId());
     if (sighting.isEmpty() || sighting.get().record().ownerGeneration() != owner.generation()) {
       return Optional.empty();

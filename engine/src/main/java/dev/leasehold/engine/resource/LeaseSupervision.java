@@ -32,14 +32,8 @@ record LeaseSupervision(
     // An acquisition has its tokens from the start. Whoever works on the disk may be writing a
     // leader record; each such work is bounded by I/O deadlines. Releases that wait for their next
     // attempt do not count.
-    boolean atWork =
-        !context
-            .table()
-            .resources(
-                resource ->
-                    resource.member().equals(lockspace)
-                        && (!resource.tokens().isEmpty() || resource.diskTaken()))
-            .isEmpty();
+    Predicate<Resource> busy = resource -> !resource.tokens().isEmpty() || resource.diskTaken();
+    boolean atWork = context.table().any(it -> it.member().equals(lockspace) && busy.test(it));
     // The end of a process does not end what it wrote.
     return atWork || !context.table().in(lockspace).stream().allMatch(lateWrites::landed);
   }
@@ -71,17 +65,16 @@ record LeaseSupervision(
 
   @Override
   public boolean hasOrphans(MemberLockspace lockspace) {
-    return !context
+    return context
         .table()
-        .resources(r -> r.member().equals(lockspace) && r.state() == ResourceState.ORPHAN)
-        .isEmpty();
+        .any(it -> it.member().equals(lockspace) && it.state() == ResourceState.ORPHAN);
   }
 
   @Override
   public boolean namesUsed(MemberLockspace lockspace) {
     return resumes.underWay(lockspace.name())
         || othersWork.test(lockspace)
-        || !context.table().resources(r -> r.id().lockspace().sameName(lockspace.name())).isEmpty();
+        || context.table().any(it -> it.id().lockspace().sameName(lockspace.name()));
   }
 
   @Override
@@ -112,10 +105,7 @@ record LeaseSupervision(
   @Override
   public void lockspaceGone(MemberLockspace lockspace) {
     context.waits().lockspaceDead(lockspace);
-    context
-        .table()
-        .takeOrphans(resource -> resource.member().equals(lockspace))
-        .forEach(releaser::settle);
+    context.table().takeOrphans(it -> it.member().equals(lockspace)).forEach(releaser::settle);
   }
 
   @Override

@@ -5,7 +5,6 @@ import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.LeaseDisk;
 import dev.leasehold.lease.PaxosLease;
 import dev.leasehold.ondisk.Geometry;
-import dev.leasehold.storage.BlockStore;
 import java.util.List;
 
 /**
@@ -37,9 +36,5 @@ record OpenLease(PaxosLease lease, List<LeaseDisk> disks) {
 
   void close() {
     disks.forEach(disk -> disk.store().close());
-  }
-
-  static void closeAll(List<BlockStore> stores) {
-    stores.forEach(BlockStore::close);
   }
 }

@@ -12,7 +12,9 @@ import dev.leasehold.ondisk.Name;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Gives leases up on the disk (docs/spec/algorithms.md 3.5, 3.6). Every resource handed in is
@@ -60,23 +62,19 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
     };
   }
 
-  /** Releases several leases side by side; results in their order. */
-  List<Optional<LeaseException>> nowAll(List<Resource> resources) {
-    List<Optional<LeaseException>> results = new ArrayList<>();
+  /**
+   * Releases several leases side by side.
+   *
+   * @return the fault of the last one, in their order, that was not released cleanly
+   */
+  Optional<LeaseException> nowAll(List<Resource> resources, Optional<Name> rename) {
+    Map<Resource, LeaseException> faults = new ConcurrentHashMap<>();
     List<Runnable> jobs = new ArrayList<>();
-    for (int i = 0; i < resources.size(); i++) {
-      int index = i;
-      results.add(Optional.empty());
-      jobs.add(
-          () -> {
-            Optional<LeaseException> result = now(resources.get(index), Optional.empty());
-            synchronized (results) {
-              results.set(index, result);
-            }
-          });
+    for (Resource resource : resources) {
+      jobs.add(() -> now(resource, rename).ifPresent(fault -> faults.put(resource, fault)));
     }
     context.tasks().runAll("release", jobs);
-    return results;
+    return resources.reversed().stream().filter(faults::containsKey).findFirst().map(faults::get);
   }
 
   /** Releases a lease in the background; never blocks. */
@@ -105,32 +103,29 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
    * the owner, though nobody here holds it, so it is released. Until that is settled nobody here
    * can acquire it.
    */
-  void releaseIfItAppears(Resource resource) {
-    resource
-        .latePublication()
-        .ifPresent(
-            file ->
-                context.start("late file of", resource, () -> releaseIfItAppears(resource, file)));
+  void releaseIfItAppears(Resource resource, LeaseFiles.Expected file) {
+    context.start("late file of", resource, () -> lookForFile(resource, file));
   }
 
-  private void releaseIfItAppears(Resource resource, LeaseFiles.Expected expected) {
+  private void lookForFile(Resource resource, LeaseFiles.Expected expected) {
     BornHeld born = expected.born();
     Duration pause = resource.member().timing().io();
     int misses = 0;
     while (misses < MISSES && !resource.member().dead()) {
       boolean underWay = expected.underWay().getAsBoolean();
-      switch (files.lookFor(resource, born)) {
-        case LeaseFiles.Late.Missing _ -> misses = underWay ? 0 : misses + 1;
-        case LeaseFiles.Late.Unreadable _ -> misses = 0;
-        // The name may be free again before our file gets it.
-        case LeaseFiles.Late.Others _ -> misses = underWay ? 0 : MISSES;
-        case LeaseFiles.Late.Ours ours -> {
-          resource.appeared(ours.open(), born.hold());
+      try {
+        Optional<OpenLease> ours = files.lookFor(resource, born);
+        if (ours.isPresent()) {
+          resource.appeared(ours.get(), born.hold());
           later(resource);
           return;
         }
+        // The name may be free again before our file gets it.
+        misses = underWay ? 0 : MISSES;
+      } catch (LeaseException e) {
+        misses = e.code() == ErrorCode.ENOENT && !underWay ? misses + 1 : 0;
       }
-      if (misses >= MISSES || !context.waits().whileAlive(resource.member()).sleep(pause)) {
+      if (misses >= MISSES || !sleep(resource, pause)) {
         break;
       }
       pause = resource.member().timing().renewal();
@@ -148,13 +143,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
    * a release takes the place of this.
    */
   void undoConversion(Resource resource, PendingRelease pending) {
-    context.start(
-        "undo conversion of",
-        resource,
-        () -> {
-          retry(resource, pending);
-          resource.undone();
-        });
+    context.start("undo conversion of", resource, () -> undo(resource, pending));
   }
 
   /**
@@ -213,7 +202,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
       } catch (LeaseException e) {
         context.note("resource " + resource.id() + " is not given back yet: " + e.getMessage());
       }
-    } while (context.waits().whileAlive(resource.member()).sleep(resource.member().timing().io()));
+    } while (sleep(resource, resource.member().timing().io()));
     return Optional.empty();
   }
 
@@ -243,7 +232,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
       }
       if (!(attempt instanceof Attempt.StillPending still)
           || isGone(resource, still)
-          || !context.waits().whileAlive(resource.member()).sleep(pause)) {
+          || !sleep(resource, pause)) {
         break;
       }
       pause = resource.member().timing().renewal();
@@ -253,14 +242,17 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
   }
 
   /** Retries at once, then N later, then every 2N, as long as it is to be undone (3.5). */
-  private void retry(Resource resource, PendingRelease pending) {
+  private void undo(Resource resource, PendingRelease pending) {
     Duration pause = resource.member().timing().io();
-    while (!resource.member().dead() && undoOnce(resource, pending)) {
-      if (!context.waits().whileAlive(resource.member()).sleep(pause)) {
-        return;
-      }
+    while (!resource.member().dead() && undoOnce(resource, pending) && sleep(resource, pause)) {
       pause = resource.member().timing().renewal();
     }
+    resource.undone();
+  }
+
+  /** False if there is nothing to wait for any more. */
+  private boolean sleep(Resource resource, Duration pause) {
+    return context.waits().whileAlive(resource.member()).sleep(pause);
   }
 
   private boolean undoOnce(Resource resource, PendingRelease pending) {
@@ -284,7 +276,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
       return pending;
     }
     try {
-      OpenLease fresh = files.open(resource.where(), resource.member());
+      OpenLease fresh = files.open(resource);
       if (fresh.origin() != old.get().origin()) {
         // Made anew in another slot of its device, whose ballots are none of this release's.
         fresh.close();
@@ -306,7 +298,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
       return false;
     }
     try {
-      files.open(resource.where(), resource.member()).close();
+      files.open(resource).close();
       return false;
     } catch (LeaseException e) {
       return e.code() == ErrorCode.ENOENT;

@@ -24,12 +24,9 @@ record RequestCommand(EngineContext context, Stopper stopper) {
     MemberLockspace member = context.directory().usable(where.id().lockspace());
     DiskLocation disk = where.disks().getFirst();
     try (BlockStore store = context.ports().open(disk.path(), true, member.timing().io())) {
+      LeaseDisk open = new LeaseDisk(store, disk.offset());
       HolderRequests requests =
-          new HolderRequests(
-              where.id().resource(),
-              new LeaseDisk(store, disk.offset()),
-              member.geometry(),
-              member.environment());
+          new HolderRequests(where.id().resource(), open, member.geometry(), member.environment());
       OptionalLong owner = requests.request(lver.orElse(0), lver.isEmpty(), mode.number());
       if (owner.isPresent()) {
         member.notifyHost(owner.getAsLong());
@@ -55,19 +52,15 @@ record RequestCommand(EngineContext context, Stopper stopper) {
     }
     resource.lookBegins();
     // Only an exclusive holder can be asked: a lease held shared looks free to those who ask.
-    Optional<Resource.InUse> lease = Optional.empty();
-    Optional<RequestRecord> request = Optional.empty();
+    Optional<Resource.InUse> lease;
+    Optional<RequestRecord> request;
     try {
       lease = resource.inUse().filter(held -> held.mode() == HoldMode.EXCLUSIVE);
-      if (lease.isPresent()) {
-        request = look(resource, lease.get());
-      }
+      request = lease.flatMap(held -> look(resource, held));
     } finally {
       resource.giveDisk();
     }
-    if (lease.isPresent() && request.isPresent()) {
-      act(resource, lease.get().token(), request.get());
-    }
+    request.ifPresent(found -> act(resource, lease.orElseThrow().token(), found));
   }
 
   private Optional<RequestRecord> look(Resource resource, Resource.InUse lease) {

@@ -13,7 +13,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -62,25 +61,6 @@ final class Resource {
     TWO_MODES
   }
 
-  /** The lock value block in memory; it is written by a release or a conversion to shared. */
-  private static final class Lvb {
-    private final byte[] value;
-    private boolean changed;
-
-    Lvb(byte[] value) {
-      this.value = value;
-    }
-
-    Lvb(LockValue before) {
-      this(HexFormat.of().parseHex(before.hex()));
-      changed = before.changed();
-    }
-
-    LockValue snapshot() {
-      return new LockValue(HexFormat.of().formatHex(value), changed);
-    }
-  }
-
   private final ResourceLocation where;
   private final MemberLockspace member;
   private final Optional<String> diskPath;
@@ -96,7 +76,10 @@ final class Resource {
   private volatile @Nullable OpenLease open;
   private volatile @Nullable PaxosHold hold;
   private Instant since = Instant.EPOCH;
-  private @Nullable Lvb lvb;
+
+  /** It is written by a release or a conversion to shared. */
+  private @Nullable LockValue lvb;
+
   private volatile LeaseFiles.@Nullable Expected latePublication;
   private boolean lostOnDisk;
   private boolean toExamine;
@@ -223,7 +206,7 @@ final class Resource {
           Optional.ofNullable(hold),
           since(),
           diskPath,
-          Optional.ofNullable(lvb).map(Lvb::snapshot),
+          Optional.ofNullable(lvb),
           tokens.stream()
               .filter(_ -> !beingAdopted)
               .map(t -> new LeaseSnapshot.Share(t.holder, t.pid, t.slot, t.persistent))
@@ -344,7 +327,14 @@ final class Resource {
 
   // ---- its acquisition ----
 
-  /** Its disks are open, or are to be opened anew (null); nothing is held on them. */
+  /** Its disks are to be opened anew. */
+  void closeDisks() {
+    Optional<OpenLease> before = open();
+    opened(null);
+    before.ifPresent(OpenLease::close);
+  }
+
+  /** Its disks are open, or closed (null); nothing is held on them. */
   void opened(@Nullable OpenLease lease) {
     synchronized (lock) {
       require("opened", ResourceState.ACQUIRING);
@@ -373,7 +363,7 @@ final class Resource {
       hold = found;
       mode = found.mode();
       since = before.since().orElse(Instant.EPOCH);
-      lvb = before.lvb().map(Lvb::new).orElse(null);
+      lvb = before.lvb().orElse(null);
       changed.add(id());
       boolean unused = tokens.isEmpty() && !before.granted();
       state =
@@ -381,8 +371,8 @@ final class Resource {
               ? ResourceState.RELEASING
               : tokens.isEmpty() ? ResourceState.ORPHAN : ResourceState.HELD;
       if (mode == HoldMode.SHARED && !found.leader().isFree()) {
-        conversionFault =
-            ConversionFault.TWO_MODES; // it was being converted, or somebody else has it alone
+        // It was being converted, or somebody else has it alone.
+        conversionFault = ConversionFault.TWO_MODES;
       }
       return unused ? Outcome.TO_RELEASE : Outcome.KEPT;
     }
@@ -444,7 +434,7 @@ final class Resource {
       since = when;
       changed.add(id());
       if (mode == HoldMode.SHARED && lvb != null) {
-        lvb.changed = false;
+        lvb = new LockValue(lvb.hex(), false);
       }
     }
   }
@@ -581,16 +571,16 @@ final class Resource {
   /** It was read with the lease. */
   void lvbRead(byte[] value) {
     synchronized (lock) {
-      lvb = new Lvb(value);
+      lvb = LockValue.of(value, false);
     }
   }
 
   /** Overwrites the beginning; the rest is kept (docs/spec/ondisk.md 6.8). */
   void setLvb(byte[] value) throws LeaseException {
     synchronized (lock) {
-      Lvb own = lvb(value.length);
-      System.arraycopy(value, 0, own.value, 0, value.length);
-      own.changed = true;
+      byte[] bytes = lvb(value.length);
+      System.arraycopy(value, 0, bytes, 0, value.length);
+      lvb = LockValue.of(bytes, true);
       changed.add(id());
     }
   }
@@ -598,21 +588,20 @@ final class Resource {
   /** The first {@code length} bytes; 0 for all. */
   byte[] getLvb(int length) throws LeaseException {
     synchronized (lock) {
-      Lvb own = lvb(length);
-      return Arrays.copyOf(own.value, length == 0 ? own.value.length : length);
+      return length == 0 ? lvb(0) : Arrays.copyOf(lvb(length), length);
     }
   }
 
   /** The value that is to be written before an exclusive lease is given up, if it was changed. */
   Optional<byte[]> changedLvb() {
     synchronized (lock) {
-      return lvb != null && lvb.changed && mode == HoldMode.EXCLUSIVE
-          ? Optional.of(lvb.value.clone())
+      return lvb != null && lvb.changed() && mode == HoldMode.EXCLUSIVE
+          ? Optional.of(lvb.bytes())
           : Optional.empty();
     }
   }
 
-  private Lvb lvb(int length) throws LeaseException {
+  private byte[] lvb(int length) throws LeaseException {
     if (state != ResourceState.HELD && state != ResourceState.CONVERTING) {
       throw notHeldHere(id());
     }
@@ -620,11 +609,12 @@ final class Resource {
       throw ErrorCode.EINVAL.fault(
           "resource " + id() + " was acquired without its lock value block");
     }
-    if (length < 0 || length > lvb.value.length) {
+    byte[] bytes = lvb.bytes();
+    if (length < 0 || length > bytes.length) {
       throw ErrorCode.E2BIG.fault(
-          "a lock value block has " + lvb.value.length + " bytes, not " + length);
+          "a lock value block has " + bytes.length + " bytes, not " + length);
     }
-    return lvb;
+    return bytes;
   }
 
   static LeaseException notHeldHere(ResourceId id) {

@@ -9,12 +9,12 @@ import dev.leasehold.engine.holder.PendingWrites;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.AcquireOptions.Choice;
+import dev.leasehold.engine.resource.ResourceTable.Place.Refused;
 import dev.leasehold.engine.spi.MemberLockspace;
 import dev.leasehold.lease.AcquireHint;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
-import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.Comparator;
@@ -65,24 +65,34 @@ final class ResourceTable {
 
   /** What the table says to one resource of an acquire command, before any I/O (3.7). */
   sealed interface Place {
+
+    /** Yes, as far as this host is concerned. */
+    sealed interface Admitted extends Place {
+      Token token();
+    }
+
     /** Not known here: to be acquired on the disk. */
-    record Fresh(Token token) implements Place {}
+    record Fresh(Token token) implements Admitted {}
 
     /** Held, or being acquired by this very command, in a way that admits one more token. */
-    record Joined(Token token) implements Place {}
+    record Joined(Token token) implements Admitted {}
 
     /** Was an orphan. */
-    record Adopted(Token token) implements Place {}
+    record Adopted(Token token) implements Admitted {}
 
     /** This very holder has it, and asking again is allowed. */
-    record Again(Token token) implements Place {}
+    record Again(Token token) implements Admitted {}
 
     /**
      * No.
      *
      * @param holder one of those that stand in the way
      */
-    record Refused(ErrorCode code, String detail, Optional<Token> holder) implements Place {}
+    record Refused(ErrorCode code, String detail, Optional<Token> holder) implements Place {
+      Refused(ErrorCode code, String detail) {
+        this(code, detail, Optional.empty());
+      }
+    }
   }
 
   /**
@@ -98,11 +108,10 @@ final class ResourceTable {
       MemberLockspace member,
       Collection<Resource> mine) {
     if (formatting.contains(request.where().id())) {
-      return refused(ErrorCode.EBUSY, "its lease is being initialised", Optional.empty());
+      return new Refused(ErrorCode.EBUSY, "its lease is being initialised");
     }
     if (reserved.contains(request.where().id())) {
-      return refused(
-          ErrorCode.EBUSY, "the daemon was restarted and finds out who has it", Optional.empty());
+      return new Refused(ErrorCode.EBUSY, "the daemon was restarted and finds out who has it");
     }
     Resource known = resources.get(request.where().id());
     if (known == null) {
@@ -110,35 +119,35 @@ final class ResourceTable {
     }
     Optional<Token> other = first(known);
     return switch (known.state()) {
-      case RELEASING -> refused(ErrorCode.EAGAIN, "it is still being released", other);
-      case CONVERTING -> refused(ErrorCode.EBUSY, "it is being converted", other);
+      case RELEASING -> new Refused(ErrorCode.EAGAIN, "it is still being released", other);
+      case CONVERTING -> new Refused(ErrorCode.EBUSY, "it is being converted", other);
       case ACQUIRING ->
           mine.contains(known)
               ? held(known, request, options, holder)
-              : refused(ErrorCode.EBUSY, "another process here is acquiring it", other);
+              : new Refused(ErrorCode.EBUSY, "another process here is acquiring it", other);
       case HELD -> held(known, request, options, holder);
       case ORPHAN -> orphan(known, request, options, holder);
     };
   }
 
-  private static Place refused(ErrorCode code, String detail, Optional<Token> holder) {
-    return new Place.Refused(code, detail, holder);
-  }
-
   private Place absent(
       LeaseRequest request, AcquireOptions options, HolderSnapshot holder, MemberLockspace member) {
     if (options.has(Choice.ORPHAN_ONLY)) {
-      return refused(ErrorCode.ENOENT, "there is no orphan of it", Optional.empty());
+      return new Refused(ErrorCode.ENOENT, "there is no orphan of it");
     }
+    return new Place.Fresh(add(request, member).join(request, holder));
+  }
+
+  private Resource add(LeaseRequest request, MemberLockspace member) {
     Resource resource = new Resource(request, member, this, changed, diskGiven);
     resources.put(resource.id(), resource);
-    return new Place.Fresh(resource.join(request, holder));
+    return resource;
   }
 
   private Place held(
       Resource resource, LeaseRequest request, AcquireOptions options, HolderSnapshot holder) {
     if (resource.hasFailedConversion()) {
-      return refused(
+      return new Refused(
           ErrorCode.EAGAIN, "a failed conversion of it is being undone", first(resource));
     }
     HoldMode mode = resource.mode();
@@ -155,26 +164,23 @@ final class ResourceTable {
     if (request.mode() == HoldMode.SHARED && mode == HoldMode.SHARED) {
       return new Place.Joined(resource.join(request, holder));
     }
-    return refused(ErrorCode.EEXIST, "it is held on this host", first(resource));
+    return new Refused(ErrorCode.EEXIST, "it is held on this host", first(resource));
   }
 
   private static Place orphan(
       Resource resource, LeaseRequest request, AcquireOptions options, HolderSnapshot holder) {
     boolean adopting = options.has(Choice.ORPHAN) || options.has(Choice.ORPHAN_ONLY);
     if (!adopting || resource.mode() != request.mode()) {
-      return refused(
+      return new Refused(
           ErrorCode.EUCLEAN,
           adopting
               ? "it is an orphan that is held in the other mode"
-              : "it is an orphan of a process that has ended",
-          Optional.empty());
+              : "it is an orphan of a process that has ended");
     }
     if (!resource.pendingWrites().isEmpty()) {
       String who = resource.pendingWrites().getFirst().who();
-      return refused(
-          ErrorCode.EAGAIN,
-          who + " has ended, but what it wrote may still reach the disk",
-          Optional.empty());
+      return new Refused(
+          ErrorCode.EAGAIN, who + " has ended, but what it wrote may still reach the disk");
     }
     return new Place.Adopted(resource.adopt(request, holder));
   }
@@ -190,8 +196,7 @@ final class ResourceTable {
   synchronized Resource resume(LeaseSnapshot before, MemberLockspace member) {
     LeaseRequest plain = LeaseRequest.of(before.where(), before.mode());
     LeaseRequest request = before.diskPath().map(plain::forDisk).orElse(plain);
-    Resource resource = new Resource(request, member, this, changed, diskGiven);
-    resources.put(resource.id(), resource);
+    Resource resource = add(request, member);
     for (LeaseSnapshot.Share share : before.holders()) {
       Optional<HolderSnapshot> holder = holders.get(share.holder());
       if (holder.isPresent()) {
@@ -216,9 +221,7 @@ final class ResourceTable {
     if (resources.containsKey(where.id()) || reserved.contains(where.id())) {
       throw ErrorCode.EAGAIN.fault("resource " + where.id() + " is still being released");
     }
-    LeaseRequest request = LeaseRequest.of(where, HoldMode.EXCLUSIVE);
-    Resource resource = new Resource(request, member, this, changed, diskGiven);
-    resources.put(resource.id(), resource);
+    Resource resource = add(LeaseRequest.of(where, HoldMode.EXCLUSIVE), member);
     resource.abandon();
     return resource;
   }
@@ -325,6 +328,11 @@ final class ResourceTable {
     return resources.values().stream().filter(condition).toList();
   }
 
+  /** Whether there is such a one, at one moment. */
+  synchronized boolean any(Predicate<Resource> condition) {
+    return resources.values().stream().anyMatch(condition);
+  }
+
   /** One resource. */
   synchronized Optional<Resource> find(ResourceId id) {
     return Optional.ofNullable(resources.get(id));
@@ -332,13 +340,8 @@ final class ResourceTable {
 
   /** Orphans become RELEASING, and are the caller's to release. */
   synchronized List<Resource> takeOrphans(Predicate<Resource> condition) {
-    List<Resource> taken = new ArrayList<>();
-    for (Resource resource : resources.values()) {
-      if (resource.state() == ResourceState.ORPHAN && condition.test(resource)) {
-        resource.releaseOrphan();
-        taken.add(resource);
-      }
-    }
+    List<Resource> taken = resources(condition.and(it -> it.state() == ResourceState.ORPHAN));
+    taken.forEach(Resource::releaseOrphan);
     return taken;
   }
 

@@ -96,11 +96,9 @@ record ResumeCommand(
     context.table().reserve(ids(before.resources().leases()));
     before.lockspaces().forEach(space -> underWay.add(space.spec().name()));
     Open open = new Open(before, endCommand);
-    before
-        .resources()
-        .holders()
-        .forEach(holder -> context.holders().resume(holder, find(before, holder), ended));
-    before.resources().holders().forEach(holder -> open.known(holder.id()));
+    List<HolderSnapshot> holders = before.resources().holders();
+    holders.forEach(holder -> context.holders().resume(holder, find(before, holder), ended));
+    holders.forEach(holder -> open.known(holder.id()));
     List<Runnable> jobs = new ArrayList<>();
     for (Resumption.Joined space : before.lockspaces()) {
       jobs.add(() -> with.accept(space, () -> goOnIn(space, join, before, open)));
@@ -210,7 +208,7 @@ record ResumeCommand(
     boolean alive = !member.dead();
     while (alive) {
       try {
-        OpenLease open = files.open(resource.where(), member);
+        OpenLease open = files.open(resource);
         resource.opened(open);
         Optional<PaxosHold> found = held(open, lease.mode(), context.waits().whileAlive(member));
         if (found.isPresent()) {

@@ -43,13 +43,14 @@ class HolderTableTest {
   }
 
   @Test
-  void aProcessMayBeRegisteredSeveralTimesAndTheOldestIsFound() throws Exception {
+  void aProcessMayBeRegisteredSeveralTimes() throws Exception {
     processes.spawn(10);
     HolderId first = register(10, Lifetime.PROCESS);
     HolderId second = register(10, Lifetime.CONNECTION);
-    assertThat(table.oldestOf(10)).contains(first);
+    assertThat(table.living(first)).isTrue();
     assertThat(table.markEnded(first)).isTrue();
-    assertThat(table.oldestOf(10)).contains(second);
+    assertThat(table.living(first)).isFalse();
+    assertThat(table.living(second)).isTrue();
     assertThat(table.sameProcess(first, second)).isTrue();
   }
 

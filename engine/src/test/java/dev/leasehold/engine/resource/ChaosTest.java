@@ -47,7 +47,7 @@ class ChaosTest {
   private record Actor(World world, FakeHost host, Ledger ledger, SplittableRandom random) {
     void run(int pid) {
       for (int round = 0; round < 12; round++) {
-        HolderId holder = host.engine.holderOf(pid).orElseGet(() -> holder(host, pid));
+        HolderId holder = host.holderOf(pid).orElseGet(() -> holder(host, pid));
         List<LeaseRequest> requests = requests();
         AcquireOptions options =
             AcquireOptions.DEFAULT.waitingUpTo(Duration.ofSeconds(random.nextInt(60)));

@@ -170,6 +170,14 @@ final class FakeHost {
     return engine.register(pid, Lifetime.PROCESS, HolderLabel.guest("web" + pid, Optional.empty()));
   }
 
+  /** The oldest registration of a process that has not ended. */
+  Optional<HolderId> holderOf(int pid) {
+    return engine.snapshot().holders().stream()
+        .filter(holder -> holder.process().pid() == pid && !holder.ended())
+        .map(HolderSnapshot::id)
+        .findFirst();
+  }
+
   static LeaseRequest exclusive(String resource) {
     return LeaseRequest.of(World.at(resource), HoldMode.EXCLUSIVE);
   }
@@ -251,11 +259,6 @@ final class FakeHost {
     @Override
     public Optional<MemberLockspace> joined(Name wanted) {
       return Optional.<MemberLockspace>of(lockspace).filter(l -> l.name().sameName(wanted));
-    }
-
-    @Override
-    public List<MemberLockspace> joined() {
-      return List.of(lockspace);
     }
 
     @Override

@@ -244,7 +244,7 @@ class LocalStatesTest {
           process.die();
           HolderId reused = host.holder(10);
           host.refused(reused, PLAIN.with(Choice.REENTRANT), ErrorCode.EEXIST, exclusive("a"));
-          assertThat(host.engine.holderOf(10)).contains(old);
+          assertThat(host.holderOf(10)).contains(old);
         });
   }
 

@@ -9,6 +9,7 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.Resumption;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.holder.KillPath;
 import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.resource.AcquireOptions;
@@ -162,9 +163,10 @@ public final class EngineNode implements Node {
   @Override
   public Client connection(SimProcess process) throws NodeException {
     HolderId holder =
-        manager
-            .leases()
-            .holderOf(process.id().pid())
+        manager.leases().snapshot().holders().stream()
+            .filter(known -> known.process().pid() == process.id().pid() && !known.ended())
+            .map(HolderSnapshot::id)
+            .findFirst()
             .orElseThrow(() -> new NodeException(0, process.name() + " is not known"));
     return new Connection(holder, false);
   }

@@ -403,7 +403,8 @@ final class Mutants {
                 "engine",
                 "lockspace.LockspaceTable",
                 "Optional<MemberLockspace> member = joined(name);",
-                "Optional<MemberLockspace> member = joined().stream().findFirst();")
+                "Optional<MemberLockspace> member = list().stream().flatMap(any ->"
+                    + " joined(any.spec().name()).stream()).findFirst();")
             .inScene(Scenes.TWO_PLACES)
             .causing("two-holders"));
   }
