@@ -5,6 +5,7 @@ import dev.leasehold.libvirt.check.Finding.Topic;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.KnownDirectory;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.libvirt.disklease.NewLockspace;
 import dev.leasehold.libvirt.disklease.PlaceList;
@@ -65,16 +66,21 @@ final class LockspaceCheck {
       }
     } catch (LeaseException e) {
       String words = path + ": " + e.detail() + " (" + e.code() + ")";
+      boolean isDevice = LeaseDevices.is(directory);
       switch (e.code()) {
         case LEADER_MAGIC, LEADER_CHECKSUM, LEADER_LOCKSPACE, LEADER_SECTORSIZE ->
             unusable(
                 words,
                 "ask \"leasehold status\" on the other hosts first; only if no guest on any host"
-                    + " has a lease there, remove the file and all leases, and they are made anew");
+                    + " has a lease there, "
+                    + (isDevice
+                        ? "make a new lease device, and change over to it"
+                        : "remove the file and all leases, and they are made anew"));
         case LEADER_VERSION, VERSION_INCOMPAT ->
             unusable(
                 words,
-                "hosts with a later version use it: install that here too. Do not remove the file");
+                "hosts with a later version use it: install that here too. Do not "
+                    + (isDevice ? "wipe the device" : "remove the file"));
         default -> unreadable(words);
       }
     }

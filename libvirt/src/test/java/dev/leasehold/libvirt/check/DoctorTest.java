@@ -3,16 +3,21 @@ package dev.leasehold.libvirt.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.lease.DeviceStorage;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.check.Finding.Level;
 import dev.leasehold.libvirt.check.Finding.Topic;
 import dev.leasehold.libvirt.conf.ConfFile;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.naming.LeaseName;
+import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.io.LinuxStorage;
 import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -25,9 +30,11 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -120,7 +127,7 @@ class DoctorTest {
     return new Surroundings(
         Path.of("").toAbsolutePath().relativize(root),
         root.resolve("state"),
-        new LinuxStorage(),
+        new DeviceStorage(new LinuxStorage()),
         programs,
         "kvm9",
         lockService,
@@ -288,6 +295,29 @@ class DoctorTest {
     Files.write(lockspace, new byte[area.length]);
     assertThat(examine(""))
         .anyMatch(finding -> finding.remedy().contains("only if no guest on any host"));
+  }
+
+  @Test
+  void aDeviceHasNoFileToRemove() throws Exception {
+    leases = Files.write(root.resolve("device"), new byte[5 << 20]);
+    new LeaseDevices(new LinuxStorage(), leases.toString())
+        .format(
+            LOCKSPACE,
+            new LockspaceIdentity(UUID.randomUUID(), 1),
+            new Timing(3, 60),
+            new LinuxClock(),
+            _ -> {});
+    byte[] device = Files.readAllBytes(leases);
+    System.arraycopy(lockspace("kvm1", 1), 1024, device, 1024, 512);
+    Arrays.fill(device, 0, 512, (byte) 0); // somebody has made a partition table
+    Files.write(leases, device);
+    assertThat(examine(""))
+        .filteredOn(finding -> finding.topic() == Topic.LOCKSPACE)
+        .singleElement()
+        .extracting(Finding::remedy)
+        .asString()
+        .contains("only if no guest on any host", "make a new lease device")
+        .doesNotContain("file");
   }
 
   @Test
