@@ -2,6 +2,7 @@
 package dev.leasehold.libvirt.naming;
 
 import dev.leasehold.linux.Mounts;
+import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Target;
 import dev.leasehold.linux.Target.Device;
 import java.io.IOException;
@@ -99,15 +100,14 @@ public class DiskFacts {
 
   /** The type of a mounted file system, e.g. {@code nfs4}. */
   Optional<String> fileSystemType(Device device) {
-    return read(root.resolve("proc/self/mountinfo"))
-        .flatMap(text -> Mounts.parse(text.lines().toList()).ofDevice(device.toString()))
+    return Mounts.parse(lines("proc/self/mountinfo"))
+        .ofDevice(device.toString())
         .map(Mounts.Mount::type);
   }
 
   /** The server's identifier of a mounted NFS export, the same on all clients. */
   Optional<String> nfsExport(Device device) {
-    return read(root.resolve("proc/fs/nfsfs/volumes")).stream()
-        .flatMap(String::lines)
+    return lines("proc/fs/nfsfs/volumes").stream()
         .map(line -> List.of(line.strip().split(" +", -1)))
         .filter(fields -> fields.size() > 4 && fields.get(3).equals(device.toString()))
         .map(fields -> fields.get(4))
@@ -141,6 +141,14 @@ public class DiskFacts {
       return text.isEmpty() ? Optional.empty() : Optional.of(text);
     } catch (IOException e) {
       return Optional.empty();
+    }
+  }
+
+  private List<String> lines(String file) {
+    try {
+      return ProcFile.lines(root.resolve(file));
+    } catch (IOException e) {
+      return List.of();
     }
   }
 }

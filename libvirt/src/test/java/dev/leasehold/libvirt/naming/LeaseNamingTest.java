@@ -149,6 +149,18 @@ class LeaseNamingTest {
     assertThat(known(new Target.Regular(new Device(9, 9), 77))).isEqualTo("refused");
   }
 
+  /** Any user may mount something with FUSE, and call it as he likes. */
+  @Test
+  void aMountPointInNoCharacterSetHidesNoOther() throws Exception {
+    write("proc/fs/nfsfs/volumes", "v4 0a000001  801 0:45 5a7b00c1:0 no\n");
+    Files.writeString(
+        Files.createDirectories(root.resolve("proc/self")).resolve("mountinfo"),
+        "30 1 0:45 / /srv rw - nfs4 server:/export rw\n31 1 0:50 / /home/m/ÿ rw - fuse m rw\n",
+        StandardCharsets.ISO_8859_1);
+    assertThat(known(new Target.Regular(new Device(0, 45), 77)))
+        .isEqualTo("file:nfs:5a7b00c1:0:77");
+  }
+
   @Test
   void hardLinksAreOneFile() throws Exception {
     Path other = Files.createLink(files.resolve("hard"), files.resolve("a.raw"));
