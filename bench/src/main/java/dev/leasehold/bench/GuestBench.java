@@ -2,13 +2,12 @@
 package dev.leasehold.bench;
 
 import dev.leasehold.interop.SanlockDaemon;
-import dev.leasehold.libvirt.rpc.LockCall;
 import dev.leasehold.libvirt.rpc.Message;
 import dev.leasehold.libvirt.rpc.MessageReader;
-import dev.leasehold.libvirt.rpc.RpcError;
 import dev.leasehold.libvirt.rpc.RpcHeader;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.testkit.LockdCall;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -73,28 +72,28 @@ final class GuestBench {
     try (UnixSockets sockets = new UnixSockets();
         StreamConnection connection = sockets.connect(socket, LIMIT)) {
       UUID uuid = UUID.randomUUID();
-      call(connection, 0, new LockCall.Register(uuid, "bench", 1, pid, 0));
+      call(connection, 0, LockdCall.register(uuid, "bench", 1, pid, 0));
       int serial = 1;
       for (Path disk : disks) {
-        call(connection, serial++, new LockCall.AcquireResource("", disk.toString(), 0));
+        call(connection, serial++, LockdCall.acquire("", disk.toString(), 0));
       }
       long took = System.nanoTime() - begin;
       for (Path disk : disks) {
-        call(connection, serial++, new LockCall.ReleaseResource("", disk.toString(), 0));
+        call(connection, serial++, LockdCall.release("", disk.toString(), 0));
       }
       return took;
     }
   }
 
-  private static void call(StreamConnection connection, int serial, LockCall call)
+  private static void call(StreamConnection connection, int serial, LockdCall call)
       throws Exception {
-    byte[] bytes = Message.call(call, serial).encode();
+    byte[] bytes = call.bytes(serial);
     connection.write(bytes, 0, bytes.length, LIMIT);
     MessageReader reader =
         new MessageReader((into, offset, length) -> connection.read(into, offset, length, LIMIT));
     Message reply = reader.next().orElseThrow();
     if (reply.header().status() != RpcHeader.OK) {
-      throw new IOException(RpcError.decode(reply.payload()).message());
+      throw new IOException(LockdCall.refusal(reply.payload()));
     }
   }
 }

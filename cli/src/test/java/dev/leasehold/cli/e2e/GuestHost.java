@@ -5,10 +5,10 @@ import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.rpc.LockCall;
 import dev.leasehold.libvirt.rpc.Message;
 import dev.leasehold.libvirt.rpc.MessageReader;
-import dev.leasehold.libvirt.rpc.RpcError;
 import dev.leasehold.libvirt.rpc.RpcHeader;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.testkit.LockdCall;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -131,40 +131,38 @@ final class GuestHost {
   }
 
   private String start(String name, Process process, Path disk, int flags) throws Exception {
-    return ask(name, process, new LockCall.AcquireResource("", disk.toString(), flags));
+    return ask(name, process, LockdCall.acquire("", disk.toString(), flags));
   }
 
   /** Gives a guest that runs, or starts, a lease that its XML names, in the lockspace of disks. */
   String addLease(String name, Process process, Path file, String key) throws Exception {
     String place = file + "/" + LeaseholdConfig.LOCKSPACE;
-    return ask(name, process, new LockCall.AcquireResource(place, key, 0));
+    return ask(name, process, LockdCall.acquire(place, key, 0));
   }
 
   /** Pauses a guest: libvirt gives its leases back, and the process lives. */
   String pause(String name, Process process, Path disk) throws Exception {
-    return ask(name, process, new LockCall.ReleaseResource("", disk.toString(), 0));
+    return ask(name, process, LockdCall.release("", disk.toString(), 0));
   }
 
-  private String ask(String name, Process process, LockCall call) throws Exception {
+  private String ask(String name, Process process, LockdCall call) throws Exception {
     UUID uuid = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8));
     try (UnixSockets sockets = new UnixSockets();
         StreamConnection connection = sockets.connect(socket, Cli.PATIENCE)) {
       String registered =
-          call(connection, 0, new LockCall.Register(uuid, name, 1, (int) process.pid(), 0));
+          call(connection, 0, LockdCall.register(uuid, name, 1, (int) process.pid(), 0));
       return registered + call(connection, 1, call);
     }
   }
 
-  private static String call(StreamConnection connection, int serial, LockCall call)
+  private static String call(StreamConnection connection, int serial, LockdCall call)
       throws Exception {
-    byte[] bytes = Message.call(call, serial).encode();
+    byte[] bytes = call.bytes(serial);
     connection.write(bytes, 0, bytes.length, Cli.PATIENCE);
     MessageReader reader =
         new MessageReader(
             (into, offset, length) -> connection.read(into, offset, length, Cli.PATIENCE));
     Message reply = reader.next().orElseThrow();
-    return reply.header().status() == RpcHeader.OK
-        ? ""
-        : RpcError.decode(reply.payload()).message();
+    return reply.header().status() == RpcHeader.OK ? "" : LockdCall.refusal(reply.payload());
   }
 }

@@ -20,14 +20,6 @@ public final class Doctor {
    * All findings.
    *
    * @param directory the lease directory, absolute
-   */
-  public static List<Finding> examine(Surroundings host, ConfigFiles files, String directory) {
-    return examine(host, files, directory, _ -> true);
-  }
-
-  /**
-   * The same.
-   *
    * @param answers whether the storage of a further place may be asked: who asks one that hangs,
    *     hangs
    */

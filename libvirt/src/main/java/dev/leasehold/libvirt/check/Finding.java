@@ -40,7 +40,8 @@ public record Finding(Level level, Topic topic, String words, String remedy) {
     RESTARTS
   }
 
-  static Finding ok(Topic topic, String words) {
+  /** As it should be. */
+  public static Finding ok(Topic topic, String words) {
     return new Finding(Level.OK, topic, words, "");
   }
 

@@ -23,12 +23,7 @@ final class LeasesCheck {
     List<String> leases;
     List<String> unusable = new ArrayList<>();
     try (Stream<Path> files = Files.list(Path.of(directory))) {
-      leases =
-          files
-              .map(file -> String.valueOf(file.getFileName()))
-              .filter(LeaseName::is)
-              .sorted()
-              .toList();
+      leases = files.map(file -> file.toFile().getName()).filter(LeaseName::is).sorted().toList();
       for (String lease : leases) {
         if (!isSound(Path.of(directory, lease))) {
           unusable.add(lease);

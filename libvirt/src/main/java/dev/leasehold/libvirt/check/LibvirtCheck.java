@@ -74,10 +74,10 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
   }
 
   private void networkDisks() {
-    for (String name : KnownDisks.names(host.file(ConfigFiles.RUNNING_GUESTS.toString()))) {
+    Path running = host.file(ConfigFiles.RUNNING_GUESTS.toString());
+    for (String name : KnownDisks.names(running)) {
       try {
-        String guest =
-            Files.readString(host.file(ConfigFiles.RUNNING_GUESTS + "/" + name + ".xml"));
+        String guest = Files.readString(running.resolve(name + ".xml"));
         List<String> disks = KnownDisks.networkDisks(guest);
         if (!disks.isEmpty() && !guest.contains("<lease>")) {
           found.warning(
@@ -96,31 +96,28 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
   /** What is wrong with the driver, whether libvirt uses it or not. */
   void lockdDriver() {
     driver("lockd", "libvirt-daemon-plugin-lockd");
-    Optional<ConfFile> lockd = read(LOCKD);
-    if (lockd.isPresent()) {
-      if (lockd.get().number("auto_disk_leases").filter(value -> value == 0).isPresent()) {
+    ConfFile lockd = read(LOCKD).orElse(ConfFile.empty(LOCKD));
+    if (lockd.number("auto_disk_leases").equals(Optional.of(0L))) {
+      found.unsafe(
+          Topic.LIBVIRT,
+          LOCKD + " has auto_disk_leases = 0: libvirt asks for no disk",
+          "remove that line and restart libvirt");
+    }
+    for (String key : List.of("file_lockspace_dir", "lvm_lockspace_dir", "scsi_lockspace_dir")) {
+      if (lockd.text(key).isPresent()) {
         found.unsafe(
             Topic.LIBVIRT,
-            LOCKD + " has auto_disk_leases = 0: libvirt asks for no disk",
-            "remove that line and restart libvirt");
-      }
-      for (String key : List.of("file_lockspace_dir", "lvm_lockspace_dir", "scsi_lockspace_dir")) {
-        if (lockd.get().text(key).isPresent()) {
-          found.unsafe(
-              Topic.LIBVIRT,
-              ("%s sets %s: libvirt then hides the paths of disks behind digests"
-                      + " or ids, so their leases would not be those that other hosts take")
-                  .formatted(LOCKD, key),
-              "remove that line on all hosts and restart libvirt");
-        }
+            ("%s sets %s: libvirt then hides the paths of disks behind digests"
+                    + " or ids, so their leases would not be those that other hosts take")
+                .formatted(LOCKD, key),
+            "remove that line on all hosts and restart libvirt");
       }
     }
   }
 
   private void lockdAnswers() {
-    if (host.lockService()
-        .map(LockSocket.VIRTLOCKD::equals)
-        .orElseGet(() -> host.running(List.of("virtlockd")).isPresent())) {
+    boolean runs = host.running(List.of("virtlockd")).isPresent();
+    if (host.lockService().map(LockSocket.VIRTLOCKD::equals).orElse(runs)) {
       found.unsafe(
           Topic.DAEMON,
           "libvirt's own virtlockd answers: what it locks is no lease of the lease directory",

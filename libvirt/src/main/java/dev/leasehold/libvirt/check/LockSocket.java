@@ -5,10 +5,9 @@ import dev.leasehold.libvirt.conf.ConfException;
 import dev.leasehold.libvirt.conf.ConfFile;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.linux.SeLinux;
+import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.socket.UnixSockets;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -37,25 +36,17 @@ public final class LockSocket {
   /** SELinux' types for guests of type='kvm' and of type='qemu'. */
   private static final List<String> GUESTS = List.of("svirt_t", "svirt_tcg_t");
 
+  /** For systemctl, which gives up by itself before that. */
+  private static final int SECONDS = 120;
+
   private LockSocket() {}
 
   /** The unit that the socket starts, as systemd has it; empty if that is not known. */
   static Optional<String> service() {
-    return service(List.of("systemctl", "show", "--property=Triggers", "virtlockd.socket"));
-  }
-
-  private static Optional<String> service(List<String> command) {
-    try {
-      Process systemctl =
-          new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.DISCARD).start();
-      try (InputStream out = systemctl.getInputStream()) {
-        String line = new String(out.readAllBytes(), StandardCharsets.UTF_8).strip();
-        String unit = line.substring(line.indexOf('=') + 1);
-        return unit.isEmpty() ? Optional.empty() : Optional.of(unit);
-      }
-    } catch (IOException e) {
-      return Optional.empty(); // no systemd
-    }
+    return SystemProgram.within(SECONDS)
+        .run("systemctl", "show", "--property=Triggers", "virtlockd.socket")
+        .map(lines -> String.join("", lines).replaceFirst("^[^=]*=", "").strip())
+        .filter(unit -> !unit.isEmpty());
   }
 
   /**
@@ -73,9 +64,7 @@ public final class LockSocket {
 
   /** That libvirt's QEMU driver is here and asks nobody for leases. */
   public static Optional<Finding> unasked() {
-    return manager()
-        .filter(name -> !name.equals("lockd") && !name.equals("sanlock"))
-        .map(LibvirtCheck::unasked);
+    return manager().filter(name -> !SOCKETS.containsKey(name)).map(LibvirtCheck::unasked);
   }
 
   /**
@@ -87,7 +76,7 @@ public final class LockSocket {
       return Optional.empty();
     }
     try {
-      ConfFile qemu = ConfFile.read(QEMU).orElse(ConfFile.empty(QEMU.toString()));
+      ConfFile qemu = ConfFile.readOrEmpty(QEMU);
       String socket = SOCKETS.get(qemu.text("lock_manager").orElse(""));
       if (socket == null
           || qemu.text("security_driver").filter(name -> !name.equals("selinux")).isPresent()

@@ -10,6 +10,7 @@ import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.libvirt.disklease.NewLockspace;
 import dev.leasehold.libvirt.disklease.PlaceList;
 import dev.leasehold.libvirt.naming.LeaseName;
+import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -30,32 +31,19 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /** The lockspace: sound, and this host's place in it. */
-final class LockspaceCheck {
+record LockspaceCheck(Surroundings host, LeaseholdConfig config, Place place, Findings found) {
   private static final int ENOENT = 2;
   private static final int HEAD = 4096;
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final String NO_GUEST =
       "until then no guest with leases can be started on this host";
 
-  private final Surroundings host;
-  private final LeaseholdConfig config;
-  private final Place place;
-  private final String directory;
-  private final String path;
-  private final KnownDirectory known;
-  private final Findings found;
-
-  LockspaceCheck(Surroundings host, LeaseholdConfig config, Place place, Findings found) {
-    this.host = host;
-    this.config = config;
-    this.place = place;
-    this.directory = place.path();
-    this.path = place.lockspacePath();
-    this.known = new KnownDirectory(PlaceList.stateOf(place, host.state()), directory, host.root());
-    this.found = found;
+  private KnownDirectory known() {
+    return new KnownDirectory(PlaceList.stateOf(place, host.state()), place.path(), host.root());
   }
 
   void look() {
+    String path = place.lockspacePath();
     try (BlockStore store = host.storage().openReadOnly(path, TIMEOUT)) {
       look(store);
     } catch (StorageException e) {
@@ -66,7 +54,7 @@ final class LockspaceCheck {
       }
     } catch (LeaseException e) {
       String words = path + ": " + e.detail() + " (" + e.code() + ")";
-      boolean isDevice = LeaseDevices.is(directory);
+      boolean isDevice = LeaseDevices.is(place.path());
       switch (e.code()) {
         case LEADER_MAGIC, LEADER_CHECKSUM, LEADER_LOCKSPACE, LEADER_SECTORSIZE ->
             unusable(
@@ -95,15 +83,15 @@ final class LockspaceCheck {
       return;
     }
     try {
-      known.requireShared();
-      known.requireNew();
+      known().requireShared();
+      known().requireNew();
     } catch (LeaseFailure e) {
       found.unsafe(Topic.LOCKSPACE, e.words(), NO_GUEST);
       return;
     }
     long leases = leases();
     if (leases > 0) {
-      found.unsafe(Topic.LOCKSPACE, NewLockspace.withoutLockspace(directory, leases), NO_GUEST);
+      found.unsafe(Topic.LOCKSPACE, NewLockspace.withoutLockspace(place.path(), leases), NO_GUEST);
     } else {
       found.warning(
           Topic.LOCKSPACE,
@@ -115,7 +103,7 @@ final class LockspaceCheck {
 
   private long leases() {
     try {
-      return host.storage().list(directory, TIMEOUT).stream().filter(LeaseName::is).count();
+      return host.storage().list(place.path(), TIMEOUT).stream().filter(LeaseName::is).count();
     } catch (StorageException e) {
       return 0; // The look at the leases says what is wrong.
     }
@@ -135,11 +123,11 @@ final class LockspaceCheck {
   }
 
   private void look(BlockStore store) throws LeaseException {
-    LeaderRecord first = record(store, 0);
+    LeaderRecord first = firstRecord(store);
     String there = first.spaceName().toString();
     if (!there.equals(place.lockspace()) && (Place.isFurther(there) || !place.isFirst())) {
       unusable(
-          path + " is that of another place",
+          place.lockspacePath() + " is that of another place",
           "do not remove it; \"leasehold places\" on the other hosts says which is the first");
       return;
     }
@@ -149,11 +137,11 @@ final class LockspaceCheck {
     List<Name> hosts = new ArrayList<>();
     try (Block area = store.block(geometry.alignSize())) {
       if (!(store.read(0, area, TIMEOUT) instanceof Outcome.Done)) {
-        unreadable(path + " is too short, or the storage did not answer");
+        unreadable(place.lockspacePath() + " is too short, or the storage did not answer");
         return;
       }
       try {
-        known.requireShared();
+        known().requireShared();
         Optional<LockspaceIdentity> identity =
             LockspaceIdentity.decode(area.bytes(), geometry.identityOffset());
         if (!place.isFirst() && identity.filter(it -> it.id().equals(place.identity())).isEmpty()) {
@@ -164,7 +152,7 @@ final class LockspaceCheck {
                   + " add\"");
           return;
         }
-        known.requireSame(identity);
+        known().requireSame(identity);
         requireAgreed(identity);
       } catch (LeaseFailure e) {
         found.unsafe(Topic.LOCKSPACE, e.words(), NO_GUEST);
@@ -180,7 +168,7 @@ final class LockspaceCheck {
       ownId(area.bytes(), geometry);
     }
     found.ok(Topic.LOCKSPACE, "the lockspace is sound; " + hosts.size() + " host ids are taken");
-    known
+    known()
         .withoutSharingBit()
         .ifPresent(words -> found.warning(Topic.LOCKSPACE, words, KnownDirectory.SET_SHARING_BIT));
     if (timeouts.stream().anyMatch(timeout -> timeout != config.ioTimeout())) {
@@ -196,32 +184,30 @@ final class LockspaceCheck {
             HostNames.isRun(name.toString())
                 || HostNames.fencer(name).isPresent()
                 || isOwn(name.toString()));
-    config
-        .fenceCommand()
-        .flatMap(_ -> config.unfenced(hosts, host.hostName()))
-        .ifPresent(
-            why ->
-                found.warning(
-                    Topic.LOCKSPACE, "fence_command does not switch off every host", why));
+    Optional<String> unfenced =
+        config.fenceCommand().flatMap(_ -> config.unfenced(hosts, host.hostName()));
+    if (unfenced.isPresent()) {
+      found.warning(
+          Topic.LOCKSPACE, "fence_command does not switch off every host", unfenced.get());
+    }
   }
 
   private void requireAgreed(Optional<LockspaceIdentity> identity) throws LeaseFailure {
     try {
       if (place.equals(config.first())) {
-        PlaceList.read(directory).requireAgreed(config, identity, host.state());
+        PlaceList.read(place.path()).requireAgreed(config, identity, host.state());
       }
     } catch (IOException e) {
       // The look at the further places says so.
     }
   }
 
-  private LeaderRecord record(BlockStore store, long offset) throws LeaseException {
+  private static LeaderRecord firstRecord(BlockStore store) throws LeaseException {
     try (Block head = store.block(HEAD)) {
-      if (!(store.read(offset - offset % HEAD, head, TIMEOUT) instanceof Outcome.Done)) {
-        throw new LeaseException(
-            dev.leasehold.ondisk.ErrorCode.EIO, "it is too short, or the storage did not answer");
+      if (!(store.read(0, head, TIMEOUT) instanceof Outcome.Done)) {
+        throw new LeaseException(ErrorCode.EIO, "it is too short, or the storage did not answer");
       }
-      return LeaderRecord.decode(head.bytes(), offset % HEAD);
+      return LeaderRecord.decode(head.bytes(), 0);
     }
   }
 

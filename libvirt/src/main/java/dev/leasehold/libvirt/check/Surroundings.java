@@ -9,6 +9,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.LongSupplier;
@@ -52,19 +53,16 @@ public record Surroundings(
   /** This host. */
   public static Surroundings here(
       Path state, Storage storage, String hostName, LongSupplier hostId) {
-    List<Program> programs =
-        ProcessHandle.allProcesses()
-            // Any user may have a libvirt of his own, or call his programs so.
-            .filter(process -> process.info().user().filter("root"::equals).isPresent())
-            .flatMap(
-                process ->
-                    process.info().command().stream()
-                        .map(
-                            command ->
-                                new Program(
-                                    command.substring(command.lastIndexOf('/') + 1),
-                                    process.info().startInstant())))
-            .toList();
+    List<Program> programs = new ArrayList<>();
+    for (ProcessHandle.Info process :
+        ProcessHandle.allProcesses().map(ProcessHandle::info).toList()) {
+      // Any user may have a libvirt of his own, or call his programs so.
+      if (process.user().equals(Optional.of("root")) && process.command().isPresent()) {
+        String command = process.command().get();
+        programs.add(
+            new Program(command.substring(command.lastIndexOf('/') + 1), process.startInstant()));
+      }
+    }
     return new Surroundings(
         Path.of("/"),
         state,

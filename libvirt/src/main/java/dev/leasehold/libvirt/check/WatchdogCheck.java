@@ -50,16 +50,16 @@ final class WatchdogCheck {
 
   /** It is not opened: that would start it. */
   private static Finding device(Surroundings host, LeaseholdConfig config, String path) {
-    String mode;
+    int mode;
     try {
-      mode = Files.getAttribute(host.file(path), "unix:mode").toString();
+      mode = (int) Files.getAttribute(host.file(path), "unix:mode");
     } catch (IOException | UnsupportedOperationException e) {
       return Finding.warning(
           Topic.WATCHDOG,
           "the watchdog device " + path + " cannot be looked at: " + Reason.of(e),
           "run this as root");
     }
-    if ((Integer.parseInt(mode) & TYPE) != CHARACTER_DEVICE) {
+    if ((mode & TYPE) != CHARACTER_DEVICE) {
       return Finding.unsafe(
           Topic.WATCHDOG,
           "watchdog_device " + path + " is no device" + WITHOUT,

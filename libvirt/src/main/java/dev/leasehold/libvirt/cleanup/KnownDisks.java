@@ -41,6 +41,8 @@ public final class KnownDisks {
 
   private static final Pattern SOURCE = Pattern.compile("<source\\s[^>]*>");
 
+  private static final Pattern MIGRATES = Pattern.compile("<job [^>]*async='migration ");
+
   /** What a block job copies a disk to, or commits it into. */
   private static final Pattern MIRROR =
       Pattern.compile("<mirror[\\s>].*?</mirror>", Pattern.DOTALL);
@@ -152,6 +154,11 @@ public final class KnownDisks {
   /** Of a guest's definition. */
   public static Optional<UUID> uuid(String domain) {
     return ID.matcher(domain).results().findFirst().map(found -> UUID.fromString(found.group(1)));
+  }
+
+  /** Whether a guest moves to this host or from it, by what libvirt has noted of it. */
+  public static boolean migrates(String status) {
+    return MIGRATES.matcher(status).find();
   }
 
   /** The network disks that a guest writes to, as in {@code rbd:pool/web}. They have no leases. */

@@ -9,18 +9,11 @@ import java.io.Serial;
 public final class ConfException extends Exception {
   @Serial private static final long serialVersionUID = 1L;
 
-  private ConfException(String message) {
-    super(message);
-  }
-
-  /** What is wrong with a line of a file. */
-  static ConfException at(String file, int line, String message) {
-    return new ConfException(file + ":" + line + ": " + message);
-  }
-
-  /** What is wrong with a file as a whole. */
-  static ConfException of(String file, String message) {
-    return new ConfException(file + ": " + message);
+  /**
+   * @param place a file, or {@code FILE:LINE}
+   */
+  ConfException(String place, String message) {
+    super(place + ": " + message);
   }
 
   /** The message. */

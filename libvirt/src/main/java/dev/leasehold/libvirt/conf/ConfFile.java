@@ -75,15 +75,20 @@ public record ConfFile(String name, List<Setting> settings) {
     String name = file.toString();
     try {
       if (Files.exists(file) && Files.size(file) > LONGEST) {
-        throw ConfException.of(name, "the file is longer than 10 MiB");
+        throw new ConfException(name, "the file is longer than 10 MiB");
       }
       return Optional.of(parse(name, Files.readAllBytes(file)));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     } catch (AccessDeniedException e) {
-      throw ConfException.of(name, "permission denied; this user must be able to read the file");
+      throw new ConfException(name, "permission denied; this user must be able to read the file");
     } catch (IOException e) {
-      throw ConfException.of(name, "the file cannot be read: " + Reason.of(e));
+      throw new ConfException(name, "the file cannot be read: " + Reason.of(e));
     }
+  }
+
+  /** The same; a file that is not there sets nothing. */
+  public static ConfFile readOrEmpty(Path file) throws ConfException {
+    return read(file).orElseGet(() -> empty(file.toString()));
   }
 }

@@ -161,6 +161,6 @@ final class ConfParser {
   }
 
   private ConfException fault(String libvirtsWords, String accepted) {
-    return ConfException.at(file, line, libvirtsWords + "; accepted is " + accepted);
+    return new ConfException(file + ":" + line, libvirtsWords + "; accepted is " + accepted);
   }
 }

@@ -33,12 +33,11 @@ public final class ConfigFiles {
   public static final Path QEMU_SANLOCK = LIBVIRT.resolve("qemu-sanlock.conf");
 
   /**
-   * Where a value was set.
+   * A value, and where it was set.
    *
-   * @param file its name
-   * @param setting what stands there
+   * @param place {@code FILE:LINE}
    */
-  record Found(String file, ConfFile.Setting setting) {}
+  record Found(String place, ConfValue value) {}
 
   private final Map<Key, Found> found = new EnumMap<>(Key.class);
   private final List<String> remarks = new ArrayList<>();
@@ -56,15 +55,13 @@ public final class ConfigFiles {
    * @throws ConfException with file, line, key and what is accepted
    */
   public static ConfigFiles read(Path ours, Path original) throws ConfException {
-    return of(
-        ConfFile.read(ours).orElseGet(() -> ConfFile.empty(ours.toString())),
-        ConfFile.read(original).orElseGet(() -> ConfFile.empty(original.toString())));
+    return of(ConfFile.readOrEmpty(ours), ConfFile.readOrEmpty(original));
   }
 
   /** Reads a file that was named, which must exist, and the original. */
   public static ConfigFiles readNamed(Path ours, Path original) throws ConfException {
     if (ConfFile.read(ours).isEmpty()) {
-      throw ConfException.of(ours.toString(), "there is no such file");
+      throw new ConfException(ours.toString(), "there is no such file");
     }
     return read(ours, original);
   }
@@ -96,8 +93,7 @@ public final class ConfigFiles {
 
   /** {@code FILE:LINE} where a key was set; empty: nowhere, the default holds. */
   public Optional<String> place(Key key) {
-    return Optional.ofNullable(found.get(key))
-        .map(place -> place.file() + ":" + place.setting().line());
+    return Optional.ofNullable(found.get(key)).map(Found::place);
   }
 
   /**
@@ -108,33 +104,32 @@ public final class ConfigFiles {
     Map<String, Integer> lines = new HashMap<>();
     for (ConfFile.Setting setting : file.settings()) {
       String name = setting.key();
-      String place = file.name() + ":" + setting.line() + ": ";
+      String place = file.name() + ":" + setting.line();
       Integer before = lines.putIfAbsent(name, setting.line());
       Optional<Key> key = Key.of(name).filter(known -> !original || known.ofTheOriginal());
       if (before != null && !original) {
-        throw ConfException.at(
-            file.name(),
-            setting.line(),
-            name + " is set already in line " + before + "; remove one of the two");
+        throw new ConfException(
+            place, name + " is set already in line " + before + "; remove one of the two");
       } else if (before != null) {
-        remarks.add(place + name + " does not count: the key is set already in line " + before);
+        remarks.add(
+            place + ": " + name + " does not count: the key is set already in line " + before);
       } else if (key.isPresent() && original && found.containsKey(key.get())) {
-        remarks.add(place + name + " does not count: " + place(key.get()).orElse("") + " does");
-      } else if (key.filter(Key.DISK_LEASE_DIR::equals).isPresent()
-          && original
+        remarks.add(
+            place + ": " + name + " does not count: " + place(key.get()).orElse("") + " does");
+      } else if (original
+          && name.equals(Key.DISK_LEASE_DIR.text())
           && setting.value() instanceof ConfValue.Items) {
-        throw ConfException.at(
-            file.name(),
-            setting.line(),
+        throw new ConfException(
+            place,
             name + " = a list: libvirt's plugin knows one place; a list belongs in leasehold.conf");
       } else if (key.isPresent()) {
-        found.put(key.get(), new Found(file.name(), setting));
+        found.put(key.get(), new Found(place, setting.value()));
       } else if (!original) {
-        throw ConfException.at(file.name(), setting.line(), unknown(name, false));
+        throw new ConfException(place, unknown(name, false));
       } else if (name.equals(Key.OBSOLETE)) {
-        remarks.add(place + name + " is obsolete and has no effect; remove the line");
+        remarks.add(place + ": " + name + " is obsolete and has no effect; remove the line");
       } else if (!Key.OF_THE_PLUGIN.contains(name)) {
-        remarks.add(place + "it has no effect here: " + unknown(name, true));
+        remarks.add(place + ": it has no effect here: " + unknown(name, true));
       }
     }
   }

@@ -55,9 +55,9 @@ final class ConfigValues {
 
   LeaseholdConfig config() throws ConfException {
     for (Map.Entry<Key, ConfigFiles.Found> one : found.entrySet()) {
-      ConfValue value = one.getValue().setting().value();
+      ConfValue value = one.getValue().value();
       KeyType type = one.getKey().type();
-      if (!type.accepts(value)) {
+      if (!type.accepts().test(value)) {
         throw fault(one.getKey(), value.shown() + ": expected " + type.accepted());
       }
     }
@@ -218,7 +218,7 @@ final class ConfigValues {
 
   private <V extends ConfValue> Stream<V> value(Key key, Class<V> kind) {
     return Optional.ofNullable(found.get(key)).stream()
-        .map(place -> place.setting().value())
+        .map(place -> place.value())
         .filter(kind::isInstance)
         .map(kind::cast);
   }
@@ -228,6 +228,6 @@ final class ConfigValues {
     if (place == null) {
       throw new IllegalStateException("the default of " + key + " is refused: " + message);
     }
-    return ConfException.at(place.file(), place.setting().line(), key.text() + " = " + message);
+    return new ConfException(place.place(), key.text() + " = " + message);
   }
 }

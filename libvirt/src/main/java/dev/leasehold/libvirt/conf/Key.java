@@ -2,7 +2,6 @@
 package dev.leasehold.libvirt.conf;
 
 import java.util.Arrays;
-import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
@@ -13,34 +12,34 @@ import java.util.Set;
  * list by tests.
  */
 public enum Key {
-  AUTO_DISK_LEASES(true, new KeyType.Bool()),
-  DISK_LEASE_DIR(true, new KeyType.AbsolutePaths()),
-  HOST_ID(true, new KeyType.Whole(0, 2000, Optional.of("auto"))),
-  REQUIRE_LEASE_FOR_DISKS(true, new KeyType.Bool()),
-  IO_TIMEOUT(true, new KeyType.Whole(0, 255)),
-  USER(true, new KeyType.Text()),
-  GROUP(true, new KeyType.Text()),
-  LEASE_IDENTITY(false, new KeyType.Choice(List.of("path", "canonical", "device"))),
-  PROTECT_BACKING_FILES(false, new KeyType.Bool()),
-  LOST_LEASE_ACTION(false, new KeyType.Choice(List.of("guest", "kill", "poweroff", "pause"))),
-  GRACE_PERIOD(false, new KeyType.Whole(0, 3600)),
-  WATCHDOG(false, new KeyType.Choice(List.of("auto", "wdmd", "device", "none"))),
-  WATCHDOG_DEVICE(false, new KeyType.AbsolutePath()),
-  WATCHDOG_FIRE_TIMEOUT(false, new KeyType.Whole(1, 3600)),
-  HOST_NAME(false, new KeyType.Text()),
-  MIN_HOSTS(false, new KeyType.Whole(1, 2000)),
-  MAX_HOSTS(false, new KeyType.Whole(1, 2000)),
-  SANLOCK_SOCKET(false, new KeyType.Text()),
-  VIRTLOCKD_SOCKET(false, new KeyType.Text()),
-  LIBVIRT_URI(false, new KeyType.Text()),
-  FENCE_COMMAND(false, new KeyType.Text()),
-  FENCE_HOSTS(false, new KeyType.Text()),
-  RESTART_GUESTS(false, new KeyType.Choice(List.of("none", "autostart", "all"))),
-  RESTART_FIRST(false, new KeyType.Text()),
-  RESTART_RESERVE(false, new KeyType.Whole(0, 100_000_000)),
-  NOTIFY_COMMAND(false, new KeyType.Text()),
-  METRICS_LISTEN(false, new KeyType.Text()),
-  METRICS_NAMES(false, new KeyType.Text());
+  AUTO_DISK_LEASES(true, KeyType.BOOL),
+  DISK_LEASE_DIR(true, KeyType.PATHS),
+  HOST_ID(true, KeyType.whole(0, 2000).or("auto")),
+  REQUIRE_LEASE_FOR_DISKS(true, KeyType.BOOL),
+  IO_TIMEOUT(true, KeyType.whole(0, 255)),
+  USER(true, KeyType.TEXT),
+  GROUP(true, KeyType.TEXT),
+  LEASE_IDENTITY(false, KeyType.choice("path", "canonical", "device")),
+  PROTECT_BACKING_FILES(false, KeyType.BOOL),
+  LOST_LEASE_ACTION(false, KeyType.choice("guest", "kill", "poweroff", "pause")),
+  GRACE_PERIOD(false, KeyType.whole(0, 3600)),
+  WATCHDOG(false, KeyType.choice("auto", "wdmd", "device", "none")),
+  WATCHDOG_DEVICE(false, KeyType.PATH),
+  WATCHDOG_FIRE_TIMEOUT(false, KeyType.whole(1, 3600)),
+  HOST_NAME(false, KeyType.TEXT),
+  MIN_HOSTS(false, KeyType.whole(1, 2000)),
+  MAX_HOSTS(false, KeyType.whole(1, 2000)),
+  SANLOCK_SOCKET(false, KeyType.TEXT),
+  VIRTLOCKD_SOCKET(false, KeyType.TEXT),
+  LIBVIRT_URI(false, KeyType.TEXT),
+  FENCE_COMMAND(false, KeyType.TEXT),
+  FENCE_HOSTS(false, KeyType.TEXT),
+  RESTART_GUESTS(false, KeyType.choice("none", "autostart", "all")),
+  RESTART_FIRST(false, KeyType.TEXT),
+  RESTART_RESERVE(false, KeyType.whole(0, 100_000_000)),
+  NOTIFY_COMMAND(false, KeyType.TEXT),
+  METRICS_LISTEN(false, KeyType.TEXT),
+  METRICS_NAMES(false, KeyType.TEXT);
 
   /** In its place sanlock's lens has this, which its plugin ignores. */
   static final String OBSOLETE = "ignore_readonly_and_shared_disks";
@@ -50,7 +49,7 @@ public enum Key {
 
   private final boolean ofTheOriginal;
 
-  // Records of numbers, texts and copied lists.
+  // A text, and a test without state.
   @SuppressWarnings("ImmutableEnumChecker")
   private final KeyType type;
 
@@ -70,7 +69,7 @@ public enum Key {
   }
 
   /** What it takes. */
-  public KeyType type() {
+  KeyType type() {
     return type;
   }
 

@@ -2,80 +2,57 @@
 package dev.leasehold.libvirt.conf;
 
 import java.util.List;
-import java.util.Optional;
+import java.util.function.Predicate;
 
-/** What a key takes. */
-public sealed interface KeyType {
+/**
+ * What a key takes.
+ *
+ * @param accepted that in words, for messages and tables
+ */
+record KeyType(String accepted, Predicate<ConfValue> accepts) {
 
-  /** 0 or 1. */
-  record Bool() implements KeyType {}
+  static final KeyType BOOL = new KeyType("0 or 1", whole(0, 1).accepts());
+  static final KeyType TEXT = text("a string", _ -> true);
+  static final KeyType PATH = text("an absolute path", path -> path.startsWith("/"));
+  static final KeyType PATHS =
+      PATH.or(
+          "a list of them",
+          value ->
+              value instanceof ConfValue.Items(List<ConfValue> paths)
+                  && !paths.isEmpty()
+                  && paths.stream().allMatch(PATH.accepts()));
 
-  /** A whole number from {@code least} to {@code most}, or, if there is one, a word in quotes. */
-  record Whole(long least, long most, Optional<String> word) implements KeyType {
-    Whole(long least, long most) {
-      this(least, most, Optional.empty());
-    }
+  /** A whole number from {@code least} to {@code most}. */
+  static KeyType whole(long least, long most) {
+    return new KeyType(
+        "a number from " + least + " to " + most,
+        value ->
+            value instanceof ConfValue.Whole(long number, boolean negative)
+                && !negative
+                && number >= least
+                && number <= most);
   }
-
-  /** Any string. */
-  record Text() implements KeyType {}
-
-  /** The absolute path of a directory, file or socket. */
-  record AbsolutePath() implements KeyType {}
-
-  /** One absolute path, or a list of them. */
-  record AbsolutePaths() implements KeyType {}
 
   /** One of some words. */
-  record Choice(List<String> words) implements KeyType {
-    /** Copies the list. */
-    public Choice {
-      words = List.copyOf(words);
-    }
+  static KeyType choice(String... words) {
+    return text("\"" + String.join("\", \"", words) + "\"", List.of(words)::contains);
   }
 
-  /** Whether a value is one of those. */
-  default boolean accepts(ConfValue value) {
-    return switch (this) {
-      case Bool _ -> isWhole(value, 0, 1);
-      case Whole(long least, long most, Optional<String> word) ->
-          isWhole(value, least, most)
-              || word.filter(text -> value.equals(new ConfValue.Text(text))).isPresent();
-      case Text _ -> value instanceof ConfValue.Text(String text) && text.indexOf('\0') < 0;
-      case AbsolutePath _ ->
-          value instanceof ConfValue.Text(String path)
-              && path.startsWith("/")
-              && path.indexOf('\0') < 0;
-      case AbsolutePaths _ ->
-          value instanceof ConfValue.Items(List<ConfValue> paths)
-              ? !paths.isEmpty() && paths.stream().allMatch(new AbsolutePath()::accepts)
-              : new AbsolutePath().accepts(value);
-      case Choice(List<String> words) ->
-          value instanceof ConfValue.Text(String word) && words.contains(word);
-    };
+  private static KeyType text(String accepted, Predicate<String> accepts) {
+    return new KeyType(
+        accepted,
+        value ->
+            value instanceof ConfValue.Text(String text)
+                && text.indexOf('\0') < 0
+                && accepts.test(text));
   }
 
-  private static boolean isWhole(ConfValue value, long least, long most) {
-    return value instanceof ConfValue.Whole(long number, boolean negative)
-        && !negative
-        && number >= least
-        && number <= most;
+  /** The same, or a word in quotes. */
+  KeyType or(String word) {
+    return or("\"" + word + "\"", new ConfValue.Text(word)::equals);
   }
 
-  /** What is accepted, for messages and tables. */
-  default String accepted() {
-    return switch (this) {
-      case Bool _ -> "0 or 1";
-      case Whole(long least, long most, Optional<String> word) ->
-          "a number from "
-              + least
-              + " to "
-              + most
-              + word.map(or -> ", or \"" + or + "\"").orElse("");
-      case Text _ -> "a string";
-      case AbsolutePath _ -> "an absolute path";
-      case AbsolutePaths _ -> "an absolute path, or a list of them";
-      case Choice choice -> "\"" + String.join("\", \"", choice.words()) + "\"";
-    };
+  private KeyType or(String other, Predicate<ConfValue> acceptsToo) {
+    return new KeyType(accepted + ", or " + other, accepts.or(acceptsToo));
   }
 }

@@ -23,7 +23,7 @@ import java.util.regex.Pattern;
  */
 record GuestStatus(List<GuestDisk> disks, Phase phase, boolean blockJob) {
   private static final Pattern STARTS = Pattern.compile("<job [^>]*async='start'");
-  private static final Pattern MIGRATES = Pattern.compile("<job [^>]*async='migration ");
+
   private static final Pattern HAS_MEMORY = Pattern.compile("<domstatus [^>]*reason='migration'");
   private static final Pattern BLOCK_JOB = Pattern.compile("<blockjobs [^>]*active='yes'");
 
@@ -62,7 +62,7 @@ record GuestStatus(List<GuestDisk> disks, Phase phase, boolean blockJob) {
 
   private static GuestStatus of(String text, Path directory) {
     Phase phase =
-        MIGRATES.matcher(text).find()
+        KnownDisks.migrates(text)
             ? Phase.MIGRATES
             : !STARTS.matcher(text).find()
                 ? Phase.RUNS

@@ -49,10 +49,9 @@ record DeviceKey(DiskFacts facts) {
       return deviceMapper(mapped.get());
     }
     Optional<String> partition = facts.ofBlock(device, "partition");
+    String disk = partition.isPresent() ? "../" : ""; // a partition lies below its disk
     Optional<String> name =
-        partition.isPresent()
-            ? facts.ofWholeDisk(device, "wwid").or(() -> facts.ofWholeDisk(device, "device/wwid"))
-            : facts.ofBlock(device, "wwid").or(() -> facts.ofBlock(device, "device/wwid"));
+        facts.ofBlock(device, disk + "wwid").or(() -> facts.ofBlock(device, disk + "device/wwid"));
     if (name.isEmpty()) {
       throw new UnsafeIdentityException("the kernel knows no world-wide name of the device");
     }
@@ -92,19 +91,16 @@ record DeviceKey(DiskFacts facts) {
   }
 
   private String file(Target.Regular file) throws UnsafeIdentityException {
-    String type =
-        facts
-            .fileSystemType(file.fileSystem())
-            .orElseThrow(
-                () ->
-                    new UnsafeIdentityException("its file system is not in /proc/self/mountinfo"));
-    return fileSystem(type, file.fileSystem())
-        .map(id -> "file:" + id + ":" + Long.toUnsignedString(file.inode()))
-        .orElseThrow(
-            () ->
-                new UnsafeIdentityException(
-                    "its file system (%s) has no identifier that is the same on all hosts"
-                        .formatted(type)));
+    Optional<String> type = facts.fileSystemType(file.fileSystem());
+    if (type.isEmpty()) {
+      throw new UnsafeIdentityException("its file system is not in /proc/self/mountinfo");
+    }
+    Optional<String> id = fileSystem(type.get(), file.fileSystem());
+    if (id.isEmpty()) {
+      throw new UnsafeIdentityException(
+          "its file system (" + type.get() + ") has no identifier that is the same on all hosts");
+    }
+    return "file:" + id.get() + ":" + Long.toUnsignedString(file.inode());
   }
 
   private Optional<String> fileSystem(String type, Device device) {

@@ -77,7 +77,12 @@ public class DiskFacts {
 
   /** A file below {@code /sys/dev/block/MAJOR:MINOR}, without white space at its ends. */
   Optional<String> ofBlock(Device device, String name) {
-    return read(root.resolve("sys/dev/block").resolve(device.toString()).resolve(name));
+    try {
+      String text = Files.readString(root.resolve("sys/dev/block/" + device + "/" + name));
+      return Optional.of(text.strip()).filter(value -> !value.isEmpty());
+    } catch (IOException e) {
+      return Optional.empty();
+    }
   }
 
   /** What a disk is called by all hosts that reach it by several paths; empty for other disks. */
@@ -85,17 +90,6 @@ public class DiskFacts {
     return ofBlock(device, "dm/uuid")
         .filter(uuid -> uuid.contains(MULTIPATH))
         .map(uuid -> uuid.substring(uuid.indexOf(MULTIPATH) + MULTIPATH.length()));
-  }
-
-  /** A file of the whole disk that a partition belongs to. */
-  Optional<String> ofWholeDisk(Device partition, String name) {
-    try {
-      Path directory =
-          root.resolve("sys/dev/block").resolve(partition.toString()).toRealPath().getParent();
-      return directory == null ? Optional.empty() : read(directory.resolve(name));
-    } catch (IOException e) {
-      return Optional.empty();
-    }
   }
 
   /** The type of a mounted file system, e.g. {@code nfs4}. */
@@ -116,9 +110,8 @@ public class DiskFacts {
 
   /** The UUID of the file system on a block device. */
   Optional<String> fileSystemUuid(Device device) {
-    Path links = root.resolve("dev/disk/by-uuid");
-    try (var entries = Files.list(links)) {
-      return entries
+    try (var links = Files.list(root.resolve("dev/disk/by-uuid"))) {
+      return links
           .filter(link -> leadsTo(link, device))
           .map(link -> String.valueOf(link.getFileName()))
           .findFirst();
@@ -132,15 +125,6 @@ public class DiskFacts {
       return Target.of(link).equals(new Target.Block(device));
     } catch (IOException e) {
       return false;
-    }
-  }
-
-  private static Optional<String> read(Path file) {
-    try {
-      String text = Files.readString(file).strip();
-      return text.isEmpty() ? Optional.empty() : Optional.of(text);
-    } catch (IOException e) {
-      return Optional.empty();
     }
   }
 

@@ -5,9 +5,8 @@ import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.cleanup.KnownDisks.GuestDisk;
 import dev.leasehold.libvirt.conf.ConfigFiles;
-import dev.leasehold.libvirt.naming.LeaseIdentity;
-import dev.leasehold.libvirt.naming.LeaseNaming;
-import dev.leasehold.libvirt.naming.UnsafeIdentityException;
+import dev.leasehold.libvirt.naming.DiskFacts;
+import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -51,11 +50,12 @@ public record GuestFiles(
   public static final Path AUTOSTART = DEFINITIONS.resolve("autostart");
 
   private static final String XML = ".xml";
+  private static final DiskFacts FACTS = new DiskFacts();
   private static final Path VARIABLES = Path.of("/var/lib/libvirt/qemu/nvram");
 
   private static final Pattern STATUS =
       Pattern.compile("<domstatus state='([a-z]+)'[^>]* pid='([0-9]{1,9})'");
-  private static final Pattern MIGRATES = Pattern.compile("<job [^>]*async='migration ");
+
   private static final Pattern MEMORY = Pattern.compile("<memory [^>]*unit='KiB'>([0-9]{1,15})<");
   private static final Pattern UEFI =
       Pattern.compile("<nvram[^>]*>(?:\\s*<source file=')?(/[^<']*)");
@@ -77,16 +77,14 @@ public record GuestFiles(
     int end = text.lastIndexOf("</domain>");
     Matcher status = STATUS.matcher(text);
     Optional<UUID> id = KnownDisks.uuid(text.substring(Math.max(0, begin)));
-    return begin < 0 || end < begin || !status.find() || id.isEmpty()
-        ? Optional.empty()
-        : Optional.of(
-            new GuestFiles(
-                id.get(),
-                name,
-                Integer.parseInt(status.group(2)),
-                status.group(1).equals("paused"),
-                MIGRATES.matcher(text).find(),
-                text.substring(begin, end) + "</domain>\n"));
+    if (begin < 0 || end < begin || !status.find() || id.isEmpty()) {
+      return Optional.empty();
+    }
+    int pid = Integer.parseInt(status.group(2));
+    boolean paused = status.group(1).equals("paused");
+    String domain = text.substring(begin, end) + "</domain>\n";
+    return Optional.of(
+        new GuestFiles(id.get(), name, pid, paused, KnownDisks.migrates(text), domain));
   }
 
   /** Where the guest of a name is defined, if it is. */
@@ -134,7 +132,7 @@ public record GuestFiles(
 
   /** Whether its process is still there. */
   public boolean lives() {
-    return Files.exists(Path.of("/proc", Integer.toString(pid)));
+    return Files.exists(ProcFile.of(pid));
   }
 
   /** Whether libvirt is to start it at boot. */
@@ -195,7 +193,7 @@ public record GuestFiles(
     boolean isCluster = Sharing.ofFile(leaseDirectory) != Sharing.LOCAL;
     for (String disk : Stream.concat(disks().stream(), below().stream()).toList()) {
       if (isDevice(disk)
-          ? key(disk).isEmpty()
+          ? FACTS.key(disk).isEmpty()
           : isCluster && Sharing.ofFile(disk) == Sharing.LOCAL) {
         return "the local disk " + disk;
       }
@@ -219,7 +217,10 @@ public record GuestFiles(
    * host may have a volume of its own with that name.
    */
   public static List<String> devices(List<String> disks) {
-    return disks.stream().filter(GuestFiles::isDevice).map(disk -> key(disk).orElse("?")).toList();
+    return disks.stream()
+        .filter(GuestFiles::isDevice)
+        .map(disk -> FACTS.key(disk).orElse("?"))
+        .toList();
   }
 
   private static boolean isDevice(String disk) {
@@ -227,14 +228,6 @@ public record GuestFiles(
       return Files.readAttributes(Path.of(disk), BasicFileAttributes.class).isOther();
     } catch (IOException e) {
       return false;
-    }
-  }
-
-  private static Optional<String> key(String device) {
-    try {
-      return Optional.of(new LeaseNaming(LeaseIdentity.DEVICE).keys(device).getLast());
-    } catch (UnsafeIdentityException e) {
-      return Optional.empty();
     }
   }
 

@@ -10,7 +10,6 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.Serial;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -68,6 +67,7 @@ public final class GuestStore {
   private static final int MOST_BYTES = 128 << 20; // UEFI variables have 64 MiB on ARM
 
   private final Path leases;
+  private final Path guests;
 
   /** The directory is somebody else's, or open to others. */
   public static final class Untrusted extends IOException {
@@ -103,6 +103,7 @@ public final class GuestStore {
   /** Of a lease directory. */
   public GuestStore(String leaseDirectory) {
     this.leases = Path.of(leaseDirectory);
+    this.guests = leases.resolve(NAME);
   }
 
   // ---- guests ----
@@ -115,23 +116,21 @@ public final class GuestStore {
   /** The files of guests that are damaged, or of a version that this one does not know. */
   public List<String> damaged() throws IOException {
     List<String> damaged = new ArrayList<>();
-    var _ = all(GUEST, GuestStore::record, name -> damaged.add(leases.resolve(NAME) + "/" + name));
+    var _ = all(GUEST, GuestStore::record, name -> damaged.add(guests + "/" + name));
     return damaged;
   }
 
   /** Of one guest, without its definition. */
   public Optional<GuestRecord> record(UUID guest) throws IOException {
-    return read(GUEST + guest, false).flatMap(parts -> parsed(parts, GuestStore::record));
+    return parsed(read(GUEST + guest, false), GuestStore::record);
   }
 
   /** Of one guest, with its definition. */
   public Optional<Kept> kept(UUID guest) throws IOException {
-    return read(GUEST + guest, true)
-        .flatMap(
-            parts ->
-                parsed(parts, GuestStore::record)
-                    .filter(record -> record.guest().digest() == digest(parts))
-                    .map(record -> new Kept(record, parts)));
+    Map<String, byte[]> parts = read(GUEST + guest, true);
+    return parsed(parts, GuestStore::record)
+        .filter(record -> record.guest().digest() == digest(parts))
+        .map(record -> new Kept(record, parts));
   }
 
   /** By which a record knows its definition. */
@@ -278,8 +277,7 @@ public final class GuestStore {
   public Optional<Instant> pausedUntil(Instant now, String... whats) throws IOException {
     List<Instant> ends = new ArrayList<>();
     for (String what : whats) {
-      read(PAUSE + what, false)
-          .flatMap(parts -> parsed(parts, head -> Instant.parse(head.get("until"))))
+      parsed(read(PAUSE + what, false), head -> Instant.parse(head.get("until")))
           .ifPresent(ends::add);
     }
     return ends.stream().filter(now::isBefore).max(Instant::compareTo);
@@ -334,42 +332,41 @@ public final class GuestStore {
       for (Path file : directory) {
         String name = String.valueOf(file.getFileName());
         if (name.startsWith(kind)) {
-          read(directory, name, false)
-              .flatMap(parts -> parsed(parts, parser))
+          parsed(read(directory, name, false), parser)
               .ifPresentOrElse(all::add, () -> damaged.accept(name));
         }
       }
     } catch (NoSuchFileException e) {
       // Nothing was kept yet.
     } catch (DirectoryIteratorException e) {
-      throw new IOException(leases.resolve(NAME) + " cannot be listed", e);
+      throw new IOException(guests + " cannot be listed", e);
     }
     return all;
   }
 
-  private Optional<Map<String, byte[]>> read(String name, boolean whole) throws IOException {
+  /** The parts of a file; none if it is missing or damaged. */
+  private Map<String, byte[]> read(String name, boolean whole) throws IOException {
     try (SecureDirectoryStream<Path> directory = open()) {
       return read(directory, name, whole);
     } catch (NoSuchFileException e) {
-      return Optional.empty();
+      return Map.of();
     }
   }
 
-  private static Optional<Map<String, byte[]>> read(
+  private static Map<String, byte[]> read(
       SecureDirectoryStream<Path> directory, String name, boolean whole) throws IOException {
     Map<String, byte[]> parts = new TreeMap<>();
     try (SeekableByteChannel file =
             directory.newByteChannel(Path.of(name), Set.of(StandardOpenOption.READ));
-        InputStream bytes = Channels.newInputStream(file);
-        ZipInputStream zip = new ZipInputStream(bytes)) {
+        ZipInputStream zip = new ZipInputStream(Channels.newInputStream(file))) {
       for (ZipEntry part = zip.getNextEntry();
           part != null;
           part = whole ? zip.getNextEntry() : null) {
         parts.put(part.getName(), zip.readNBytes(MOST_BYTES));
       }
-      return Optional.of(parts);
+      return parts;
     } catch (NoSuchFileException | ZipException | EOFException | IllegalArgumentException e) {
-      return Optional.empty();
+      return Map.of();
     }
   }
 
@@ -403,7 +400,7 @@ public final class GuestStore {
       }
       directory.move(next, directory, Path.of(name));
     }
-    try (FileChannel directory = FileChannel.open(leases.resolve(NAME))) {
+    try (FileChannel directory = FileChannel.open(guests)) {
       directory.force(true);
     }
   }
@@ -415,9 +412,9 @@ public final class GuestStore {
       throw new NoSuchFileException(lockspace.toString());
     }
     try {
-      if (!Files.exists(leases.resolve(NAME), LinkOption.NOFOLLOW_LINKS)) {
+      if (!Files.exists(guests, LinkOption.NOFOLLOW_LINKS)) {
         Files.createDirectory(
-            leases.resolve(NAME),
+            guests,
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
       }
     } catch (FileAlreadyExistsException e) {
@@ -427,10 +424,9 @@ public final class GuestStore {
 
   /** Files are reached by this handle: who may write to the lease directory can change names. */
   private SecureDirectoryStream<Path> open() throws IOException {
-    if (!Files.readAttributes(
-            leases.resolve(NAME), BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS)
+    if (!Files.readAttributes(guests, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS)
         .isDirectory()) {
-      throw new Untrusted(leases.resolve(NAME));
+      throw new Untrusted(guests);
     }
     try (DirectoryStream<Path> above = Files.newDirectoryStream(leases)) {
       SecureDirectoryStream<Path> directory =
@@ -440,7 +436,7 @@ public final class GuestStore {
             directory.getFileAttributeView(PosixFileAttributeView.class).readAttributes();
         if (!is.owner().equals(Files.getOwner(Path.of("/proc/self")))
             || !PosixFilePermissions.toString(is.permissions()).endsWith("------")) {
-          throw new Untrusted(leases.resolve(NAME));
+          throw new Untrusted(guests);
         }
         return directory;
       } catch (IOException e) {

@@ -2,7 +2,6 @@
 package dev.leasehold.libvirt.restart;
 
 import dev.leasehold.libvirt.check.Finding;
-import dev.leasehold.libvirt.check.Finding.Level;
 import dev.leasehold.libvirt.check.Finding.Topic;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
@@ -51,12 +50,11 @@ public final class Rehearsal {
       return List.of();
     }
     try {
-      return new Rehearsal(
-              config, new GuestStore(config.diskLeaseDir()), ThisMachine.of(state, config), now)
-          .play(
-              KnownDisks.names(ConfigFiles.RUNNING_GUESTS).stream()
-                  .flatMap(name -> GuestFiles.of(name).stream())
-                  .toList());
+      GuestStore store = new GuestStore(config.diskLeaseDir());
+      ThisMachine machine = ThisMachine.of(state, config);
+      List<String> names = KnownDisks.names(ConfigFiles.RUNNING_GUESTS);
+      return new Rehearsal(config, store, machine, now)
+          .play(names.stream().flatMap(name -> GuestFiles.of(name).stream()).toList());
     } catch (IOException e) {
       return List.of(
           Finding.warning(
@@ -87,12 +85,10 @@ public final class Rehearsal {
       obstacle(guest).ifPresent(findings::add);
     }
     findings.addFirst(
-        new Finding(
-            Level.OK,
+        Finding.ok(
             Topic.RESTARTS,
             "if this host died now, %d of its %d guests would run again on other hosts"
-                .formatted(guests.size() - findings.size(), guests.size()),
-            ""));
+                .formatted(guests.size() - findings.size(), guests.size())));
     return findings;
   }
 

@@ -406,6 +406,8 @@ public final class Restarter {
   private Optional<String> refusal(GuestRecord record, Found found, Cluster hosts)
       throws IOException {
     String host = record.run().host();
+    Life life = hosts.life(record.run().member());
+    boolean isAtHome = record.isAtHome(machine, hosts.me());
     Optional<Instant> paused = site.pausedUntil(record);
     if (paused.isPresent()) {
       return Optional.of("restarts are paused until " + site.shown(paused.get()));
@@ -421,7 +423,7 @@ public final class Restarter {
                   .formatted(String.join(", ", record.leases().stream().map(Held::disk).toList()))
               + " by hand");
     }
-    if (!record.isAtHome(machine, hosts.me()) && !record.guest().bound().isEmpty()) {
+    if (!isAtHome && !record.guest().bound().isEmpty()) {
       return Optional.of(
           "it has %s, which stays with host %s; bring that host back"
               .formatted(record.guest().bound(), host));
@@ -429,16 +431,16 @@ public final class Restarter {
     // A host joins again only after its guests have ended, and who has tried has made sure.
     boolean hasEnded =
         record.run().watchdog()
-            || hosts.life(record.run().member()) == Life.OFF
-            || hosts.life(record.run().member()) == Life.LEFT
-            || record.isAtHome(machine, hosts.me())
+            || life == Life.OFF
+            || life == Life.LEFT
+            || isAtHome
             || record.tried();
     if (!hasEnded) {
       return Optional.of(
           "host %s has no watchdog, so the guest may still run there; if that host is off, %s"
               .formatted(
                   host,
-                  hosts.life(record.run().member()) == Life.REPLACED
+                  life == Life.REPLACED
                       ? "or has booted since, start the guest by hand"
                       : "say so: leasehold fenced "
                           + ShellWord.ofHost(host, record.run().member().hostId())));

@@ -43,11 +43,7 @@ public record ThisMachine(String id, String name) {
     if (!Files.exists(seed) || Files.size(seed) == 0) {
       Files.createDirectories(state);
       Files.writeString(
-          seed,
-          UUID.randomUUID() + "\n",
-          StandardOpenOption.CREATE,
-          StandardOpenOption.WRITE,
-          StandardOpenOption.SYNC);
+          seed, UUID.randomUUID() + "\n", StandardOpenOption.CREATE, StandardOpenOption.SYNC);
     }
     String name = config.hostName().orElseGet(HostName::current);
     byte[] both = (Files.readString(seed) + name).getBytes(StandardCharsets.UTF_8);

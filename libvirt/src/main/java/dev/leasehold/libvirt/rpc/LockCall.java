@@ -12,17 +12,6 @@ public sealed interface LockCall {
   /** ACQUIRE: the file is made and removed with the lock. */
   int AUTOCREATE = 2;
 
-  /** The number of its procedure in the header. */
-  default int procedure() {
-    return switch (this) {
-      case Register _ -> 1;
-      case Restrict _ -> 2;
-      case AcquireResource _ -> 6;
-      case ReleaseResource _ -> 7;
-      case CreateLockspace _ -> 8;
-    };
-  }
-
   /** The flag bits; 0 for a procedure without. */
   default int flags() {
     return 0;
@@ -31,21 +20,6 @@ public sealed interface LockCall {
   /** The flag bits that the procedure knows. */
   default int knownFlags() {
     return 0;
-  }
-
-  /** The payload. */
-  default byte[] encode() {
-    XdrWriter out = new XdrWriter();
-    return switch (this) {
-      case Register(var uuid, var name, var id, var pid, var flags) ->
-          out.uuid(uuid).text(name).number(id).number(pid).number(flags).toBytes();
-      case Restrict(var flags) -> out.number(flags).toBytes();
-      case AcquireResource(var path, var name, var flags) ->
-          out.text(path).text(name).number(flags).toBytes();
-      case ReleaseResource(var path, var name, var flags) ->
-          out.text(path).text(name).number(flags).toBytes();
-      case CreateLockspace(var path) -> out.text(path).toBytes();
-    };
   }
 
   /**

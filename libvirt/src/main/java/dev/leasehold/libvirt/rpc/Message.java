@@ -5,7 +5,6 @@ import java.nio.ByteBuffer;
 
 /** One message: a header, and a payload that depends on it. */
 public final class Message {
-  private static final byte[] NOTHING = {};
 
   private final RpcHeader header;
   private final byte[] payload;
@@ -18,12 +17,7 @@ public final class Message {
 
   /** Without a payload. */
   public static Message of(RpcHeader header) {
-    return new Message(header, NOTHING);
-  }
-
-  /** A call of the lock protocol. */
-  public static Message call(LockCall call, int serial) {
-    return new Message(RpcHeader.call(call.procedure(), serial), call.encode());
+    return new Message(header, new byte[0]);
   }
 
   /** The reply that a call failed with. */

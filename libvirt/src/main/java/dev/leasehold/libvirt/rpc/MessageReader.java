@@ -20,6 +20,13 @@ public final class MessageReader {
   private final ByteInput input;
   private final byte[] chunk = new byte[16 * 1024];
 
+  /** Where bytes come from. */
+  @FunctionalInterface
+  public interface ByteInput {
+    /** Reads at least one byte; returns how many, or -1 at the end. */
+    int read(byte[] into, int offset, int length) throws IOException;
+  }
+
   /** Reads from here. */
   public MessageReader(ByteInput input) {
     this.input = input;

@@ -121,23 +121,4 @@ public record RpcError(int code, int domain, String prefix, String text, int err
         .number(ABSENT)
         .toBytes();
   }
-
-  /**
-   * Reads one.
-   *
-   * @throws XdrFault if it is none that this would write
-   */
-  public static RpcError decode(byte[] payload) throws XdrFault {
-    XdrReader in = new XdrReader(payload);
-    int code = in.number();
-    int domain = in.number();
-    String message = in.expect(PRESENT).text();
-    String format = in.expect(LEVEL_ERROR).expect(ABSENT).expect(PRESENT).text();
-    String text = in.expect(PRESENT).text();
-    String prefix = format.replace("%s", "");
-    if (!message.equals(prefix + text)) {
-      throw new XdrFault("an error whose message is composed otherwise");
-    }
-    return new RpcError(code, domain, prefix, text, in.expect(ABSENT).number());
-  }
 }

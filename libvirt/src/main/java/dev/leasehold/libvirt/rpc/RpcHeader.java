@@ -39,11 +39,6 @@ public record RpcHeader(int program, int version, int procedure, int type, int s
   /** Bytes of the length word and the header. */
   public static final int SIZE = 28;
 
-  /** A call of the lock protocol. */
-  public static RpcHeader call(int procedure, int serial) {
-    return new RpcHeader(LOCK_PROGRAM, LOCK_VERSION, procedure, CALL, serial, OK);
-  }
-
   /** The header of the reply to this call. */
   public RpcHeader reply(int replyStatus) {
     return new RpcHeader(program, version, procedure, REPLY, serial, replyStatus);

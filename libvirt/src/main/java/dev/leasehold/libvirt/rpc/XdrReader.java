@@ -49,15 +49,6 @@ final class XdrReader {
     }
   }
 
-  /** The next number must be this one. */
-  XdrReader expect(int value) throws XdrFault {
-    int found = number();
-    if (found != value) {
-      throw new XdrFault(found + " where " + value + " should be");
-    }
-    return this;
-  }
-
   static int padding(int length) {
     return -length & 3;
   }

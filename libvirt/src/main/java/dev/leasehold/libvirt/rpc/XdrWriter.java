@@ -2,28 +2,16 @@
 package dev.leasehold.libvirt.rpc;
 
 import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.UUID;
 
 /** Writes XDR values one after the other. */
 final class XdrWriter {
   private final ByteArrayOutputStream bytes = new ByteArrayOutputStream(128);
 
   XdrWriter number(int value) {
-    bytes.write(value >>> 24);
-    bytes.write(value >>> 16);
-    bytes.write(value >>> 8);
-    bytes.write(value);
+    bytes.writeBytes(ByteBuffer.allocate(Integer.BYTES).putInt(value).array());
     return this;
-  }
-
-  XdrWriter uuid(UUID value) {
-    long high = value.getMostSignificantBits();
-    long low = value.getLeastSignificantBits();
-    return number((int) (high >>> 32))
-        .number((int) high)
-        .number((int) (low >>> 32))
-        .number((int) low);
   }
 
   /**
@@ -38,9 +26,7 @@ final class XdrWriter {
     }
     number(content.length);
     bytes.writeBytes(content);
-    for (int i = XdrReader.padding(content.length); i > 0; i--) {
-      bytes.write(0);
-    }
+    bytes.writeBytes(new byte[XdrReader.padding(content.length)]);
     return this;
   }
 

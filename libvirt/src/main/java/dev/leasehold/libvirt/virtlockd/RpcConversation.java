@@ -43,14 +43,14 @@ record RpcConversation(StreamConnection connection, PeerProcess peer, Calls call
   void run() {
     MessageReader reader = new MessageReader(connection::read);
     try {
-      Optional<Message> message = reader.next();
-      while (message.isPresent()) {
+      for (Optional<Message> message = reader.next();
+          message.isPresent();
+          message = reader.next()) {
         Optional<Message> reply = answer(message.get());
         if (reply.isPresent()) {
           byte[] bytes = reply.get().encode();
           connection.write(bytes, 0, bytes.length, REPLY_LIMIT);
         }
-        message = reader.next();
       }
     } catch (XdrFault e) {
       log.say(WARNING, name() + " closed: " + e.getMessage() + " is not libvirt's protocol");
@@ -71,10 +71,8 @@ record RpcConversation(StreamConnection connection, PeerProcess peer, Calls call
     if (header.isPing()) {
       return Optional.of(Message.of(RpcHeader.pong()));
     }
-    if (header.program() == RpcHeader.KEEPALIVE_PROGRAM) {
-      return Optional.empty();
-    }
-    if (header.isLockProtocol() && header.type() != RpcHeader.CALL) {
+    if (header.program() == RpcHeader.KEEPALIVE_PROGRAM
+        || (header.isLockProtocol() && header.type() != RpcHeader.CALL)) {
       return Optional.empty();
     }
     return Optional.of(

@@ -18,7 +18,7 @@ import java.util.Optional;
  * also where that differs from virtlockd (its section 10; docs/libvirt.md). One thread.
  */
 final class Session implements RpcConversation.Calls {
-  private static final int EIO = 5;
+  static final int EIO = 5;
   private static final Optional<RpcError> SUCCESS = Optional.empty();
 
   /** Its keys hide the paths of disks behind digests or ids, which other hosts do not know. */

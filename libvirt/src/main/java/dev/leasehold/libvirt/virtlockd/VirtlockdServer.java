@@ -27,7 +27,6 @@ import java.util.function.Supplier;
  */
 public final class VirtlockdServer implements AutoCloseable {
   private static final int ROOT = 0;
-  private static final int EIO = 5;
 
   private final StreamListener listener;
   private final Supplier<RpcConversation.Calls> calls;
@@ -55,7 +54,7 @@ public final class VirtlockdServer implements AutoCloseable {
    */
   public static VirtlockdServer refusing(
       StreamListener listener, String why, int ownUid, int maxConnections, Log log) {
-    Optional<RpcError> error = Optional.of(RpcError.system(why, EIO));
+    Optional<RpcError> error = Optional.of(RpcError.system(why, Session.EIO));
     return new VirtlockdServer(listener, () -> _ -> error, ownUid, maxConnections, log);
   }
 

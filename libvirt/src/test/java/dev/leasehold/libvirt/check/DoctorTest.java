@@ -120,7 +120,7 @@ class DoctorTest {
     String text = "virtlockd_socket = \"/run/v\"\nio_timeout = " + IO_TIMEOUT + "\n" + conf;
     ConfFile file = ConfFile.parse("l", text.getBytes(StandardCharsets.UTF_8));
     ConfigFiles files = ConfigFiles.of(file, ConfFile.empty("q"));
-    return Doctor.examine(host(), files, leases.toString());
+    return Doctor.examine(host(), files, leases.toString(), _ -> true);
   }
 
   private Surroundings host() {

@@ -17,7 +17,8 @@ import org.junit.jupiter.api.Test;
 /** Bytes that nobody should send: a fault of their own kind, never anything else. */
 class FuzzTest {
   private static final int ROUNDS = 40_000;
-  private static final int CREATE_LOCKSPACE = new LockCall.CreateLockspace("").procedure();
+  private static final int CREATE_LOCKSPACE =
+      ClientSide.of(new LockCall.CreateLockspace("")).procedure();
 
   @Test
   void mutatedConversationsAreDecodedOrRefused() throws IOException {
@@ -82,8 +83,8 @@ class FuzzTest {
   private static int decode(Message message) throws XdrFault {
     RpcHeader header = message.header();
     if (header.status() == RpcHeader.ERROR) {
-      RpcError error = RpcError.decode(message.payload());
-      assertThat(RpcError.decode(error.encode())).isEqualTo(error);
+      RpcError error = ClientSide.error(message.payload());
+      assertThat(ClientSide.error(error.encode())).isEqualTo(error);
       return 1;
     }
     if (header.type() != RpcHeader.CALL) {
@@ -91,7 +92,8 @@ class FuzzTest {
     }
     Optional<LockCall> call = LockCall.decode(header.procedure(), message.payload());
     if (call.isPresent()) {
-      assertThat(LockCall.decode(header.procedure(), call.get().encode())).isEqualTo(call);
+      assertThat(LockCall.decode(header.procedure(), ClientSide.of(call.get()).payload()))
+          .isEqualTo(call);
     }
     return call.isPresent() ? 1 : 0;
   }
@@ -111,7 +113,7 @@ class FuzzTest {
             .toBytes();
     ByteArrayInputStream first = new ByteArrayInputStream(head);
     int[] left = {length - RpcHeader.SIZE};
-    ByteInput zeros =
+    MessageReader.ByteInput zeros =
         (into, offset, count) -> {
           if (first.available() > 0) {
             return first.read(into, offset, count);

@@ -35,13 +35,13 @@ class GoldenMessagesTest {
     RpcHeader header = message.header();
     if (header.type() == RpcHeader.CALL) {
       LockCall call = LockCall.decode(header.procedure(), message.payload()).orElseThrow();
-      assertThat(call.procedure()).isEqualTo(header.procedure());
-      return Message.call(call, header.serial()).encode();
+      assertThat(ClientSide.of(call).procedure()).isEqualTo(header.procedure());
+      return ClientSide.message(call, header.serial()).encode();
     }
-    RpcHeader call = RpcHeader.call(header.procedure(), header.serial());
+    RpcHeader call = ClientSide.header(header.procedure(), header.serial());
     return header.status() == RpcHeader.OK
         ? Message.of(call.reply(RpcHeader.OK)).encode()
-        : Message.failure(call, RpcError.decode(message.payload())).encode();
+        : Message.failure(call, ClientSide.error(message.payload())).encode();
   }
 
   private static Optional<Message> one(byte[] bytes) throws Exception {
@@ -66,7 +66,7 @@ class GoldenMessagesTest {
             .orElseThrow();
     Message message = one(refusal).orElseThrow();
     RpcError ours = RpcError.busy("Lockspace resource '/var/lib/libvirt/images/one.raw' is locked");
-    assertThat(RpcError.decode(message.payload())).isEqualTo(ours);
+    assertThat(ClientSide.error(message.payload())).isEqualTo(ours);
   }
 
   /** The catalogue: what the original answers to each error class, composed by us. */
@@ -115,7 +115,7 @@ class GoldenMessagesTest {
 
   @Test
   void theEndInTheMiddleOfAMessageIsTheEnd() throws Exception {
-    byte[] whole = Message.call(new LockCall.CreateLockspace("/x"), 5).encode();
+    byte[] whole = ClientSide.message(new LockCall.CreateLockspace("/x"), 5).encode();
     for (int length = 0; length < whole.length; length++) {
       assertThat(one(java.util.Arrays.copyOf(whole, length))).isEmpty();
     }

@@ -3,6 +3,7 @@ package dev.leasehold.libvirt.virtlockd;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.libvirt.rpc.ClientSide;
 import dev.leasehold.libvirt.rpc.LockCall;
 import dev.leasehold.libvirt.rpc.Message;
 import dev.leasehold.libvirt.rpc.MessageReader;
@@ -57,17 +58,17 @@ final class LibvirtClient implements AutoCloseable {
   /** Sends a call and reads its reply. */
   Optional<RpcError> call(LockCall call) throws IOException {
     int number = serial++;
-    send(Message.call(call, number).encode());
+    send(ClientSide.message(call, number).encode());
     Message reply = next().orElseThrow(() -> new IOException("no reply to " + call));
     assertThat(reply.header().serial()).isEqualTo(number);
-    assertThat(reply.header().procedure()).isEqualTo(call.procedure());
+    assertThat(reply.header().procedure()).isEqualTo(ClientSide.of(call).procedure());
     assertThat(reply.header().type()).isEqualTo(RpcHeader.REPLY);
     if (reply.header().status() == RpcHeader.OK) {
       assertThat(reply.payload()).isEmpty();
       return Optional.empty();
     }
     try {
-      return Optional.of(RpcError.decode(reply.payload()));
+      return Optional.of(ClientSide.error(reply.payload()));
     } catch (XdrFault e) {
       throw new IOException("a reply that libvirt cannot read", e);
     }

@@ -8,6 +8,7 @@ import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.libvirt.Recorded;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.rpc.ClientSide;
 import dev.leasehold.libvirt.rpc.LockCall;
 import dev.leasehold.libvirt.rpc.Message;
 import dev.leasehold.libvirt.rpc.MessageReader;
@@ -134,8 +135,8 @@ class RecordedConversationsTest {
       assertThat(play.granted)
           .isSubsetOf(
               Set.of(
-                  new LockCall.AcquireResource("", "", 0).procedure(),
-                  new LockCall.ReleaseResource("", "", 0).procedure()));
+                  ClientSide.of(new LockCall.AcquireResource("", "", 0)).procedure(),
+                  ClientSide.of(new LockCall.ReleaseResource("", "", 0)).procedure()));
       assertThat(play.answers).isPositive();
     }
   }
@@ -240,13 +241,13 @@ class RecordedConversationsTest {
       try {
         return switch (LockCall.decode(message.header().procedure(), message.payload())
             .orElseThrow()) {
-          case LockCall.Register owner -> Message.call(withOurPid(owner), serial);
+          case LockCall.Register owner -> ClientSide.message(withOurPid(owner), serial);
           case LockCall.AcquireResource(String path, String name, int flags)
               when path.equals(LEASE_DIRECTORY) ->
-              Message.call(new LockCall.AcquireResource(leasePath, name, flags), serial);
+              ClientSide.message(new LockCall.AcquireResource(leasePath, name, flags), serial);
           case LockCall.ReleaseResource(String path, String name, int flags)
               when path.equals(LEASE_DIRECTORY) ->
-              Message.call(new LockCall.ReleaseResource(leasePath, name, flags), serial);
+              ClientSide.message(new LockCall.ReleaseResource(leasePath, name, flags), serial);
           default -> message;
         };
       } catch (XdrFault e) {
@@ -372,7 +373,7 @@ class RecordedConversationsTest {
     }
     RpcError error;
     try {
-      error = RpcError.decode(reply.payload());
+      error = ClientSide.error(reply.payload());
     } catch (XdrFault e) {
       return false; // flags that nobody sends: virtlockd names its functions then
     }
@@ -391,20 +392,21 @@ class RecordedConversationsTest {
     try {
       Message message = parse(bytes);
       RpcHeader header = message.header();
-      if (!header.equals(RpcHeader.call(header.procedure(), header.serial()))) {
+      if (!header.equals(ClientSide.header(header.procedure(), header.serial()))) {
         return bytes;
       }
       String ours = directory.resolve("vlprobe").toString();
       return switch (LockCall.decode(header.procedure(), message.payload()).orElseThrow()) {
         // Never for a real process of this machine: the door ends who holds leases.
         case LockCall.Register owner when owner.pid() != 0 ->
-            Message.call(
+            ClientSide.message(
                     new LockCall.Register(
                         owner.uuid(), owner.name(), owner.id(), (int) pid, owner.flags()),
                     header.serial())
                 .encode();
         case LockCall.CreateLockspace(String path) when path.startsWith(place) ->
-            Message.call(new LockCall.CreateLockspace(path.replace(place, ours)), header.serial())
+            ClientSide.message(
+                    new LockCall.CreateLockspace(path.replace(place, ours)), header.serial())
                 .encode();
         default -> bytes;
       };
