@@ -4,6 +4,7 @@ package dev.leasehold.daemon;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.linux.NoWatchdog;
 import java.util.Optional;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -17,27 +18,20 @@ final class AutoWatchdog implements Watchdog {
   private final Watchdog device;
   private final BooleanSupplier deviceExists;
   private final Watchdog none = new NoWatchdog();
-  private final Told told;
+  private final BiConsumer<Boolean, String> told;
   private volatile Watchdog chosen;
-
-  /** Whoever wants to know which watchdog there is. */
-  @FunctionalInterface
-  interface Told {
-    /** It resets this host when it must, or there is none. */
-    void is(boolean protects, String words);
-  }
 
   /**
    * @param wdmdAnswers whether somebody listens at its socket; the file alone is left behind by one
    *     that has ended
-   * @param told what it is at first, and when that changes
+   * @param told whether it protects, and that in words: at first, and when it changes
    */
   AutoWatchdog(
       Watchdog wdmd,
       BooleanSupplier wdmdAnswers,
       Watchdog device,
       BooleanSupplier deviceExists,
-      Told told) {
+      BiConsumer<Boolean, String> told) {
     this.wdmd = wdmd;
     this.wdmdAnswers = wdmdAnswers;
     this.device = device;
@@ -48,7 +42,7 @@ final class AutoWatchdog implements Watchdog {
   }
 
   private void tell(Watchdog now) {
-    told.is(
+    told.accept(
         now.protects(),
         now.protects()
             ? "this host has a watchdog: " + now.description()

@@ -68,18 +68,12 @@ final class ConfigurationFiles {
    * second one: two with one host lease.
    */
   private static void requirePlace(Path now, Settings.Source source) throws BadOption {
-    Optional<Path> before =
-        copied(source)
-            .map(Settings::environment)
-            .filter(last -> !last.runDirectory().equals(now) && isNeeded(last))
-            .map(Environment::runDirectory);
-    if (before.isPresent()) {
+    Optional<Environment> last = copied(source).map(Settings::environment);
+    if (last.isPresent() && !last.get().runDirectory().equals(now) && isNeeded(last.get())) {
       throw new BadOption(
-          "sanlock_socket is in "
-              + now
-              + ", and guests have leases of the daemon in "
-              + before.get()
-              + ": end them, then restart the daemon");
+          "sanlock_socket is in %s, and guests have leases of the daemon in %s:"
+                  .formatted(now, last.get().runDirectory())
+              + " end them, then restart the daemon");
     }
   }
 

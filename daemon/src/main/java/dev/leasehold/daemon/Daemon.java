@@ -15,7 +15,6 @@ import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.engine.LeaseManager;
-import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.lease.Clock;
@@ -30,7 +29,6 @@ import dev.leasehold.linux.Signals;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.HandedOver;
 import dev.leasehold.linux.socket.UnixSockets;
-import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LeaseFormat;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
@@ -82,14 +80,13 @@ final class Daemon {
   private final ConfigurationFiles configuration;
   private final DaemonOptions options;
   private final Environment environment;
-  private final List<Door.Maker> makers;
+
   private final HandedOver handedOver;
   private final DaemonLog log;
   private final Runnable whenReady;
   private final ServiceManager service;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final Deque<Door> open = new ConcurrentLinkedDeque<>();
-  private volatile Optional<Troubles> troubles = Optional.empty();
 
   /**
    * @param configuration with its doors, in the order in which they are opened
@@ -102,7 +99,7 @@ final class Daemon {
     this.configuration = configuration;
     this.options = configuration.settings().options();
     this.environment = configuration.settings().environment();
-    this.makers = configuration.settings().makers();
+
     this.log = log;
     this.whenReady = whenReady;
     this.service = new ServiceManager(environment.variables(), log::warn);
@@ -130,7 +127,12 @@ final class Daemon {
       if (environment.privileged() && isRoot(Account.current())) {
         act(account);
       }
-      lockMemory();
+      if (options.is(DaemonOption.MLOCK_LEVEL)) {
+        HostLimits.lockMemory().forEach(log::warn);
+      }
+      if (options.is(DaemonOption.HIGH_PRIORITY)) {
+        HostLimits.highPriority(REALTIME_PRIORITY).forEach(log::warn);
+      }
       serve(account, directory, guard);
     }
   }
@@ -177,15 +179,6 @@ final class Daemon {
     }
   }
 
-  private void lockMemory() {
-    if (options.is(DaemonOption.MLOCK_LEVEL)) {
-      HostLimits.lockMemory().forEach(log::warn);
-    }
-    if (options.is(DaemonOption.HIGH_PRIORITY)) {
-      HostLimits.highPriority(REALTIME_PRIORITY).forEach(log::warn);
-    }
-  }
-
   private void serve(Account account, RunDirectory directory, DaemonGuard guard)
       throws IOException {
     Set<Integer> operators = DaemonAccount.operators(options, log::warn);
@@ -196,18 +189,18 @@ final class Daemon {
       KeptSockets kept = new KeptSockets(service, handedOver, sockets, log::warn);
       Path journal = environment.runDirectory().resolve(Restart.JOURNAL);
       Optional<String> lost = restore(journal, ports);
-      Restart restart =
-          new Restart(journal, ports.tasks(), ports.clock(), ports.processes(), events, log::error);
-      Watchdogs watchdogs = new Watchdogs(options, sockets, kept, ports, log, events);
+      Restart restart = new Restart(journal, ports, events, log::error);
+      Watchdogs watchdogs = new Watchdogs(options, kept, ports.clock(), log, events);
       Watchdog watchdog =
           restart.gate(watchdogs.chosen(), watchdogs, options.watchdogFireTimeout());
-      watchdogs.takeOver(options, watchdog, ports.tasks(), log);
+      watchdogs.takeOver(watchdog, ports.tasks());
       LeaseManager manager =
           ports.engine(engineConfig(restart.hostName()), watchdog, guard.beside(restart.journal()));
       manager.addListener(new LogListener(log));
       events.follow(manager);
       restart.goOn(manager);
       guard.follow(manager, restart, ports.tasks());
+      Troubles known = new Troubles(events);
       DaemonContext context =
           new DaemonContext(
               options,
@@ -223,19 +216,16 @@ final class Daemon {
               restart,
               log,
               events,
-              this::facts,
-              this::end);
+              () -> facts(known),
+              () -> ended.complete(null));
       try {
-        Troubles known = new Troubles(events);
-        troubles = Optional.of(known);
+
         manager.addListener(known);
         directory.strange().ifPresent(words -> known.begin("run directory", words));
         lost.ifPresent(words -> known.begin("journal", words));
         openDoors(context, known);
         kept.closeRest();
-        OrderlyEnd end =
-            new OrderlyEnd(
-                context, directory, service, known, () -> leaveUnused(manager, ports.tasks()));
+        OrderlyEnd end = new OrderlyEnd(context, directory, service, known, this::retireDoors);
         configuration
             .mistake()
             .ifPresent(mistake -> watchConfiguration(context, known, mistake, end));
@@ -252,7 +242,9 @@ final class Daemon {
         awaitCommands(manager, ports.tasks());
       } finally {
         service.stopping();
-        closeDoors();
+        while (!open.isEmpty()) {
+          open.pop().close();
+        }
         guard.end();
         events.flush(LAST_EVENTS);
         watchdog.end().ifPresent(log::error);
@@ -342,7 +334,7 @@ final class Daemon {
     boolean needed =
         !context.restart().isDecided() // the storage hangs: nobody knows yet
             || !context.manager().leases().snapshot().holdersOf(_ -> true).isEmpty();
-    for (Door.Maker maker : makers) {
+    for (Door.Maker maker : configuration.settings().makers()) {
       Door door = maker.make(context);
       try {
         start(door);
@@ -354,7 +346,7 @@ final class Daemon {
         String name = door.name();
         troubles.begin(
             name, "the daemon runs without " + name + ", and tries again: " + WhyNot.words(e));
-        context.ports().tasks().start("door " + name, () -> startLater(context, maker, troubles));
+        context.tasks().start("door " + name, () -> startLater(context, maker, troubles));
       }
     }
   }
@@ -373,7 +365,7 @@ final class Daemon {
 
   private void startLater(DaemonContext context, Door.Maker maker, Troubles troubles) {
     while (!ended.isDone()) {
-      context.ports().tasks().sleep(NEXT_TRY);
+      context.tasks().sleep(NEXT_TRY);
       Door door = maker.make(context);
       try {
         start(door);
@@ -388,31 +380,28 @@ final class Daemon {
   /** Until the mistake for which the files are ignored is mended. */
   private void watchConfiguration(
       DaemonContext context, Troubles troubles, String mistake, OrderlyEnd end) {
-    Instant now = context.ports().clock().wallTime();
+    Instant now = context.clock().wallTime();
     troubles.begin(
         CONFIGURATION,
         "the configuration is ignored since "
             + ClockTime.of(now, now)
             + ", and the daemon goes on with the last one that was right: "
             + mistake);
-    context
-        .ports()
-        .tasks()
-        .start(
-            "configuration",
-            () -> {
-              while (!configuration.areMended() || end.isMissing()) {
-                context.ports().tasks().sleep(NEXT_TRY);
-              }
-              if (service.exists() && !end.hasBegun()) {
-                troubles.over(CONFIGURATION, "the configuration is right again, and is used");
-                end(); // systemd starts the next one
-              } else {
-                troubles.begin(
-                    CONFIGURATION,
-                    "the configuration is right again: restart the daemon, which uses the old one");
-              }
-            });
+    context.tasks().start("configuration", () -> awaitMend(context.tasks(), troubles, end));
+  }
+
+  private void awaitMend(Tasks tasks, Troubles troubles, OrderlyEnd end) {
+    while (!configuration.areMended() || end.isMissing()) {
+      tasks.sleep(NEXT_TRY);
+    }
+    if (service.exists() && !end.hasBegun()) {
+      troubles.over(CONFIGURATION, "the configuration is right again, and is used");
+      ended.complete(null); // systemd starts the next one
+    } else {
+      troubles.begin(
+          CONFIGURATION,
+          "the configuration is right again: restart the daemon, which uses the old one");
+    }
   }
 
   /** What nobody tells. */
@@ -433,11 +422,10 @@ final class Daemon {
     }
   }
 
-  private Map<String, String> facts() {
+  private Map<String, String> facts(Troubles troubles) {
     Map<String, String> facts = new LinkedHashMap<>();
     open.forEach(door -> facts.putAll(door.facts()));
-    List<String> lines = new ArrayList<>();
-    troubles.ifPresent(known -> lines.addAll(known.lines()));
+    List<String> lines = new ArrayList<>(troubles.lines());
     open.forEach(door -> lines.addAll(door.troubles()));
     if (!lines.isEmpty()) {
       // What does not fit is what is less urgent.
@@ -447,67 +435,31 @@ final class Daemon {
     return facts;
   }
 
-  private void closeDoors() {
-    while (!open.isEmpty()) {
-      open.pop().close();
-    }
-  }
-
   private void ready(LeaseManager manager) {
-    List<String> names = new ArrayList<>();
-    open.descendingIterator().forEachRemaining(door -> names.add(door.name()));
-    String doors = String.join(", ", names);
-    log.info(
-        "ready as "
-            + manager.config().hostName()
-            + " at "
-            + environment.runDirectory()
-            + ", doors: "
-            + doors);
+    String doors =
+        String.join(", ", List.copyOf(open).reversed().stream().map(Door::name).toList());
+    Name name = manager.config().hostName();
+    log.info("ready as " + name + " at " + environment.runDirectory() + ", doors: " + doors);
     // In the original's words, and as urgent: scripts look for them in the log.
     log.warn(
-        "sanlock daemon started "
-            + SANLOCK_VERSION
-            + " host "
-            + manager.config().hostName()
-            + " ("
-            + HostName.current()
-            + ")");
+        "sanlock daemon started %s host %s (%s)"
+            .formatted(SANLOCK_VERSION, name, HostName.current()));
     service.ready("serving " + doors);
     whenReady.run();
   }
 
   /** Whoever waits for an answer gets it, if it does not take long. */
   private static void awaitCommands(LeaseManager manager, Tasks tasks) {
-    for (int i = 0; i < LAST_LOOKS && isAtWork(manager); i++) {
+    for (int i = 0; i < LAST_LOOKS; i++) {
+      if (manager.leases().snapshot().holders().stream().noneMatch(one -> one.commandActive())) {
+        return;
+      }
       tasks.sleep(LOOK);
     }
   }
 
-  private static boolean isAtWork(LeaseManager manager) {
-    return manager.leases().snapshot().holders().stream().anyMatch(one -> one.commandActive());
-  }
-
-  private void leaveUnused(LeaseManager manager, Tasks tasks) {
+  private void retireDoors() {
     List.copyOf(open).forEach(Door::retire);
-    List<Runnable> jobs = new ArrayList<>();
-    for (LockspaceView space : manager.lockspaces().all()) {
-      if (!space.used()) {
-        jobs.add(
-            () -> {
-              try {
-                manager.lockspaces().removeLockspace(space.spec(), true);
-              } catch (LeaseException e) {
-                // In use, or left already.
-              }
-            });
-      }
-    }
-    tasks.runAll("leave", jobs);
-  }
-
-  private void end() {
-    ended.complete(null);
   }
 
   /** A task that ends by an exception is a fault of leasehold: nobody may miss it. */

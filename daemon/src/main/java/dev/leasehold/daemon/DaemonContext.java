@@ -6,7 +6,9 @@ import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.journal.Restart;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.socket.HandedOver;
@@ -52,6 +54,16 @@ public record DaemonContext(
     EventLog events,
     Supplier<Map<String, String>> facts,
     Runnable end) {
+
+  /** Of the ports. */
+  public Clock clock() {
+    return ports.clock();
+  }
+
+  /** Of the ports. */
+  public Tasks tasks() {
+    return ports.tasks();
+  }
 
   /** A listener that outlives the removal of its file. */
   LastingListener listener(SocketFile file) throws IOException {

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /** A process that is a daemon: its log, its place in the background, its exit code. */
 public final class DaemonProcess {
@@ -107,12 +108,9 @@ public final class DaemonProcess {
       PrintStream stream = System.err;
       int least = Math.min(settings.leastUrgent(), EVERYTHING);
       // The journal of systemd has the time already (sd-daemon(3)).
-      sinks.add(
-          upTo(
-              least,
-              line ->
-                  stream.println(
-                      journal ? "<" + line.priority() + ">" + line.words() : line.text(zone))));
+      Function<LogLine, String> text =
+          line -> journal ? "<" + line.priority() + ">" + line.words() : line.text(zone);
+      sinks.add(upTo(least, line -> stream.println(text.apply(line))));
     }
     int toFile = options.number(DaemonOption.LOGFILE_PRIORITY);
     if (toFile >= 0) {
@@ -127,13 +125,7 @@ public final class DaemonProcess {
     int toSystem = options.number(DaemonOption.SYSLOG_PRIORITY);
     if (!journal && toSystem >= 0) {
       SystemLog log = new SystemLog("sanlock"); // as the original's daemon
-      sinks.add(
-          upTo(
-              toSystem,
-              line ->
-                  log.write(
-                      line.priority(),
-                      line.monotonic() + " [" + line.thread() + "]: " + line.words())));
+      sinks.add(upTo(toSystem, line -> log.write(line.priority(), line.withoutDate())));
     }
     return new DaemonLog(new LinuxClock(), zone, sinks);
   }

@@ -14,6 +14,7 @@ import dev.leasehold.libvirt.virtlockd.VirtlockdServer;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.LinuxPorts;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
@@ -25,12 +26,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.stream.Stream;
 
 /**
  * The virtlockd socket of a daemon, and the leases of guests' disks behind it
@@ -116,16 +117,11 @@ public final class LibvirtDoor implements Door {
     socket = Optional.of(listener);
     leases.start();
     VirtlockdServer started =
-        new VirtlockdServer(
-            listener,
-            leases,
-            uid,
-            MAX_CONNECTIONS,
-            (level, line) -> context.log().say(level, line));
+        new VirtlockdServer(listener, leases, uid, MAX_CONNECTIONS, context.log()::say);
     server = Optional.of(started);
     started.start();
     // The JDK's file calls hold the carrier of a virtual thread, and renewals need those.
-    Thread.ofPlatform().daemon().name("leasehold-directory").start(this::watch);
+    Threads.start("leasehold-directory", this::watch);
   }
 
   /** Blocks while the storage hangs; then the last look is the best that is known. */
@@ -133,7 +129,7 @@ public final class LibvirtDoor implements Door {
     while (!closed) {
       storage = LeaseStorage.findings(config.diskLeaseDir());
       hidesLeases = hidesLeases();
-      context.ports().tasks().sleep(LOOK);
+      context.tasks().sleep(LOOK);
     }
   }
 
@@ -175,23 +171,25 @@ public final class LibvirtDoor implements Door {
                 + " leasehold.conf to a directory there, the same on all hosts"
             : "; set disk_lease_dir in leasehold.conf to a directory that all hosts share, or to"
                 + " another one if this host is alone";
-    Stream<String> unserved =
-        socket.flatMap(LastingListener::fault).stream()
-            .map(why -> StatusVerdict.NOT_PROTECTED + "no guest can be started: " + why);
-    Stream<String> ofPlaces =
-        leases.troubles().stream()
-            .map(one -> (one.urgent() ? StatusVerdict.NOT_PROTECTED : "") + one.words());
-    return Stream.concat(
-            Stream.concat(unserved, ofPlaces),
-            storage.stream()
-                .filter(finding -> finding.level() != Finding.Level.OK)
-                .filter(finding -> finding.topic() != Finding.Topic.SHARED || !isMeant)
-                .map(
-                    finding ->
-                        finding.level() == Finding.Level.UNSAFE
-                            ? StatusVerdict.NOT_PROTECTED + finding.words() + remedy
-                            : finding.words() + "; " + finding.remedy()))
-        .toList();
+    List<String> troubles = new ArrayList<>();
+    socket
+        .flatMap(LastingListener::fault)
+        .ifPresent(
+            why -> troubles.add(StatusVerdict.NOT_PROTECTED + "no guest can be started: " + why));
+    leases
+        .troubles()
+        .forEach(
+            one -> troubles.add((one.urgent() ? StatusVerdict.NOT_PROTECTED : "") + one.words()));
+    for (Finding found : storage) {
+      if (found.level() != Finding.Level.OK
+          && (found.topic() != Finding.Topic.SHARED || !isMeant)) {
+        troubles.add(
+            found.level() == Finding.Level.UNSAFE
+                ? StatusVerdict.NOT_PROTECTED + found.words() + remedy
+                : found.words() + "; " + found.remedy());
+      }
+    }
+    return troubles;
   }
 
   private LastingListener listener(int uid) throws IOException {
@@ -205,14 +203,10 @@ public final class LibvirtDoor implements Door {
       return context.inherited(inherited.get(), file);
     }
     makeDirectory(path);
-    LastingListener listener = listener(file);
-    made = Optional.of(path);
-    return listener;
-  }
-
-  private LastingListener listener(SocketFile file) throws IOException {
     try {
-      return context.listener(file);
+      LastingListener listener = context.listener(file);
+      made = Optional.of(path);
+      return listener;
     } catch (IOException e) {
       throw new IOException(
           "libvirt cannot be served: "
@@ -286,9 +280,7 @@ public final class LibvirtDoor implements Door {
     closed = true;
     server.ifPresent(VirtlockdServer::close);
     leases.close();
-    if (made.isPresent()) {
-      removeSocket(made.get());
-    }
+    made.ifPresent(LibvirtDoor::removeSocket);
   }
 
   /** So that libvirt says that nothing is there, and not that it is broken. */

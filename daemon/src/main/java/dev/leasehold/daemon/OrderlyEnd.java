@@ -6,10 +6,11 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.linux.ServiceManager;
+import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The end of a daemon that was told to end. While anybody has leases it goes on: nobody else would
@@ -31,24 +32,24 @@ final class OrderlyEnd {
   private final RunDirectory directory;
   private final ServiceManager service;
   private final Troubles troubles;
-  private final Runnable leaveUnused;
+  private final Runnable retireDoors;
   private boolean begun;
 
   /**
    * @param directory that another daemon may want
-   * @param leaveUnused gives back what this host has joined and nobody uses
+   * @param retireDoors see {@link Door#retire}
    */
   OrderlyEnd(
       DaemonContext context,
       RunDirectory directory,
       ServiceManager service,
       Troubles troubles,
-      Runnable leaveUnused) {
+      Runnable retireDoors) {
     this.context = context;
     this.directory = directory;
     this.service = service;
     this.troubles = troubles;
-    this.leaveUnused = leaveUnused;
+    this.retireDoors = retireDoors;
   }
 
   /** Somebody wants it to end. */
@@ -72,7 +73,7 @@ final class OrderlyEnd {
    */
   synchronized void begin(String why) {
     begun = true;
-    context.ports().tasks().start("end", () -> finish(why));
+    context.tasks().start("end", () -> finish(why));
   }
 
   /** Whether it was told to end: systemd does not start another one by itself then. */
@@ -81,15 +82,15 @@ final class OrderlyEnd {
   }
 
   private void finish(String why) {
-    Instant now = context.ports().clock().wallTime();
+    Instant now = context.clock().wallTime();
     String at = ClockTime.of(now, now);
-    long start = context.ports().clock().bootNanos();
+    long start = context.clock().bootNanos();
     String told = "";
     directory.offer().ifPresent(context.log()::warn);
     while (true) {
       Optional<String> users = users();
       if (users.isEmpty()) {
-        leaveUnused.run();
+        leaveUnused();
         users = users().or(this::used);
       }
       if (users.isEmpty()) {
@@ -103,14 +104,30 @@ final class OrderlyEnd {
         troubles.note("end", words);
         service.status("goes on for " + waitsFor(told));
       }
-      if (isReplaced(Duration.ofNanos(context.ports().clock().bootNanos() - start))) {
+      if (isReplaced(Duration.ofNanos(context.clock().bootNanos() - start))) {
         context.log().info("ending; all leases stay");
         break;
       }
       service.extend(MORE_TIME);
-      context.ports().tasks().sleep(LOOK);
+      context.tasks().sleep(LOOK);
     }
     context.end().run();
+  }
+
+  /** Gives back what this host has joined and nobody uses. */
+  private void leaveUnused() {
+    retireDoors.run();
+    Stream<LockspaceView> unused =
+        context.manager().lockspaces().all().stream().filter(space -> !space.used());
+    context.tasks().runAll("leave", unused.<Runnable>map(space -> () -> leave(space)).toList());
+  }
+
+  private void leave(LockspaceView space) {
+    try {
+      context.manager().lockspaces().removeLockspace(space.spec(), true);
+    } catch (LeaseException e) {
+      // In use, or left already.
+    }
   }
 
   private boolean isReplaced(Duration waited) {
@@ -152,12 +169,9 @@ final class OrderlyEnd {
 
   /** What could not be left: its clients say that it is used, or leases of it are left over. */
   private Optional<String> used() {
-    List<String> names =
-        context.manager().lockspaces().all().stream()
-            .filter(space -> space.state() == LockspaceState.JOINED)
-            .map(LockspaceView::spec)
-            .map(spec -> "lockspace " + spec.name())
-            .toList();
-    return names.isEmpty() ? Optional.empty() : Optional.of(String.join(", ", names));
+    return context.manager().lockspaces().all().stream()
+        .filter(space -> space.state() == LockspaceState.JOINED)
+        .map(space -> "lockspace " + space.spec().name())
+        .reduce((some, next) -> some + ", " + next);
   }
 }

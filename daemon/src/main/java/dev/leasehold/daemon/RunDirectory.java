@@ -8,7 +8,6 @@ import dev.leasehold.linux.ffi.FileSystemCalls;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
@@ -25,7 +24,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The daemon's run directory, and the lock that makes it the only daemon there: the same lock as
@@ -75,11 +73,12 @@ final class RunDirectory implements AutoCloseable {
    */
   static RunDirectory lock(Path path) throws IOException {
     make(path);
-    if (!isOurs(path.resolve(LOCK_FILE))) {
-      Files.deleteIfExists(path.resolve(LOCK_FILE)); // who made it could keep it locked
+    Path file = path.resolve(LOCK_FILE);
+    if (!isOurs(file)) {
+      Files.deleteIfExists(file); // who made it could keep it locked
     }
-    closeToOthers(path.resolve(LOCK_FILE));
-    if (Files.notExists(path.resolve(LOCK_FILE))) {
+    closeToOthers(file);
+    if (Files.notExists(file)) {
       Optional<ProcessHandle> other = DaemonGuard.daemon(path);
       if (other.isPresent()) {
         throw new IOException(
@@ -93,7 +92,7 @@ final class RunDirectory implements AutoCloseable {
     }
     FileChannel channel =
         FileChannel.open(
-            path.resolve(LOCK_FILE),
+            file,
             Set.of(
                 StandardOpenOption.CREATE,
                 StandardOpenOption.WRITE,
@@ -102,20 +101,19 @@ final class RunDirectory implements AutoCloseable {
             PosixFilePermissions.asFileAttribute(LOCK_FILE_MODE));
     try {
       if (!isLocked(channel, path.resolve(OFFER))) {
-        if (isLockedByReader(path.resolve(LOCK_FILE))) {
+        if (isLockedByReader(file)) {
           channel.close();
-          Files.delete(path.resolve(LOCK_FILE)); // the next one can be read by nobody else
+          Files.delete(file); // the next one can be read by nobody else
           return lock(path);
         }
-        throw new IOException(
-            "another daemon runs on " + path + ": it has the lock of " + path.resolve(LOCK_FILE));
+        throw new IOException("another daemon runs on " + path + ": it has the lock of " + file);
       }
       // Not before: a daemon of a former version writes there as another user.
       Optional<String> strange = provide(path);
-      if (Files.notExists(path.resolve(LOCK_FILE))) {
+      if (Files.notExists(file)) {
         throw new IOException(path + " was somebody else's until now: start the daemon again");
       }
-      writePid(channel, path.resolve(LOCK_FILE));
+      writePid(channel, file);
       return new RunDirectory(path, channel, strange);
     } catch (IOException | RuntimeException e) {
       channel.close();
@@ -144,13 +142,13 @@ final class RunDirectory implements AutoCloseable {
 
   /** At once, or after a daemon that was told to end and goes on only until another one comes. */
   private static boolean isLocked(FileChannel channel, Path offer) throws IOException {
-    boolean locked = tryLock(channel) != null;
+    boolean locked = tryLock(channel);
     if (!locked && Files.isRegularFile(offer, LinkOption.NOFOLLOW_LINKS)) {
       Files.writeString(offer, WANTED, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS);
       long end = System.nanoTime() + PATIENCE_NANOS;
       while (!locked && System.nanoTime() < end) {
         LockSupport.parkNanos(LOOK_NANOS);
-        locked = tryLock(channel) != null;
+        locked = tryLock(channel);
       }
     }
     if (locked) {
@@ -294,11 +292,11 @@ final class RunDirectory implements AutoCloseable {
     }
   }
 
-  private static @Nullable FileLock tryLock(FileChannel channel) throws IOException {
+  private static boolean tryLock(FileChannel channel) throws IOException {
     try {
-      return channel.tryLock();
+      return channel.tryLock() != null;
     } catch (OverlappingFileLockException e) {
-      return null; // this very process has it
+      return false; // this very process has it
     }
   }
 

@@ -6,6 +6,7 @@ import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.linux.Account;
 import dev.leasehold.linux.socket.PeerProcess;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.StreamConnection;
@@ -111,18 +112,13 @@ public final class SanlockDoor implements Door {
     try {
       UnixSockets.own(file);
     } catch (IOException e) {
+      String words =
+          "%s cannot be given to user %s and group %s, so clients of that group (VDSM) cannot"
+              + " connect: %s; set SocketUser= and SocketGroup= in a drop-in of %s";
+      Account as = context.account();
       context
           .log()
-          .warn(
-              file.path()
-                  + " cannot be given to user "
-                  + context.account().uid()
-                  + " and group "
-                  + context.account().gid()
-                  + ", so clients of that group (VDSM) cannot connect: "
-                  + e.getMessage()
-                  + "; set SocketUser= and SocketGroup= in a drop-in of "
-                  + SYSTEMD_NAME);
+          .warn(words.formatted(file.path(), as.uid(), as.gid(), e.getMessage(), SYSTEMD_NAME));
     }
   }
 
@@ -202,7 +198,7 @@ public final class SanlockDoor implements Door {
 
     @Override
     public long monotonicSeconds() {
-      return context.ports().clock().monotonicSeconds();
+      return context.clock().monotonicSeconds();
     }
 
     @Override

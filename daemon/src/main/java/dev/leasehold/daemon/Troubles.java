@@ -2,6 +2,7 @@
 package dev.leasehold.daemon;
 
 import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.Facts;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.spi.LateWriter;
@@ -52,7 +53,7 @@ final class Troubles implements LeaseListener {
   @Override
   public void writesMayLand(Name lockspace, LateWriter writer, Optional<Duration> untilReset) {
     if (untilReset.isEmpty()) {
-      String words = EventLog.words(writer, Optional.empty());
+      String words = Facts.words(writer, Optional.empty());
       note(LATE_WRITES + lockspace, StatusVerdict.NOT_PROTECTED + words);
     }
   }

@@ -10,9 +10,8 @@ import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
-import dev.leasehold.linux.LinuxPorts;
+import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.NoWatchdog;
-import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.DirectWatchdog;
 import dev.leasehold.linux.watchdog.KernelWatchdog;
 import dev.leasehold.linux.watchdog.WatchdogFacts;
@@ -30,35 +29,29 @@ import java.util.Optional;
 final class Watchdogs implements Restart.FormerTests {
   private static final Duration PATIENCE = Duration.ofSeconds(5);
 
+  private final DaemonOptions options;
+  private final DaemonLog log;
   private final KeptSockets kept;
   private final Wdmd wdmd;
   private final Optional<DirectWatchdog> device;
   private final Watchdog chosen;
 
-  Watchdogs(
-      DaemonOptions options,
-      UnixSockets sockets,
-      KeptSockets kept,
-      LinuxPorts ports,
-      DaemonLog log,
-      EventLog events) {
+  Watchdogs(DaemonOptions options, KeptSockets kept, Clock clock, DaemonLog log, EventLog events) {
+    this.options = options;
+    this.log = log;
     this.kept = kept;
-    this.wdmd = new Wdmd(sockets, Wdmd.SOCKET, options.watchdogFireTimeout(), Wdmd.PATIENCE, kept);
+    int fire = options.watchdogFireTimeout();
+    this.wdmd = new Wdmd(kept.sockets(), Wdmd.SOCKET, fire, Wdmd.PATIENCE, kept);
     this.device =
         options
             .text(DaemonOption.WATCHDOG_DEVICE)
             .map(
                 path ->
-                    new DirectWatchdog(
-                        () -> KernelWatchdog.open(path),
-                        ports.clock(),
-                        options.watchdogFireTimeout(),
-                        log::error));
-    this.chosen = choose(options, sockets, log, events);
+                    new DirectWatchdog(() -> KernelWatchdog.open(path), clock, fire, log::error));
+    this.chosen = choose(events);
   }
 
-  private Watchdog choose(
-      DaemonOptions options, UnixSockets sockets, DaemonLog log, EventLog events) {
+  private Watchdog choose(EventLog events) {
     if (!options.useWatchdog()) {
       log.warn(
           "NO WATCHDOG ("
@@ -74,7 +67,7 @@ final class Watchdogs implements Restart.FormerTests {
     if (options.is(DaemonOption.AUTO_WATCHDOG)) {
       return new AutoWatchdog(
           wdmd,
-          () -> listens(sockets, Wdmd.SOCKET),
+          this::wdmdListens,
           device.get(),
           () -> Files.exists(Path.of(path)),
           events::watchdog);
@@ -107,12 +100,12 @@ final class Watchdogs implements Restart.FormerTests {
     return device.map(direct -> direct.goOn(name, expireSeconds));
   }
 
-  private static boolean listens(UnixSockets sockets, Path socket) {
-    if (!Files.exists(socket)) {
+  private boolean wdmdListens() {
+    if (!Files.exists(Wdmd.SOCKET)) {
       return false;
     }
     try {
-      sockets.connect(socket, PATIENCE).close();
+      kept.sockets().connect(Wdmd.SOCKET, PATIENCE).close();
       return true;
     } catch (SocketTimeoutException e) {
       return true; // it has more to do than it can, but it is there
@@ -127,13 +120,12 @@ final class Watchdogs implements Restart.FormerTests {
    *
    * @param watchdog with the tests of that daemon, which go on
    */
-  void takeOver(DaemonOptions options, Watchdog watchdog, Tasks tasks, DaemonLog log) {
+  void takeOver(Watchdog watchdog, Tasks tasks) {
     if (guard() != ResetKind.DEVICE) {
       return;
     }
-    WatchdogFacts facts =
-        WatchdogFacts.of(
-            WatchdogFacts.WATCHDOGS, options.text(DaemonOption.WATCHDOG_DEVICE).orElseThrow());
+    String path = options.text(DaemonOption.WATCHDOG_DEVICE).orElseThrow();
+    WatchdogFacts facts = WatchdogFacts.of(WatchdogFacts.WATCHDOGS, path);
     if (!facts.running() || facts.stoppable()) {
       return;
     }

@@ -181,6 +181,15 @@ public interface Lockspaces {
    */
   List<HostView> hosts(Name lockspace, OptionalLong hostId) throws LeaseException;
 
+  /** All those with a timestamp; none if it is not joined, or was not looked at yet. */
+  default List<HostView> hostsIfKnown(Name lockspace) {
+    try {
+      return hosts(lockspace, OptionalLong.empty());
+    } catch (LeaseException e) {
+      return List.of();
+    }
+  }
+
   /**
    * Every host that was ever seen or owns a record, by rising id; also of lockspaces that are being
    * added or removed. No I/O.

@@ -8,11 +8,8 @@ import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.resource.AcquireOptions;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
-import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
-import dev.leasehold.engine.resource.ResourceId;
-import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.linux.Threads;
@@ -128,16 +125,10 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
    */
   public boolean claims(LeaseManager manager, LeaseholdConfig config, String lease, String label)
       throws LeaseException {
-    HolderId holder =
-        manager
-            .leases()
-            .register(Math.toIntExact(process.pid()), Lifetime.PROCESS, HolderLabel.command(label));
+    int pid = Math.toIntExact(process.pid());
+    HolderId holder = manager.leases().register(pid, Lifetime.PROCESS, HolderLabel.command(label));
     LeaseRequest request =
-        LeaseRequest.of(
-                ResourceLocation.of(
-                    ResourceId.of(LeaseholdConfig.LOCKSPACE, lease),
-                    DiskLocation.of(config.leasePath(lease))),
-                HoldMode.EXCLUSIVE)
+        LeaseRequest.of(config.first().lease(lease), HoldMode.EXCLUSIVE)
             .creating(config.creation());
     AcquireRequest alone =
         new AcquireRequest(List.of(request), AcquireOptions.DEFAULT.withoutWaiting());

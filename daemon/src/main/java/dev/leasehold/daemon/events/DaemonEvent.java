@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Something that happened.
@@ -25,6 +27,10 @@ public record DaemonEvent(
   private static final String EVENT = "event";
   private static final String LOCKSPACE = "lockspace";
   private static final String WORDS = "msg";
+
+  /** A key, and a text in quotes or a bare word. */
+  private static final Pattern FACT =
+      Pattern.compile("(?s)([^=]*)=(?:\"((?:[^\"\\\\]|\\\\.)*+)\"|([^\" ]+)) ?");
 
   /** Keeps the facts, and their order. */
   public DaemonEvent {
@@ -74,22 +80,15 @@ public record DaemonEvent(
 
   /** One structured line: {@code event=NAME lockspace="…" KEY=VALUE… msg="…"}. */
   public String line() {
-    StringBuilder line = new StringBuilder(EVENT).append('=').append(name.text());
-    append(line, LOCKSPACE, lockspace);
-    facts.forEach((key, value) -> append(line, key, value));
-    append(line, WORDS, words);
-    return line.toString();
+    StringBuilder line =
+        new StringBuilder(EVENT + "=" + name.text() + written(LOCKSPACE, lockspace));
+    facts.forEach((key, value) -> line.append(written(key, value)));
+    return line + written(WORDS, words);
   }
 
-  private static void append(StringBuilder line, String key, Object value) {
-    line.append(' ').append(key).append('=');
-    if (value instanceof Number) {
-      line.append(value);
-    } else {
-      line.append('"')
-          .append(value.toString().replace("\\", "\\\\").replace("\"", "\\\"").replace("\n", " "))
-          .append('"');
-    }
+  private static String written(String key, Object value) {
+    String text = value.toString().replace("\\", "\\\\").replace("\"", "\\\"").replace("\n", " ");
+    return " " + key + "=" + (value instanceof Number ? text : '"' + text + '"');
   }
 
   /**
@@ -100,42 +99,27 @@ public record DaemonEvent(
   public static Optional<DaemonEvent> parse(Instant at, String line) {
     try {
       Map<String, Object> facts = new LinkedHashMap<>();
-      int next = 0;
-      while (next < line.length()) {
-        int equals = line.indexOf('=', next);
-        String key = line.substring(next, equals);
-        StringBuilder value = new StringBuilder();
-        next = value(line, equals + 1, value) + 1;
-        boolean isNumber = line.charAt(equals + 1) != '"' && !key.equals(EVENT);
-        facts.put(key, isNumber ? Long.valueOf(value.toString()) : value.toString());
+      Matcher fact = FACT.matcher(line);
+      int end = 0;
+      while (fact.region(end, line.length()).lookingAt()) {
+        String key = fact.group(1);
+        if (fact.group(2) != null) {
+          facts.put(key, fact.group(2).replaceAll("(?s)\\\\(.)", "$1"));
+        } else {
+          facts.put(key, key.equals(EVENT) ? fact.group(3) : Long.valueOf(fact.group(3)));
+        }
+        end = fact.end();
       }
-      if (!facts.keySet().containsAll(List.of(EVENT, LOCKSPACE, WORDS))) {
+      if (end < line.length() || !facts.keySet().containsAll(List.of(EVENT, LOCKSPACE, WORDS))) {
         return Optional.empty();
       }
       String name = String.valueOf(facts.remove(EVENT)).toUpperCase(Locale.ROOT);
       String lockspace = String.valueOf(facts.remove(LOCKSPACE));
       String words = String.valueOf(facts.remove(WORDS));
       return Optional.of(new DaemonEvent(at, EventName.valueOf(name), lockspace, facts, words));
-    } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
+    } catch (IllegalArgumentException e) {
       return Optional.empty();
     }
-  }
-
-  /** Reads a value, in quotes or bare, and returns where it ends. */
-  private static int value(String line, int start, StringBuilder value) {
-    if (line.charAt(start) != '"') {
-      int space = line.indexOf(' ', start);
-      int end = space < 0 ? line.length() : space;
-      value.append(line, start, end);
-      return end;
-    }
-    int at = start + 1;
-    while (line.charAt(at) != '"') {
-      at += line.charAt(at) == '\\' ? 1 : 0;
-      value.append(line.charAt(at));
-      at++;
-    }
-    return at + 1;
   }
 
   /** As the status page and {@code leasehold events} have it; its shape is in docs/cli.md. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.log.SlowQueue;
 import dev.leasehold.daemon.verdict.SeenHost;
@@ -14,6 +15,7 @@ import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.TakeOver;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.resource.AcquireRequest;
+import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.lease.Clock;
@@ -23,6 +25,7 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -32,9 +35,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
+import java.util.SequencedMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
+import java.util.stream.Stream;
 
 /**
  * Makes events of what the engine and others tell: logs, counts and remembers them, and hands them
@@ -50,8 +54,7 @@ public final class EventLog implements LeaseListener {
   /** Shorter than the time from a host's silence to its death. */
   private static final Duration HOSTS_WITHIN = Duration.ofSeconds(30);
 
-  private static final Map<String, Object> NO_FACTS = Map.of();
-  private static final String NO_LOCKSPACE = "-";
+  private static final Name NO_LOCKSPACE = Name.of("-");
   private static final String HOST = "host";
 
   private final Clock clock;
@@ -60,7 +63,7 @@ public final class EventLog implements LeaseListener {
   private final Deque<DaemonEvent> last = new ArrayDeque<>();
 
   /** What is not well, and the last event of it, by {@link DaemonEvent#about}. */
-  private final Map<String, DaemonEvent> open = new LinkedHashMap<>();
+  private final SequencedMap<String, DaemonEvent> open = new LinkedHashMap<>();
 
   private final List<SlowQueue<DaemonEvent>> queues = new CopyOnWriteArrayList<>();
   private volatile Optional<LeaseManager> engine = Optional.empty();
@@ -96,14 +99,14 @@ public final class EventLog implements LeaseListener {
     manager.addListener(this);
   }
 
-  private void add(EventName name, Name lockspace, Map<String, Object> facts, String words) {
-    add(event(name, lockspace.toString(), facts, words));
+  /** One without facts. */
+  public void add(EventName name, Name lockspace, String words) {
+    add(name, lockspace, Map.of(), words);
   }
 
-  private DaemonEvent event(
-      EventName name, String lockspace, Map<String, Object> facts, String words) {
-    return new DaemonEvent(
-        clock.wallTime().truncatedTo(ChronoUnit.MILLIS), name, lockspace, facts, words);
+  /** Tells that something has happened now. */
+  public void add(EventName name, Name lockspace, Map<String, Object> facts, String words) {
+    add(event(name, lockspace, facts, words));
   }
 
   private synchronized void add(DaemonEvent event) {
@@ -113,10 +116,15 @@ public final class EventLog implements LeaseListener {
     queues.forEach(queue -> queue.put(event));
   }
 
+  private DaemonEvent event(EventName name, Name space, Map<String, Object> facts, String words) {
+    Instant now = clock.wallTime().truncatedTo(ChronoUnit.MILLIS);
+    return new DaemonEvent(now, name, space.toString(), facts, words);
+  }
+
   /** Adds it unless it is what was said last of the same. */
   private synchronized void addNews(
       EventName name, Name lockspace, Map<String, Object> facts, String words) {
-    DaemonEvent event = event(name, lockspace.toString(), facts, words);
+    DaemonEvent event = event(name, lockspace, facts, words);
     if (open(event.about()).filter(before -> before.line().equals(event.line())).isEmpty()) {
       add(event);
     }
@@ -130,7 +138,7 @@ public final class EventLog implements LeaseListener {
     open.remove(event.about());
     if (!event.name().isOver()) {
       if (open.size() == MOST_OPEN) {
-        open.remove(open.keySet().iterator().next());
+        open.pollFirstEntry();
       }
       open.put(event.about(), event);
     }
@@ -143,10 +151,6 @@ public final class EventLog implements LeaseListener {
   /** Whether somebody was told that something is wrong with it, and not that it is over. */
   private boolean isKnownBad(String about) {
     return open(about).filter(before -> before.name().wakes()).isPresent();
-  }
-
-  private synchronized void forgetProcesses(Name lockspace) {
-    open.keySet().removeIf(about -> about.startsWith(DaemonEvent.process(lockspace + "", "")));
   }
 
   private synchronized void forget(String about) {
@@ -169,7 +173,10 @@ public final class EventLog implements LeaseListener {
   public void joined(LockspaceView lockspace) {
     LockspaceSpec spec = lockspace.spec();
     boolean again = isKnownBad(spec.name().toString());
-    forgetProcesses(spec.name()); // a guest may be stopped at the next loss, too
+    // A guest may be stopped at the next loss, too.
+    synchronized (this) {
+      open.keySet().removeIf(about -> about.startsWith(DaemonEvent.process(spec.name() + "", "")));
+    }
     add(
         again ? EventName.LOCKSPACE_JOINED_AGAIN : EventName.LOCKSPACE_JOINED,
         spec.name(),
@@ -216,11 +223,7 @@ public final class EventLog implements LeaseListener {
       log.accept(System.Logger.Level.WARNING, why + "; it is tried again and again");
     } else {
       String which = Place.isFurther(lockspace.toString()) ? " with a lease in that place" : "";
-      add(
-          EventName.JOIN_FAILED,
-          lockspace,
-          NO_FACTS,
-          "no guest" + which + " can be started here: " + why);
+      add(EventName.JOIN_FAILED, lockspace, "no guest" + which + " can be started here: " + why);
     }
   }
 
@@ -248,8 +251,10 @@ public final class EventLog implements LeaseListener {
     }
   }
 
+  /** A time of day, without a date. */
   private String time(Duration left) {
-    return Facts.time(clock.wallTime().plus(left));
+    Instant at = clock.wallTime().plus(left);
+    return ClockTime.of(at, at);
   }
 
   @Override
@@ -273,22 +278,17 @@ public final class EventLog implements LeaseListener {
   }
 
   private String whoIsStopped(Name lockspace) {
-    HolderNames holders =
-        engine
-            .map(manager -> HolderNames.of(manager.leases().snapshot().holdersIn(lockspace)))
-            .orElseGet(HolderNames::new);
-    return holders.isEmpty()
-        ? "they are lost"
-        : holders.words() + (holders.isOne() ? " is stopped" : " are stopped");
+    return engine
+        .map(manager -> HolderNames.of(manager.leases().snapshot().holdersIn(lockspace)))
+        .filter(holders -> !holders.isEmpty())
+        .map(holders -> holders.words() + (holders.isOne() ? " is stopped" : " are stopped"))
+        .orElse("they are lost");
   }
 
   @Override
   public void outOfRisk(Name lockspace) {
-    add(
-        EventName.LEASE_SAFE_AGAIN,
-        lockspace,
-        NO_FACTS,
-        "this host renews its leases" + place(lockspace) + " again; none was lost");
+    String words = "this host renews its leases" + place(lockspace) + " again; none was lost";
+    add(EventName.LEASE_SAFE_AGAIN, lockspace, words);
   }
 
   @Override
@@ -301,13 +301,12 @@ public final class EventLog implements LeaseListener {
             + place(lockspace)
             + " are lost, and guests that have them are stopped: ";
     switch (reason) {
-      case EXPIRED, REPLACED -> add(EventName.LEASE_LOST, lockspace, NO_FACTS, lost + words);
-      case CORRUPT -> add(EventName.HOST_ID_CONFLICT, lockspace, NO_FACTS, lost + words);
+      case EXPIRED, REPLACED -> add(EventName.LEASE_LOST, lockspace, lost + words);
+      case CORRUPT -> add(EventName.HOST_ID_CONFLICT, lockspace, lost + words);
       case REMOVED, SHUTDOWN ->
           add(
               EventName.LOCKSPACE_LEFT,
               lockspace,
-              NO_FACTS,
               "this host leaves lockspace " + lockspace + ", as it was asked to");
     }
   }
@@ -316,7 +315,8 @@ public final class EventLog implements LeaseListener {
 
   @Override
   public void holderStopped(Name lockspace, HolderSnapshot holder, String action) {
-    addNews(EventName.HOLDER_KILLED, lockspace, Facts.holder(holder), Facts.words(holder, action));
+    Map<String, Object> who = Facts.holder(holder.process().pid(), holder.label());
+    addNews(EventName.HOLDER_KILLED, lockspace, who, Facts.words(holder, action));
   }
 
   @Override
@@ -336,47 +336,25 @@ public final class EventLog implements LeaseListener {
 
   @Override
   public void writesMayLand(Name lockspace, LateWriter writer, Optional<Duration> untilReset) {
-    add(
-        EventName.WRITES_MAY_LAND,
-        lockspace,
-        Facts.lateWriter(writer),
-        Facts.words(writer, untilReset.map(this::time)));
+    String words = Facts.words(writer, untilReset.map(this::time));
+    add(EventName.WRITES_MAY_LAND, lockspace, Facts.lateWriter(writer), words);
   }
 
   @Override
   public void leaseTakenOver(TakeOver takeOver) {
-    add(
-        EventName.LEASE_TAKEN_OVER,
-        takeOver.lease().where().id().lockspace(),
-        Facts.takeOver(takeOver),
-        Facts.words(takeOver));
+    Name lockspace = takeOver.lease().where().id().lockspace();
+    add(EventName.LEASE_TAKEN_OVER, lockspace, Facts.takeOver(takeOver), Facts.words(takeOver));
   }
 
   @Override
   public void acquireEnded(AcquireRequest request, Optional<Refusal> refusal, Duration took) {
-    refusal
-        .filter(refused -> refused.code() == ErrorCode.LEADER_VERSION)
-        .ifPresent(
-            refused ->
-                refused
-                    .lease()
-                    .ifPresent(
-                        lease ->
-                            addNews(
-                                EventName.UNKNOWN_LEASE_FORMAT,
-                                lease.where().id().lockspace(),
-                                Facts.lease(lease),
-                                "a lease was refused: " + refused.message())));
-  }
-
-  /** Of a guest that {@code restart_guests} starts, or does not. */
-  public void guest(EventName name, Name lockspace, Map<String, Object> facts, String words) {
-    add(name, lockspace, facts, words);
-  }
-
-  /** What comes of that, in words. */
-  public static String words(LateWriter writer, Optional<String> reset) {
-    return Facts.words(writer, reset);
+    Optional<LeaseRequest> lease =
+        refusal.filter(why -> why.code() == ErrorCode.LEADER_VERSION).flatMap(Refusal::lease);
+    if (lease.isPresent()) {
+      Name lockspace = lease.get().where().id().lockspace();
+      String words = "a lease was refused: " + refusal.orElseThrow().message();
+      addNews(EventName.UNKNOWN_LEASE_FORMAT, lockspace, Facts.lease(lease.get()), words);
+    }
   }
 
   // ---- its watchdog ----
@@ -387,9 +365,9 @@ public final class EventLog implements LeaseListener {
    */
   public void watchdog(boolean protects, String words) {
     if (!protects) {
-      add(event(EventName.NO_WATCHDOG, NO_LOCKSPACE, NO_FACTS, words));
+      add(EventName.NO_WATCHDOG, NO_LOCKSPACE, words);
     } else if (isKnownBad(DaemonEvent.WATCHDOG)) {
-      add(event(EventName.WATCHDOG_FOUND, NO_LOCKSPACE, NO_FACTS, words));
+      add(EventName.WATCHDOG_FOUND, NO_LOCKSPACE, words);
     } else {
       log.accept(System.Logger.Level.INFO, words);
     }
@@ -404,12 +382,7 @@ public final class EventLog implements LeaseListener {
    */
   public void configuration(String part, boolean ignored, String words) {
     EventName name = ignored ? EventName.CONFIGURATION_IGNORED : EventName.CONFIGURATION_USED;
-    add(event(name, NO_LOCKSPACE, Map.of("part", part), words));
-  }
-
-  /** The watchdog resets this host, and nothing can keep it from that. */
-  public void resetComing(Name lockspace, String words) {
-    add(EventName.RESET_COMING, lockspace, NO_FACTS, words);
+    add(name, NO_LOCKSPACE, Map.of("part", part), words);
   }
 
   // ---- other hosts ----
@@ -474,15 +447,11 @@ public final class EventLog implements LeaseListener {
       Map<String, Object> facts = new LinkedHashMap<>(Facts.host(host));
       name.ifPresentOrElse(known -> facts.put(HOST, known), () -> facts.remove(HOST));
       facts.put("by", fencer.get());
-      addOfHost(
-          EventName.HOST_FENCED,
-          lockspace,
-          facts,
+      String id = "id " + host.hostId();
+      String words =
           "somebody on %s has said that host %s is off: its guests can be started elsewhere"
-              .formatted(
-                  fencer.get(),
-                  name.map(known -> known + " (host id " + host.hostId() + ")")
-                      .orElse("id " + host.hostId())));
+              .formatted(fencer.get(), name.map(known -> known + " (host " + id + ")").orElse(id));
+      addOfHost(EventName.HOST_FENCED, lockspace, facts, words);
     } else if (host.state() == HostState.DEAD) {
       String words =
           ("%s is dead, and its disks are free; %smake sure that it is off before its guests are"
@@ -504,30 +473,23 @@ public final class EventLog implements LeaseListener {
   /** Of a run, or of a daemon that has joined with another host id since. */
   private boolean mayBeWell(Name lockspace, HostView silent) {
     return HostNames.isRun(silent.ownerName().toString())
-        || hosts(lockspace).stream()
-            .filter(other -> other.state() == HostState.LIVE)
-            .anyMatch(other -> other.ownerName().equals(silent.ownerName()));
+        || living(lockspace).anyMatch(other -> other.ownerName().equals(silent.ownerName()));
   }
 
   /** A daemon signs anew at every start: nobody else can tell whether it is the same host. */
   private String successor(Name lockspace, HostView dead) {
     String name = HostNames.shown(dead.ownerName());
-    return hosts(lockspace).stream()
-        .filter(other -> other.state() == HostState.LIVE)
+    return living(lockspace)
         .filter(other -> HostNames.shown(other.ownerName()).equals(name))
         .findFirst()
         .map(other -> SeenHost.joinedSince(other.hostId()) + "; if that is another one, ")
         .orElse("");
   }
 
-  private List<HostView> hosts(Name lockspace) {
-    try {
-      return engine.isPresent()
-          ? engine.get().lockspaces().hosts(lockspace, OptionalLong.empty())
-          : List.of();
-    } catch (LeaseException e) {
-      return List.of(); // it was left meanwhile
-    }
+  private Stream<HostView> living(Name lockspace) {
+    return engine.stream()
+        .flatMap(manager -> manager.lockspaces().hostsIfKnown(lockspace).stream())
+        .filter(host -> host.state() == HostState.LIVE);
   }
 
   /** {@code fence_command} did not switch a host off. */

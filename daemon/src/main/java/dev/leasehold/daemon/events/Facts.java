@@ -5,38 +5,23 @@ import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.TakeOver;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
-import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.lease.LostOwner;
 import dev.leasehold.libvirt.disklease.LossProgram;
 import dev.leasehold.ondisk.HostNames;
-import java.time.Instant;
-import java.time.ZoneId;
-import java.time.format.DateTimeFormatter;
 import java.util.LinkedHashMap;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Who and what, for the lines of events. */
-final class Facts {
-  private static final DateTimeFormatter TIME =
-      DateTimeFormatter.ofPattern("HH:mm:ss", Locale.ROOT);
+public final class Facts {
 
   private Facts() {}
 
-  /** A time of today, for people. */
-  static String time(Instant at) {
-    return TIME.format(at.atZone(ZoneId.systemDefault()));
-  }
-
-  static Map<String, Object> holder(HolderSnapshot holder) {
-    return holder(holder.process().pid(), holder.label());
-  }
-
-  private static Map<String, Object> holder(int pid, HolderLabel label) {
+  static Map<String, Object> holder(int pid, HolderLabel label) {
     Map<String, Object> facts = new LinkedHashMap<>();
     facts.put("pid", pid);
     if (!label.inWords().isEmpty()) {
@@ -54,15 +39,14 @@ final class Facts {
     String name = holder.label().inWords();
     String pid = "process " + holder.process().pid();
     String who = holder.label().guest() ? name : pid + (name.isEmpty() ? "" : " (" + name + ")");
-    return who
-        + " "
-        + switch (action) {
+    String what =
+        switch (action) {
           case "SIGTERM" -> "is told to end";
           case "SIGKILL" -> "is killed";
           default ->
               holder.killPath().map(LossProgram::inWords).orElse("is told to end by a program");
-        }
-        + ", because its leases are lost";
+        };
+    return who + " " + what + ", because its leases are lost";
   }
 
   static Map<String, Object> lateWriter(LateWriter writer) {
@@ -79,20 +63,16 @@ final class Facts {
    *
    * @param reset when the watchdog resets this host; empty without a watchdog
    */
-  static String words(LateWriter writer, Optional<String> reset) {
+  public static String words(LateWriter writer, Optional<String> reset) {
     String storage = writer.where().isEmpty() ? "a disk" : writer.where();
-    return writer.who()
-        + " was stopped, but what it wrote may still reach "
-        + storage
-        + reset
-            .map(
-                at ->
-                    "; this host is reset at "
-                        + at
-                        + " unless it is proven before that nothing can")
-            .orElse(
-                ", also when another host has the lease: there is no watchdog that resets this"
-                    + " host. Switch it off before its guests are started elsewhere");
+    String then =
+        reset.isPresent()
+            ? "; this host is reset at "
+                + reset.get()
+                + " unless it is proven before that nothing can"
+            : ", also when another host has the lease: there is no watchdog that resets this"
+                + " host. Switch it off before its guests are started elsewhere";
+    return writer.who() + " was stopped, but what it wrote may still reach " + storage + then;
   }
 
   static Map<String, Object> host(HostView host) {
@@ -118,14 +98,10 @@ final class Facts {
   static Map<String, Object> lease(LeaseRequest lease) {
     Map<String, Object> facts = new LinkedHashMap<>();
     facts.put("lease", lease.where().id().resource().toString());
-    facts.put(
-        "file", lease.where().disks().stream().map(Facts::place).collect(Collectors.joining(", ")));
+    Stream<String> files = lease.where().disks().stream().map(it -> place(it.path(), it.offset()));
+    facts.put("file", files.collect(Collectors.joining(", ")));
     lease.diskPath().ifPresent(path -> facts.put("disk", path));
     return facts;
-  }
-
-  static String place(DiskLocation disk) {
-    return place(disk.path(), disk.offset());
   }
 
   static String place(String path, long offset) {
@@ -135,11 +111,8 @@ final class Facts {
   static Map<String, Object> takeOver(TakeOver takeOver) {
     LostOwner from = takeOver.from();
     Map<String, Object> facts = lease(takeOver.lease());
-    facts.putAll(
-        host(
-            from.leader().ownerId(),
-            from.leader().ownerGeneration(),
-            from.name().map(Object::toString).orElse("")));
+    String name = from.name().map(Object::toString).orElse("");
+    facts.putAll(host(from.leader().ownerId(), from.leader().ownerGeneration(), name));
     facts.putAll(holder(takeOver.pid(), takeOver.label()));
     return facts;
   }
@@ -147,21 +120,25 @@ final class Facts {
   /** For example {@code disk /srv/a.qcow2 taken from host kvm2 (host id 2) for guest web1 …}. */
   static String words(TakeOver takeOver) {
     LostOwner from = takeOver.from();
-    String us = takeOver.label().inWords();
-    return takeOver.lease().described()
-        + " taken from host "
-        + from.name().map(name -> name + " ").orElse("")
-        + "(host id "
-        + from.leader().ownerId()
-        + "), which "
-        + switch (from.end()) {
+    String host =
+        from.name().map(name -> name + " ").orElse("")
+            + "(host id "
+            + from.leader().ownerId()
+            + ")";
+    String end =
+        switch (from.end()) {
           case DEAD -> "is dead";
           case LEFT -> "has left without giving it back";
           case JOINED_ANEW -> "has joined anew since";
-        }
+        };
+    String label = takeOver.label().inWords();
+    String us = (label.isEmpty() ? "" : label + ", ") + "pid " + takeOver.pid();
+    return takeOver.lease().described()
+        + " taken from host "
+        + host
+        + ", which "
+        + end
         + ", for "
-        + (us.isEmpty() ? "" : us + ", ")
-        + "pid "
-        + takeOver.pid();
+        + us;
   }
 }

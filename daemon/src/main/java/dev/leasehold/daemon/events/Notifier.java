@@ -124,19 +124,18 @@ public final class Notifier implements SlowQueue.Taker<DaemonEvent> {
   }
 
   private String text(DaemonEvent event) {
-    String late =
-        age(event).compareTo(LATE) < 0
-            ? ""
-            : " (this was at "
-                + ClockTime.of(event.at(), clock.wallTime())
-                + " and could not be told before)";
-    String others =
-        untold == 0
-            ? ""
-            : " (events before this one that could not be told: "
-                + untold
-                + "; see \"leasehold events\")";
-    return Printable.line(event.words()) + late + others;
+    String text = Printable.line(event.words());
+    if (age(event).compareTo(LATE) >= 0) {
+      String at = ClockTime.of(event.at(), clock.wallTime());
+      text += " (this was at " + at + " and could not be told before)";
+    }
+    if (untold > 0) {
+      text +=
+          " (events before this one that could not be told: "
+              + untold
+              + "; see \"leasehold events\")";
+    }
+    return text;
   }
 
   /** Once until it works again. */

@@ -35,7 +35,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 
 /**
  * Asks {@code fence_command} to switch off a host that is silent and whose disks are wanted, and
@@ -97,7 +96,7 @@ public final class FenceDoor implements Door, LeaseListener {
   @Override
   public void start() {
     manager.addListener(this);
-    var _ = context.ports().tasks().start("signs of life", this::watch);
+    context.tasks().start("signs of life", this::watch);
     manager.lockspaces().find(LOCKSPACE).ifPresent(this::joined);
   }
 
@@ -120,7 +119,7 @@ public final class FenceDoor implements Door, LeaseListener {
     if (lockspace.spec().name().sameName(LOCKSPACE)) {
       lastRenewal = now();
       lastTrouble = lastRenewal;
-      var _ = context.ports().tasks().start("file for fencing", this::makeClaim);
+      context.tasks().start("file for fencing", this::makeClaim);
     }
   }
 
@@ -145,7 +144,7 @@ public final class FenceDoor implements Door, LeaseListener {
         lastTrouble = now();
         warn("an internal fault in the look at other hosts, made again: " + e);
       }
-      context.ports().tasks().sleep(pause);
+      context.tasks().sleep(pause);
     }
   }
 
@@ -172,23 +171,15 @@ public final class FenceDoor implements Door, LeaseListener {
   }
 
   private List<HostView> hosts() {
-    return hosts(LOCKSPACE);
+    return manager.lockspaces().hostsIfKnown(LOCKSPACE);
   }
 
   private List<HostView> hostsElsewhere() {
     return manager.lockspaces().all().stream()
         .map(view -> view.spec().name())
         .filter(name -> Place.isFurther(name.toString()))
-        .flatMap(name -> hosts(name).stream())
+        .flatMap(name -> manager.lockspaces().hostsIfKnown(name).stream())
         .toList();
-  }
-
-  private List<HostView> hosts(Name lockspace) {
-    try {
-      return manager.lockspaces().hosts(lockspace, OptionalLong.empty());
-    } catch (LeaseException e) {
-      return List.of();
-    }
   }
 
   private static LeaderRecord read(LeaseArea area, long hostId) throws LeaseException {
@@ -220,7 +211,7 @@ public final class FenceDoor implements Door, LeaseListener {
   }
 
   private long now() {
-    return context.ports().clock().bootNanos();
+    return context.clock().bootNanos();
   }
 
   private void warn(String words) {
@@ -308,11 +299,7 @@ public final class FenceDoor implements Door, LeaseListener {
           && now >= notBefore
           && left >= LEAST_SECONDS) {
         underWay = true;
-        var _ =
-            context
-                .ports()
-                .tasks()
-                .start("fence host " + host.hostId(), () -> fence(seen, hosts, until));
+        context.tasks().start("fence host " + host.hostId(), () -> fence(seen, hosts, until));
       }
     }
 
@@ -385,18 +372,15 @@ public final class FenceDoor implements Door, LeaseListener {
           return true;
         }
         warn(
-            "host "
-                + who
-                + " is silent, and its disks are wanted: fence_command is to switch it off");
+            "host %s is silent, and its disks are wanted: fence_command is to switch it off"
+                .formatted(who));
         ConfiguredCommand.Result result =
             process.run(
                 Math.min(left, MOST_SECONDS),
                 () -> closed || lastTrouble >= begun || !isUnchanged(area, record));
         if (result.calledOff()) {
-          warn(
-              "fence_command for host "
-                  + who
-                  + " was ended: the host has renewed, or this one cannot look, or ends");
+          String why = "the host has renewed, or this one cannot look, or ends";
+          warn("fence_command for host " + who + " was ended: " + why);
           return true;
         }
         if (!result.succeeded()) {
@@ -415,8 +399,8 @@ public final class FenceDoor implements Door, LeaseListener {
                   Optional.of(new Member(here.get().spec().hostId(), here.get().generation())),
                   HostName.current(),
                   TIMEOUT,
-                  context.ports().clock(),
-                  new StopSwitch(context.ports().clock(), context.ports().tasks()))
+                  context.clock(),
+                  new StopSwitch(context.clock(), context.tasks()))
               .runOff(List.of(last), step -> tell(step, seen));
         }
         return true;
@@ -464,7 +448,7 @@ public final class FenceDoor implements Door, LeaseListener {
           warn("host " + who + " is not switched off: host " + also + " is silent, too");
           return false;
         }
-        context.ports().tasks().sleep(LOOK);
+        context.tasks().sleep(LOOK);
         boolean same = read(area, record.ownerId()).equals(record);
         long now = now();
         if (!same || closed || now - last > 3 * LOOK.toNanos() || lastTrouble >= begun) {

@@ -48,10 +48,8 @@ final class FenceVeto {
         return Optional.of("host id " + other.hostId() + " has the same name, or with a domain");
       }
       if (there && !sameName && isSilent && other.state() != HostState.DEAD) {
-        return Optional.of(
-            "host "
-                + HostNames.shown(other.ownerName())
-                + " is silent too, so that it may be the storage");
+        String also = HostNames.shown(other.ownerName());
+        return Optional.of("host " + also + " is silent too, so that it may be the storage");
       }
     }
     return Optional.empty();

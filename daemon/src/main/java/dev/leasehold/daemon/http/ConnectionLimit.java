@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
-import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -38,10 +38,8 @@ final class ConnectionLimit {
   private Optional<Exchange> oldestOfTheMost() {
     Map<Object, Integer> counts = new HashMap<>();
     members.forEach(member -> counts.merge(member.from(), 1, Integer::sum));
-    int highest = counts.values().stream().mapToInt(Integer::intValue).max().orElse(0);
-    return members.stream()
-        .filter(member -> counts.getOrDefault(member.from(), 0) == highest)
-        .findFirst();
+    // Of equal ones, max takes the first.
+    return members.stream().max(Comparator.comparing(one -> counts.getOrDefault(one.from(), 0)));
   }
 
   /** One has ended. Idempotent. */
@@ -60,6 +58,6 @@ final class ConnectionLimit {
   }
 
   private synchronized List<Exchange> all() {
-    return new ArrayList<>(members);
+    return List.copyOf(members);
   }
 }

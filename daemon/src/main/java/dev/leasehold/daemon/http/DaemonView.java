@@ -9,17 +9,22 @@ import dev.leasehold.console.hostdaemon.DaemonWords;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.verdict.DaemonStanding;
+import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StopOutcomes;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.libvirt.check.LockSocket;
+import dev.leasehold.ondisk.LeaseException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * What metrics and status page are about.
@@ -33,7 +38,21 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
   }
 
   Clock clock() {
-    return context.ports().clock();
+    return context.clock();
+  }
+
+  /** The hosts of a lockspace. */
+  List<SeenHost> hosts(LockspaceView view) {
+    return SeenHost.all(manager(), view, clock(), context.options().watchdogFireTimeout());
+  }
+
+  /** Its last renewals, oldest first. */
+  List<RenewalRecord> renewals(LockspaceView view) {
+    try {
+      return manager().lockspaces().renewalHistory(view.spec().name());
+    } catch (LeaseException e) {
+      return List.of(); // it was left meanwhile
+    }
   }
 
   /** What is known of this host, as {@code leasehold status} learns it at the socket. No I/O. */
@@ -88,18 +107,13 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
 
   /** Who has leases in the lockspace of a path. */
   private static HolderNames holders(EngineSnapshot state, String path) {
-    return state.lockspaces().stream()
-        .filter(view -> view.spec().path().equals(path))
-        .findFirst()
-        .map(view -> view.spec().name())
-        .map(
-            name ->
-                HolderNames.of(
-                    state
-                        .resources()
-                        .holdersOf(
-                            lease ->
-                                lease.granted() && lease.where().id().lockspace().sameName(name))))
-        .orElseGet(HolderNames::new);
+    for (LockspaceView view : state.lockspaces()) {
+      if (view.spec().path().equals(path)) {
+        Predicate<LeaseSnapshot> there =
+            it -> it.where().id().lockspace().sameName(view.spec().name());
+        return HolderNames.of(state.resources().holdersOf(there.and(LeaseSnapshot::granted)));
+      }
+    }
+    return new HolderNames();
   }
 }

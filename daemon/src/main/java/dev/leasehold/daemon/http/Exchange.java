@@ -11,7 +11,9 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * One connection with one request, whose answer ends with it. Whoever keeps it busy beyond its time
@@ -30,7 +32,7 @@ final class Exchange implements AutoCloseable {
   private final Map<String, String> headers = new LinkedHashMap<>();
   private volatile long deadline;
   private String method = "";
-  private URI uri = URI.create("/");
+  private String path = "/";
   private Optional<String> host = Optional.empty();
 
   /**
@@ -61,7 +63,7 @@ final class Exchange implements AutoCloseable {
       }
     }
     try {
-      uri = URI.create(words.get(1));
+      path = Objects.requireNonNullElse(URI.create(words.get(1)).getPath(), "/");
     } catch (IllegalArgumentException e) {
       throw new IOException("no request", e);
     }
@@ -104,9 +106,9 @@ final class Exchange implements AutoCloseable {
     return method;
   }
 
-  /** Without query; never null. */
+  /** Without query. */
   String path() {
-    return Optional.ofNullable(uri.getPath()).orElse("/");
+    return path;
   }
 
   /** The name by which the reader knows this server, and the port, as it says itself. */
@@ -121,15 +123,14 @@ final class Exchange implements AutoCloseable {
 
   /** Answers with a number alone. */
   void answer(int status) throws IOException {
-    head(status);
+    StringBuilder head = new StringBuilder("HTTP/1.1 " + status + " \r\nConnection: close\r\n");
+    headers.forEach((name, value) -> head.append(name + ": " + value + "\r\n"));
+    write(head.append("\r\n").toString().getBytes(StandardCharsets.ISO_8859_1));
   }
 
   /** Answers with a text, in pieces so that nothing has to be copied; to HEAD without it. */
   void answer(int status, String type, byte[]... pieces) throws IOException {
-    long length = 0;
-    for (byte[] piece : pieces) {
-      length += piece.length;
-    }
+    long length = Stream.of(pieces).mapToLong(piece -> piece.length).sum();
     header("X-Content-Type-Options", "nosniff");
     header("Content-Length", Long.toString(length));
     head(status, type);
@@ -148,13 +149,7 @@ final class Exchange implements AutoCloseable {
   private void head(int status, String type) throws IOException {
     header("Content-Type", type);
     header("Cache-Control", "no-store");
-    head(status);
-  }
-
-  private void head(int status) throws IOException {
-    StringBuilder head = new StringBuilder("HTTP/1.1 " + status + " \r\nConnection: close\r\n");
-    headers.forEach((name, value) -> head.append(name + ": " + value + "\r\n"));
-    write(head.append("\r\n").toString().getBytes(StandardCharsets.ISO_8859_1));
+    answer(status);
   }
 
   void write(byte[] all) throws IOException {

@@ -4,10 +4,8 @@ package dev.leasehold.daemon.http;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Door;
 import dev.leasehold.libvirt.disklease.PlaceList;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -48,16 +46,14 @@ public final class HttpDoor implements Door {
     this.address = address;
     this.daemon = daemon;
     this.peers = peers;
-    this.metrics =
-        new Metrics(
-            daemon.context().ports().counts(), daemon.context().events(), daemon.context().facts());
+    this.metrics = new Metrics(daemon);
     this.neighbours =
         new Neighbours(
             daemon.manager(),
             daemon.lockspace(),
             () -> PlaceList.remembered(daemon.context().environment().stateDirectory()).places());
     this.state = new Recent(() -> bytes(new StatusPage(daemon, neighbours, peers).text()));
-    this.numbers = new Recent(this::metrics);
+    this.numbers = new Recent(metrics::text);
   }
 
   /**
@@ -99,9 +95,9 @@ public final class HttpDoor implements Door {
     daemon.manager().addListener(metrics);
   }
 
-  /** Where it listens, once started. */
-  public InetSocketAddress listening() throws IOException {
-    return listener.orElseThrow().address();
+  /** Where it listens on a port, once started. */
+  InetSocketAddress listening() throws IOException {
+    return (InetSocketAddress) listener.orElseThrow().address();
   }
 
   /** Nothing but GET and HEAD, and no more said than the answer. */
@@ -150,16 +146,6 @@ public final class HttpDoor implements Door {
           state.get(), // complete at once; /live keeps it so
           bytes(page.substring(at + STATE.length())));
     }
-  }
-
-  private byte[] metrics() {
-    ByteArrayOutputStream text = new ByteArrayOutputStream();
-    try {
-      metrics.write(daemon, text);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e); // to memory
-    }
-    return text.toByteArray();
   }
 
   private static byte[] bytes(String text) {

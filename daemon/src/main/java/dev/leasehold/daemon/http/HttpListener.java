@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.UnixSockets;
 import java.io.IOException;
@@ -131,12 +132,9 @@ final class HttpListener implements AutoCloseable {
     }
   }
 
-  /** Where it listens on a port. */
-  InetSocketAddress address() throws IOException {
-    if (server.getLocalAddress() instanceof InetSocketAddress internet) {
-      return internet;
-    }
-    throw new IOException("it listens on a local socket");
+  /** Where it listens. */
+  SocketAddress address() throws IOException {
+    return server.getLocalAddress();
   }
 
   private void accept() {
@@ -148,7 +146,8 @@ final class HttpListener implements AutoCloseable {
         executor.execute(() -> serve(connection));
       } catch (IOException | RuntimeException e) {
         // Closed, or there are no descriptors left, which is so again at once.
-        pause(PAUSE);
+        // This runs at real-time priority: it must not spin.
+        Threads.sleep(PAUSE.toMillis());
       }
     }
   }
@@ -162,16 +161,7 @@ final class HttpListener implements AutoCloseable {
   private void watch() {
     while (server.isOpen()) {
       limit.endLate();
-      pause(LOOK);
-    }
-  }
-
-  /** This runs at real-time priority: it must not spin. */
-  private static void pause(Duration length) {
-    try {
-      Thread.sleep(length);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+      Threads.sleep(LOOK.toMillis());
     }
   }
 

@@ -57,11 +57,8 @@ public record ListenAddress(String host, int port, Optional<Path> socket, Set<St
     } catch (NumberFormatException e) {
       // Said below.
     }
-    throw new IllegalArgumentException(
-        "\""
-            + text
-            + "\": expected HOST:PORT, such as 127.0.0.1:9760; HOST may be left out;"
-            + " or unix:/PATH");
+    String expected = "HOST:PORT, such as 127.0.0.1:9760; HOST may be left out; or unix:/PATH";
+    throw new IllegalArgumentException("\"" + text + "\": expected " + expected);
   }
 
   /** As the configuration has it. */

@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
-import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LeaseListener;
-import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.Refusal;
-import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.cleanup.Claim;
 import dev.leasehold.linux.io.IoCounts;
@@ -23,19 +21,17 @@ import dev.leasehold.ondisk.Name;
 import io.prometheus.metrics.core.metrics.Counter;
 import io.prometheus.metrics.core.metrics.CounterWithCallback;
 import io.prometheus.metrics.core.metrics.Gauge;
-import io.prometheus.metrics.core.metrics.GaugeWithCallback;
 import io.prometheus.metrics.core.metrics.Histogram;
 import io.prometheus.metrics.core.metrics.Info;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.function.Supplier;
 
 /**
  * Every metric there is; docs/metrics.md is held against this list by a test. Gauges are set when
@@ -44,16 +40,11 @@ import java.util.function.Supplier;
 final class Metrics implements LeaseListener {
   private static final double NANOS = 1e9;
 
+  private final DaemonView daemon;
   private final PrometheusRegistry registry = new PrometheusRegistry();
   private final PrometheusTextFormatWriter writer =
       PrometheusTextFormatWriter.builder().setIncludeCreatedTimestamps(false).build();
 
-  private final Info info =
-      Info.builder()
-          .name("leasehold_info")
-          .help("Always 1; says what runs.")
-          .labelNames("version", "host")
-          .register(registry);
   private final Gauge watchdog =
       gauge("leasehold_watchdog_protects", "1 if a watchdog resets this host when it must.");
   private final Gauge isProtected =
@@ -61,6 +52,10 @@ final class Metrics implements LeaseListener {
           "leasehold_protected",
           "0 if guests of this host are in danger, or none can be started: leasehold status says"
               + " why.");
+  private final Gauge guestsDown =
+      gauge(
+          "leasehold_guests_down",
+          "Guests that were lost with their host, and that this one does not start.");
   private final Gauge joined =
       gauge("leasehold_lockspace_joined", "1 if joined, 0 while joining or leaving.", "lockspace");
   private final Gauge ioTimeout =
@@ -113,42 +108,39 @@ final class Metrics implements LeaseListener {
           .classicUpperBounds(0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 5, 30, 120)
           .register(registry);
 
-  /**
-   * All of them, with nothing counted yet.
-   *
-   * @param io counts transfers by itself; they are read when somebody asks
-   * @param events likewise
-   * @param facts of the daemon's doors
-   */
-  Metrics(IoCounts io, EventLog events, Supplier<Map<String, String>> facts) {
-    GaugeWithCallback.builder()
-        .name("leasehold_guests_down")
-        .help("Guests that were lost with their host, and that this one does not start.")
-        .callback(it -> it.call(Double.parseDouble(facts.get().getOrDefault("guests_down", "0"))))
-        .register(registry);
+  /** All of them, with nothing counted yet. Transfers and events are counted by others. */
+  Metrics(DaemonView daemon) {
+    this.daemon = daemon;
+    Info.builder()
+        .name("leasehold_info")
+        .help("Always 1; says what runs.")
+        .labelNames("version", "host")
+        .register(registry)
+        .setLabelValues(daemon.version(), daemon.manager().config().shownHostName());
     CounterWithCallback.builder()
         .name("leasehold_io")
         .help("Reads and writes of lease areas by what they were at their deadline.")
         .labelNames("kind", "operation", "outcome")
-        .callback(callback -> transfers(io, callback))
+        .callback(this::transfers)
         .register(registry);
     CounterWithCallback.builder()
         .name("leasehold_events")
         .help("Events by name; docs/runbook.md explains each.")
         .labelNames("event")
-        .callback(callback -> happened(events, callback))
+        .callback(this::events)
         .register(registry);
   }
 
-  private static void happened(EventLog events, CounterWithCallback.Callback callback) {
-    for (EventName name : EventName.values()) {
-      callback.call((double) events.count(name), name.text());
-    }
+  private void transfers(CounterWithCallback.Callback counter) {
+    IoCounts io = daemon.context().ports().counts();
+    io.forEach(
+        (key, count) -> counter.call((double) count, key.kind(), key.operation(), key.outcome()));
   }
 
-  private static void transfers(IoCounts io, CounterWithCallback.Callback callback) {
-    io.forEach(
-        (key, count) -> callback.call((double) count, key.kind(), key.operation(), key.outcome()));
+  private void events(CounterWithCallback.Callback counter) {
+    for (EventName name : EventName.values()) {
+      counter.call((double) daemon.context().events().count(name), name.text());
+    }
   }
 
   private Gauge gauge(String name, String help, String... labels) {
@@ -184,20 +176,20 @@ final class Metrics implements LeaseListener {
     return request.options().label().filter(label -> label.name().equals(Claim.HOLDER)).isPresent();
   }
 
-  /** Writes all of them in the text format of Prometheus. */
-  synchronized void write(DaemonView daemon, OutputStream out) throws IOException {
-    LeaseManager manager = daemon.manager();
-    EngineSnapshot state = manager.state();
-    clear();
-    info.setLabelValues(daemon.version(), manager.config().shownHostName());
+  /** All of them in the text format of Prometheus. */
+  synchronized byte[] text() {
+    EngineSnapshot state = daemon.manager().state();
+    // What is not there any more must not be shown.
+    List.of(joined, ioTimeout, remaining, age, readTime, writeTime, hosts, missing, leases)
+        .forEach(Gauge::clear);
     watchdog.set(state.watchdogProtects() ? 1 : 0);
     DaemonStanding standing = daemon.standing(state);
     isProtected.set(standing.verdict(daemon.clock().wallTime()).isAlarming() ? 0 : 1);
+    guestsDown.set(
+        Integer.parseInt(daemon.context().facts().get().getOrDefault("guests_down", "0")));
     for (LockspaceView view : state.lockspaces()) {
-      set(manager, daemon.clock(), view);
-      set(
-          view.spec().name().toString(),
-          SeenHost.all(manager, view, daemon.clock(), standing.disks().watchdog().fireTimeout()));
+      set(view);
+      set(view.spec().name().toString(), daemon.hosts(view));
     }
     for (LeaseSnapshot lease : state.resources().leases()) {
       String mode = lease.mode() == HoldMode.SHARED ? "shared" : "exclusive";
@@ -205,33 +197,30 @@ final class Metrics implements LeaseListener {
     }
     holders.set(state.resources().holders().size());
     jvm();
-    writer.write(out, registry.scrape());
+    ByteArrayOutputStream text = new ByteArrayOutputStream();
+    try {
+      writer.write(text, registry.scrape());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e); // to memory
+    }
+    return text.toByteArray();
   }
 
-  /** What is not there any more must not be shown. */
-  private void clear() {
-    List.of(joined, ioTimeout, remaining, age, readTime, writeTime, hosts, missing, leases)
-        .forEach(Gauge::clear);
-  }
-
-  private void set(LeaseManager manager, Clock clock, LockspaceView view) {
+  private void set(LockspaceView view) {
     String name = view.spec().name().toString();
-    boolean in = view.state() == dev.leasehold.engine.LockspaceState.JOINED;
+    boolean in = view.state() == LockspaceState.JOINED;
     joined.labelValues(name).set(in && !view.dead() ? 1 : 0);
     ioTimeout.labelValues(name).set(view.ioTimeout());
     if (!in) {
       return;
     }
     remaining.labelValues(name).set(view.remaining().toNanos() / NANOS);
-    age.labelValues(name).set((double) Math.max(0, clock.monotonicSeconds() - view.lastSuccess()));
-    try {
-      List<RenewalRecord> history = manager.lockspaces().renewalHistory(view.spec().name());
-      if (!history.isEmpty()) {
-        readTime.labelValues(name).set(history.getLast().readTime().toNanos() / NANOS);
-        writeTime.labelValues(name).set(history.getLast().writeTime().toNanos() / NANOS);
-      }
-    } catch (LeaseException e) {
-      // It was left meanwhile.
+    long now = daemon.clock().monotonicSeconds();
+    age.labelValues(name).set((double) Math.max(0, now - view.lastSuccess()));
+    List<RenewalRecord> history = daemon.renewals(view);
+    if (!history.isEmpty()) {
+      readTime.labelValues(name).set(history.getLast().readTime().toNanos() / NANOS);
+      writeTime.labelValues(name).set(history.getLast().writeTime().toNanos() / NANOS);
     }
   }
 

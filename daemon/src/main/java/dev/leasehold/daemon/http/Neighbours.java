@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.http;
 
 import dev.leasehold.console.HostPorts;
+import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
@@ -13,6 +14,7 @@ import dev.leasehold.engine.resource.ResourceState;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.naming.LeaseName;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
@@ -111,8 +113,7 @@ final class Neighbours implements AutoCloseable {
   private synchronized void watch() {
     asked = System.nanoTime();
     if (!isLooking() && !closed) {
-      looking =
-          Optional.of(Thread.ofPlatform().daemon().name("leasehold-neighbours").start(this::look));
+      looking = Optional.of(Threads.start("leasehold-neighbours", this::look));
     }
   }
 
@@ -248,15 +249,14 @@ final class Neighbours implements AutoCloseable {
     if (holding.alive().isPresent()) {
       return holding.alive().get() ? LIVE : DEAD;
     }
-    return joinedAnew(lockspace, holding) ? DEAD : UNKNOWN;
-  }
-
-  private boolean joinedAnew(Name lockspace, LeaseHolder holding) {
     try {
-      return manager.lockspaces().hosts(lockspace, OptionalLong.of(holding.hostId())).stream()
-          .anyMatch(now -> Long.compareUnsigned(now.generation(), holding.generation()) > 0);
+      List<HostView> now = manager.lockspaces().hosts(lockspace, OptionalLong.of(holding.hostId()));
+      boolean joinedAnew =
+          now.stream()
+              .anyMatch(it -> Long.compareUnsigned(it.generation(), holding.generation()) > 0);
+      return joinedAnew ? DEAD : UNKNOWN;
     } catch (LeaseException e) {
-      return false; // nobody has looked at the hosts yet
+      return UNKNOWN; // nobody has looked at the hosts yet
     }
   }
 

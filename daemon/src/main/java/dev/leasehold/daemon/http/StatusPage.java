@@ -14,13 +14,11 @@ import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.HoldMode;
-import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -62,11 +60,7 @@ final class StatusPage {
     this.state = daemon.manager().state();
     this.standing = daemon.standing(state);
     this.now = daemon.clock().wallTime();
-    int fireTimeout = standing.disks().watchdog().fireTimeout();
-    for (LockspaceView view : state.lockspaces()) {
-      hosts.put(
-          view.spec().name(), SeenHost.all(daemon.manager(), view, daemon.clock(), fireTimeout));
-    }
+    state.lockspaces().forEach(view -> hosts.put(view.spec().name(), daemon.hosts(view)));
     Set<String> running = running();
     // While leases are lost here, nobody can look at those of others.
     boolean isKnown = isComplete || HostStanding.openLoss(standing.losses()).isPresent();
@@ -122,21 +116,19 @@ final class StatusPage {
       return own;
     }
     List<StatusVerdict> matters = new ArrayList<>();
-    hosts.forEach(
-        (lockspace, seen) ->
-            matters.addAll(
-                SeenHost.gone(
-                    seen,
-                    host -> isOwn(lockspace, host),
-                    host -> guests(lockspace, host),
-                    host ->
-                        peer(lockspace, host).isPresent()
-                            ? "its daemon answers, so that host is not off: look at its way to the"
-                                + " storage"
-                            : host.fenced(),
-                    now)));
+    hosts.forEach((lockspace, seen) -> matters.addAll(gone(lockspace, seen)));
     matters.addAll(HostStanding.stopped(missing, standing.disks().outcomes(), now));
     return own.amid(matters);
+  }
+
+  private List<StatusVerdict> gone(Name lockspace, List<SeenHost> seen) {
+    String answers = "its daemon answers, so that host is not off: look at its way to the storage";
+    return SeenHost.gone(
+        seen,
+        host -> isOwn(lockspace, host),
+        host -> guests(lockspace, host),
+        host -> peer(lockspace, host).isPresent() ? answers : host.fenced(),
+        now);
   }
 
   /** Whose disks a host keeps. */
@@ -170,12 +162,11 @@ final class StatusPage {
 
   /** Asks no host that somebody names who could not ask it as root: he writes its lockspace. */
   private Optional<Peers.Peer> peer(Name lockspace, SeenHost host) {
+    boolean isRoots =
+        state.lockspaces().stream()
+            .anyMatch(view -> view.user() == 0 && view.spec().name().equals(lockspace));
     return peers
-        .filter(_ -> host.state() != State.LEFT)
-        .filter(
-            _ ->
-                state.lockspaces().stream()
-                    .anyMatch(view -> view.user() == 0 && view.spec().name().equals(lockspace)))
+        .filter(_ -> isRoots && host.state() != State.LEFT)
         .flatMap(known -> known.find(Name.ofOwner(host.signed())));
   }
 
@@ -214,13 +205,7 @@ final class StatusPage {
   /** Age in seconds, read and write time in milliseconds, failures after it. */
   private List<List<Number>> renewals(LockspaceView view) {
     long seconds = daemon.clock().monotonicSeconds();
-    List<RenewalRecord> records = List.of();
-    try {
-      records = daemon.manager().lockspaces().renewalHistory(view.spec().name());
-    } catch (LeaseException e) {
-      // It was left meanwhile.
-    }
-    return records.stream()
+    return daemon.renewals(view).stream()
         .map(
             record ->
                 List.<Number>of(

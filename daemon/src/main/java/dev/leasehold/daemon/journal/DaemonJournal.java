@@ -159,12 +159,8 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
   }
 
   private String line(Resumption.Joined space) {
-    boolean isMember =
-        engine()
-            .lockspaces()
-            .find(space.spec().name())
-            .filter(view -> view.spec().equals(space.spec()))
-            .isPresent();
+    Optional<LockspaceView> view = engine().lockspaces().find(space.spec().name());
+    boolean isMember = view.isPresent() && view.get().spec().equals(space.spec());
     if (isMember) {
       noted.add(space.spec().name());
     }

@@ -92,15 +92,11 @@ public final class EventBook {
       failing = false;
     } catch (IOException e) {
       complete = false;
-      tell(e);
-    }
-  }
-
-  private void tell(IOException e) {
-    if (!failing) {
+      if (!failing) {
+        warning.accept(
+            "events are not kept for \"leasehold events\" in " + path + ": " + WhyNot.words(e));
+      }
       failing = true;
-      warning.accept(
-          "events are not kept for \"leasehold events\" in " + path + ": " + WhyNot.words(e));
     }
   }
 

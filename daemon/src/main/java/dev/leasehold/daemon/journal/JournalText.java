@@ -36,6 +36,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Supplier;
 
 /**
  * The lines of the journal. Each says how one thing is now, and counts until a later line about the
@@ -174,13 +175,11 @@ final class JournalText {
             .flag(holder.restrictions().sigkill())
             .flag(holder.restrictions().sigterm())
             .text(holder.memo());
-    holder
-        .killPath()
-        .ifPresent(
-            program -> {
-              line.text(program.path()).text(program.arguments()).flag(program.appendPid());
-              program.runner().forEach(line::text);
-            });
+    if (holder.killPath().isPresent()) {
+      KillPath program = holder.killPath().get();
+      line.text(program.path()).text(program.arguments()).flag(program.appendPid());
+      program.runner().forEach(line::text);
+    }
     return line.end();
   }
 
@@ -255,6 +254,15 @@ final class JournalText {
     ProcessId process() {
       return new ProcessId(small(), number());
     }
+
+    /** All that is left, of which {@code next} reads one. */
+    <T> List<T> rest(Supplier<T> next) {
+      List<T> all = new ArrayList<>();
+      while (more()) {
+        all.add(next.get());
+      }
+      return all;
+    }
   }
 
   /**
@@ -302,10 +310,11 @@ final class JournalText {
           Resumption.Joined space = lockspace(words);
           lockspaces.put(space.spec().name(), space);
           guards.put(space.spec().name(), ResetKind.valueOf(words.raw()));
-          rights(words)
-              .ifPresentOrElse(
-                  its -> rights.put(space.spec().name(), its),
-                  () -> rights.remove(space.spec().name()));
+          rights.remove(space.spec().name());
+          if (words.more()) {
+            FileRights its = new FileRights(words.small(), words.small(), words.rest(words::small));
+            rights.put(space.spec().name(), its);
+          }
         }
         case SEEN -> lockspaces.computeIfPresent(words.name(), (_, space) -> seen(space, words));
         case LEFT -> lockspaces.remove(words.name());
@@ -336,12 +345,7 @@ final class JournalText {
 
     private static Resumption.Joined seen(Resumption.Joined space, Words words) {
       String file = words.text();
-      List<Resumption.Seen> hosts = new ArrayList<>();
-      while (words.more()) {
-        hosts.add(
-            new Resumption.Seen(
-                words.number(), words.number(), words.number(), words.number(), words.number()));
-      }
+      List<Resumption.Seen> hosts = words.rest(() -> seen(words));
       return new Resumption.Joined(
           space.spec(),
           space.options(),
@@ -353,17 +357,9 @@ final class JournalText {
           hosts);
     }
 
-    private static Optional<FileRights> rights(Words words) {
-      if (!words.more()) {
-        return Optional.empty();
-      }
-      int uid = words.small();
-      int gid = words.small();
-      List<Integer> groups = new ArrayList<>();
-      while (words.more()) {
-        groups.add(words.small());
-      }
-      return Optional.of(new FileRights(uid, gid, groups));
+    private static Resumption.Seen seen(Words words) {
+      return new Resumption.Seen(
+          words.number(), words.number(), words.number(), words.number(), words.number());
     }
 
     private static HolderSnapshot holder(Words words) {
@@ -374,22 +370,13 @@ final class JournalText {
           new HolderLabel(words.text(), words.flag(), some(words.raw()).map(UUID::fromString));
       Restrictions restrictions = new Restrictions(words.flag(), words.flag(), words.flag());
       String memo = words.text();
+      Optional<KillPath> killPath = words.more() ? Optional.of(killPath(words)) : Optional.empty();
       return new HolderSnapshot(
-          id, process, lifetime, label, restrictions, killPath(words), false, false, 0, memo);
+          id, process, lifetime, label, restrictions, killPath, false, false, 0, memo);
     }
 
-    private static Optional<KillPath> killPath(Words words) {
-      if (!words.more()) {
-        return Optional.empty();
-      }
-      String path = words.text();
-      String arguments = words.text();
-      boolean appendPid = words.flag();
-      List<String> runner = new ArrayList<>();
-      while (words.more()) {
-        runner.add(words.text());
-      }
-      return Optional.of(new KillPath(path, arguments, appendPid, runner));
+    private static KillPath killPath(Words words) {
+      return new KillPath(words.text(), words.text(), words.flag(), words.rest(words::text));
     }
 
     private static LeaseSnapshot lease(Words words) {
@@ -399,28 +386,22 @@ final class JournalText {
       Member member = new Member(words.number(), words.number());
       Optional<Instant> since = some(words.raw()).map(Long::parseLong).map(Instant::ofEpochMilli);
       Optional<String> disk = some(words.text());
-      Optional<String> value = some(words.raw());
+      Optional<String> hex = some(words.raw());
       boolean changed = words.flag();
+      Optional<LockValue> value = hex.map(digits -> new LockValue(digits, changed));
       List<DiskLocation> disks = new ArrayList<>();
       for (int i = words.small(); i > 0; i--) {
         disks.add(new DiskLocation(words.text(), words.number()));
       }
-      List<LeaseSnapshot.Share> shares = new ArrayList<>();
-      while (words.more()) {
-        shares.add(
-            new LeaseSnapshot.Share(
-                new HolderId(words.number()), words.small(), words.small(), words.flag()));
-      }
+      ResourceLocation where = new ResourceLocation(id, disks);
+      List<LeaseSnapshot.Share> shares = words.rest(() -> share(words));
       return new LeaseSnapshot(
-          new ResourceLocation(id, disks),
-          state,
-          mode,
-          member,
-          Optional.empty(),
-          since,
-          disk,
-          value.map(hex -> new LockValue(hex, changed)),
-          shares);
+          where, state, mode, member, Optional.empty(), since, disk, value, shares);
+    }
+
+    private static LeaseSnapshot.Share share(Words words) {
+      return new LeaseSnapshot.Share(
+          new HolderId(words.number()), words.small(), words.small(), words.flag());
     }
 
     private static Optional<String> some(String word) {

@@ -103,16 +103,11 @@ public final class LossBook implements LeaseListener {
     if (losses.size() == MOST) {
       losses.removeFirst();
     }
-    Place place = places.getOrDefault(lockspace.toString(), Place.UNKNOWN);
+    String name = lockspace.toString();
+    Place place = places.getOrDefault(name, Place.UNKNOWN);
+    Instant now = clock.wallTime();
     losses.add(
-        new LossReport(
-            lockspace.toString(),
-            place.path(),
-            place.member(),
-            clock.wallTime(),
-            Optional.empty(),
-            why,
-            List.of()));
+        new LossReport(name, place.path(), place.member(), now, Optional.empty(), why, List.of()));
     having.stream()
         .filter(holder -> processes.lives(holder.process()))
         .forEach(holder -> add(lockspace, holder));
@@ -138,13 +133,8 @@ public final class LossBook implements LeaseListener {
   }
 
   private synchronized void ended(Name lockspace, HolderSnapshot holder, Handle process) {
-    Optional<Instant> now = Optional.of(clock.wallTime());
-    change(
-        lockspace,
-        loss ->
-            loss.has(process.id())
-                ? loss.with(new Stopped(process.id(), now, holder.label()))
-                : loss);
+    Stopped ended = new Stopped(process.id(), Optional.of(clock.wallTime()), holder.label());
+    change(lockspace, loss -> loss.has(process.id()) ? loss.with(ended) : loss);
     process.close();
   }
 

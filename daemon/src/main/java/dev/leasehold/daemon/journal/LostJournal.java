@@ -19,10 +19,7 @@ import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.holder.Restrictions;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.ProcessId;
-import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.LeaseSnapshot;
-import dev.leasehold.engine.resource.ResourceId;
-import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.engine.resource.ResourceState;
 import dev.leasehold.lease.DeltaHold;
 import dev.leasehold.lease.HoldMode;
@@ -259,21 +256,30 @@ public final class LostJournal {
     if (!holders.containsKey(process)) {
       HolderId made = new HolderId(holders.size() + 1L);
       holders.put(process, made);
-      lines.append(JournalText.holder(holder(made, process, label)));
+      lines.append(
+          JournalText.holder(
+              new HolderSnapshot(
+                  made,
+                  process,
+                  Lifetime.PROCESS,
+                  label,
+                  Restrictions.NONE,
+                  Optional.empty(),
+                  false,
+                  false,
+                  0,
+                  "")));
     }
   }
 
   /** Of those who share a lease here, its note names one. libvirt knows who else may. */
   private void knowGuests() {
     for (RunningGuest guest : RunningGuest.writers(DiskLeases.World.GUESTS)) {
-      HolderLabel label = new HolderLabel(guest.name(), true, Optional.empty());
-      processes
-          .find(guest.pid())
-          .ifPresent(
-              found -> {
-                know(found.id(), label);
-                found.close();
-              });
+      Optional<Processes.Handle> found = processes.find(guest.pid());
+      if (found.isPresent()) {
+        know(found.get().id(), new HolderLabel(guest.name(), true, Optional.empty()));
+        found.get().close();
+      }
     }
   }
 
@@ -291,9 +297,7 @@ public final class LostJournal {
             .map(one -> share(one.getValue(), one.getKey()))
             .toList();
     return new LeaseSnapshot(
-        ResourceLocation.of(
-            ResourceId.of(held.directory().lockspace(), lease.name()),
-            DiskLocation.of(held.directory().leasePath(lease.name()))),
+        held.directory().place().lease(lease.name()),
         shares.isEmpty() ? ResourceState.ORPHAN : ResourceState.HELD,
         holder.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE,
         held.member(),
@@ -307,19 +311,5 @@ public final class LostJournal {
   private LeaseSnapshot.Share share(HolderId holder, ProcessId process) {
     int slot = slots.merge(holder, 0, (last, _) -> last + 1);
     return new LeaseSnapshot.Share(holder, process.pid(), slot, false);
-  }
-
-  private static HolderSnapshot holder(HolderId id, ProcessId process, HolderLabel label) {
-    return new HolderSnapshot(
-        id,
-        process,
-        Lifetime.PROCESS,
-        label,
-        Restrictions.NONE,
-        Optional.empty(),
-        false,
-        false,
-        0,
-        "");
   }
 }

@@ -2,14 +2,14 @@
 package dev.leasehold.daemon.journal;
 
 import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.engine.LeaseJournal;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.Resumption;
-import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.port.Watchdog;
-import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.FileRights;
+import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
@@ -33,9 +33,7 @@ public final class Restart {
 
   private final JournalFile file;
   private final Optional<JournalText.Content> before;
-  private final Tasks tasks;
-  private final Clock clock;
-  private final Processes processes;
+  private final LinuxPorts ports;
   private final EventLog events;
   private final Consumer<String> said;
   private final LossBook losses;
@@ -75,23 +73,16 @@ public final class Restart {
    * @param said takes lines for the log that nobody may miss
    * @throws IOException if the journal cannot be read: who knows what is in it
    */
-  public Restart(
-      Path path,
-      Tasks tasks,
-      Clock clock,
-      Processes processes,
-      EventLog events,
-      Consumer<String> said)
+  public Restart(Path path, LinuxPorts ports, EventLog events, Consumer<String> said)
       throws IOException {
     this.file = new JournalFile(path);
     // Whatever there was before the host was booted ended with that boot.
-    this.before = file.read().filter(found -> found.bootId().equals(processes.bootId()));
-    this.tasks = tasks;
-    this.clock = clock;
-    this.processes = processes;
+    this.before = file.read().filter(found -> found.bootId().equals(ports.processes().bootId()));
+    this.ports = ports;
     this.events = events;
     this.said = said;
-    this.losses = new LossBook(path.resolveSibling(LossBook.FILE), processes, clock, said);
+    this.losses =
+        new LossBook(path.resolveSibling(LossBook.FILE), ports.processes(), ports.clock(), said);
     joined().forEach(losses::place);
   }
 
@@ -119,25 +110,24 @@ public final class Restart {
   public Watchdog gate(Watchdog watchdog, FormerTests tests, int fireTimeout) {
     InheritedWatchdog made =
         new InheritedWatchdog(
-            watchdog, tests::guard, clock, words -> events.watchdog(false, words));
-    journal = Optional.of(new DaemonJournal(file, processes.self(), made, said));
+            watchdog, tests::guard, ports.clock(), words -> events.watchdog(false, words));
+    journal = Optional.of(new DaemonJournal(file, ports.processes().self(), made, said));
     for (Resumption.Joined space : joined()) {
       ResetKind guard = before.orElseThrow().guards().getOrDefault(name(space), ResetKind.NONE);
       String test = space.spec().watchdogTest();
       long expires = space.renewed().timestamp() + space.goodFor().toSeconds();
       // Of a lost one it is not known what the device was told last: no more is done to it.
-      long fed = space.lost() ? Math.min(expires, clock.monotonicSeconds()) : expires;
-      tests
-          .ofWdmd(test)
-          .or(() -> guard == ResetKind.DEVICE ? tests.ofDevice(test, fed) : Optional.empty())
-          .ifPresentOrElse(
-              found -> made.keep(space.spec(), guard, found),
-              () -> {
-                if (guard == ResetKind.WDMD) {
-                  made.lost(expires + fireTimeout);
-                  events.resetComing(name(space), resetComing(space, fireTimeout));
-                }
-              });
+      long fed = space.lost() ? Math.min(expires, ports.clock().monotonicSeconds()) : expires;
+      Optional<Watchdog.Test> found =
+          tests
+              .ofWdmd(test)
+              .or(() -> guard == ResetKind.DEVICE ? tests.ofDevice(test, fed) : Optional.empty());
+      if (found.isPresent()) {
+        made.keep(space.spec(), guard, found.get());
+      } else if (guard == ResetKind.WDMD) {
+        made.lost(expires + fireTimeout);
+        events.add(EventName.RESET_COMING, name(space), resetComing(space, fireTimeout));
+      }
     }
     return made;
   }
@@ -183,7 +173,7 @@ public final class Restart {
       return;
     }
     notes.goOn();
-    Tasks.Task started = tasks.start("resume", () -> resume(manager, notes));
+    Tasks.Task started = ports.tasks().start("resume", () -> resume(manager, notes));
     boolean _ = started.join(PATIENCE);
   }
 
@@ -203,9 +193,8 @@ public final class Restart {
     @Override
     public void decided(Resumption.Joined space, Optional<LeaseException> failure) {
       if (failure.isEmpty()) {
-        long last = space.renewed().bootNanos();
-        resumed =
-            Optional.of(new Resumed(clock.wallTime(), Duration.ofNanos(clock.bootNanos() - last)));
+        Duration away = Duration.ofNanos(ports.clock().bootNanos() - space.renewed().bootNanos());
+        resumed = Optional.of(new Resumed(ports.clock().wallTime(), away));
       }
     }
   }

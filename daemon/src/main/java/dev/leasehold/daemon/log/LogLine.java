@@ -39,8 +39,12 @@ public record LogLine(
   public String text(ZoneId zone) {
     // With a fraction: else the text of a whole minute has no seconds.
     String time = LocalDateTime.ofInstant(at, zone).withNano(1).toString();
-    String start = time.substring(0, 10) + " " + time.substring(11, 19);
-    return start + " " + monotonic + " [" + thread + "]: " + words;
+    return time.substring(0, 10) + " " + time.substring(11, 19) + " " + withoutDate();
+  }
+
+  /** The same for who has date and time already. */
+  public String withoutDate() {
+    return monotonic + " [" + thread + "]: " + words;
   }
 
   /** About how many bytes it takes. */

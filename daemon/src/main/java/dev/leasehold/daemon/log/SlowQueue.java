@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.log;
 
+import dev.leasehold.linux.Threads;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.BlockingDeque;
@@ -49,7 +50,7 @@ public final class SlowQueue<T> {
   public SlowQueue(String thread, int most, Predicate<T> wanted, Taker<T> taker) {
     this.waiting = new LinkedBlockingDeque<>(most);
     this.wanted = wanted;
-    Thread.ofPlatform().daemon().name(thread).start(() -> handOn(taker));
+    Threads.start(thread, () -> handOn(taker));
   }
 
   private void handOn(Taker<T> taker) {
@@ -99,12 +100,7 @@ public final class SlowQueue<T> {
   public void flush(Duration limit) {
     long end = System.nanoTime() + limit.toNanos();
     while (left.get() > 0 && System.nanoTime() - end < 0) {
-      try {
-        Thread.sleep(POLL_MILLIS);
-      } catch (InterruptedException e) {
-        Thread.currentThread().interrupt();
-        return;
-      }
+      Threads.sleep(POLL_MILLIS);
     }
   }
 }

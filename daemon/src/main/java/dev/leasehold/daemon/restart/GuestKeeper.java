@@ -4,6 +4,7 @@ package dev.leasehold.daemon.restart;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.HostStanding;
+import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
@@ -130,10 +131,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   private void withdraw(Guest guest, String disk, IOException why) throws LeaseFailure {
     try {
       synchronized (lock(guest.uuid())) {
-        if (store
-            .record(guest.uuid())
-            .filter(record -> isOf(record, guest.pid()) || record.tried())
-            .isPresent()) {
+        Optional<GuestRecord> known = store.record(guest.uuid());
+        if (known.isPresent() && (isOf(known.get(), guest.pid()) || known.get().tried())) {
           store.remove(guest.uuid());
           written.remove(guest.uuid());
         }
@@ -159,7 +158,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       Guest guest = new Guest(files.uuid(), files.name(), files.pid());
       List<Object> version =
           List.of(files.version(), held(leases, guest.pid()), context.watchdog().protects());
-      long now = context.ports().clock().bootNanos();
+      long now = context.clock().bootNanos();
       Optional<Followed> same =
           Optional.ofNullable(followed.get(guest.uuid()))
               .filter(it -> it.version().equals(version));
@@ -231,7 +230,7 @@ final class GuestKeeper implements DiskLeases.Witness {
         return before;
       }
       Map<String, byte[]> definition = files.definition();
-      Instant now = context.ports().clock().wallTime();
+      Instant now = context.clock().wallTime();
       GuestRecord record =
           new GuestRecord(
               traits(files, before, definition),
@@ -353,10 +352,9 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** What this host is in the lease directory, while its leases there are good. */
   Optional<Member> member() {
     try {
-      context.manager().lockspaces().ensureValid(RestartDoor.LOCKSPACE);
-      return context
-          .manager()
-          .lockspaces()
+      Lockspaces lockspaces = context.manager().lockspaces();
+      lockspaces.ensureValid(RestartDoor.LOCKSPACE);
+      return lockspaces
           .find(RestartDoor.LOCKSPACE)
           .filter(space -> !space.missing())
           .map(space -> new Member(space.spec().hostId(), space.generation()));

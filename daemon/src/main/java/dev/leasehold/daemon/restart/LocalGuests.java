@@ -62,10 +62,8 @@ final class LocalGuests {
   /** Ends a guest for the loss of its leases. */
   synchronized void kill(GuestFiles guest) {
     if (killed.add(guest.pid())) {
-      context
-          .log()
-          .warn(
-              "guest " + guest.name() + " is killed: it has no leases, and is to be started anew");
+      String why = "it has no leases, and is to be started anew";
+      context.log().warn("guest " + guest.name() + " is killed: " + why);
       ProcessHandle.of(guest.pid()).ifPresent(ProcessHandle::destroyForcibly);
     }
   }
@@ -82,11 +80,8 @@ final class LocalGuests {
     if (!killed.remove(guest.pid()) && !wasToldToStop(guest)) {
       try {
         Files.createDirectories(ended);
-        Files.writeString(
-            mark(guest.uuid(), guest.pid()),
-            "\n",
-            StandardOpenOption.CREATE,
-            StandardOpenOption.SYNC);
+        Path mark = mark(guest.uuid(), guest.pid());
+        Files.writeString(mark, "\n", StandardOpenOption.CREATE, StandardOpenOption.SYNC);
       } catch (IOException e) {
         context
             .log()
@@ -101,14 +96,15 @@ final class LocalGuests {
 
   /** Whether that process of a guest is suspended, or has ended, and not for its leases. */
   synchronized boolean endedOnPurpose(UUID guest, int pid) {
-    return look().stream()
-            .anyMatch(
-                it ->
-                    it.uuid().equals(guest)
-                        && it.pid() == pid
-                        && it.paused()
-                        && !killed.contains(pid))
-        || Files.exists(mark(guest, pid));
+    for (GuestFiles here : look()) {
+      if (here.uuid().equals(guest)
+          && here.pid() == pid
+          && here.paused()
+          && !killed.contains(pid)) {
+        return true;
+      }
+    }
+    return Files.exists(mark(guest, pid));
   }
 
   /** The guest has leases again: what has become of it before does not count any more. */

@@ -10,9 +10,6 @@ import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceOnDisk;
-import dev.leasehold.engine.resource.DiskLocation;
-import dev.leasehold.engine.resource.ResourceId;
-import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
@@ -26,6 +23,7 @@ import dev.leasehold.libvirt.restart.Restarter;
 import dev.leasehold.libvirt.restart.Restarter.Cluster;
 import dev.leasehold.libvirt.restart.Restarter.Life;
 import dev.leasehold.libvirt.restart.ThisMachine;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
@@ -157,8 +155,8 @@ public final class RestartDoor implements Door {
   }
 
   private void repeat(String name, Step step) {
-    thread(
-        name,
+    Threads.start(
+        "leasehold-" + name,
         () -> {
           boolean again = true;
           while (again && !closed) {
@@ -168,13 +166,9 @@ public final class RestartDoor implements Door {
             } catch (IOException | RuntimeException e) {
               fault(name, config.diskLeaseDir() + ": " + Reason.of(e));
             }
-            context.ports().tasks().sleep(LOOK);
+            context.tasks().sleep(LOOK);
           }
         });
-  }
-
-  private static void thread(String name, Runnable work) {
-    Thread.ofPlatform().daemon().name("leasehold-" + name).start(work);
   }
 
   /** All that needs to know which machine this is. */
@@ -215,14 +209,9 @@ public final class RestartDoor implements Door {
     }
 
     Stream<String> troubles() {
-      Stream<String> unread =
-          damaged.stream()
-              .limit(1)
-              .map(
-                  file ->
-                      file
-                          + " is damaged: no host starts its guest by itself; start it by hand, or"
-                          + " remove the file");
+      String words =
+          " is damaged: no host starts its guest by itself; start it by hand, or remove the file";
+      Stream<String> unread = damaged.stream().limit(1).map(file -> file + words);
       return Stream.of(restarter.troubles().stream(), keeper.troubles().stream(), unread)
           .flatMap(some -> some);
     }
@@ -260,7 +249,7 @@ public final class RestartDoor implements Door {
       Optional<Cluster> hosts = cluster();
       if (hosts.isPresent() && !retired) {
         for (GuestRecord guest : restarter.look(hosts.get())) {
-          thread("restart", () -> restarter.attempt(guest));
+          Threads.start("leasehold-restart", () -> restarter.attempt(guest));
         }
       }
       return true;
@@ -319,12 +308,8 @@ public final class RestartDoor implements Door {
       Restarter.AtBoot verdict =
           record.isPresent() ? restarter.atBoot(record.get(), hosts.get()) : Restarter.AtBoot.MOVED;
       if (verdict == Restarter.AtBoot.MOVED) {
-        notAutostarted(
-            name,
-            guest,
-            record
-                .map(this::whereItIs)
-                .orElse("where it ran last cannot be read; see \"leasehold status\""));
+        String unread = "where it ran last cannot be read; see \"leasehold status\"";
+        notAutostarted(name, guest, record.map(this::whereItIs).orElse(unread));
       }
       return verdict;
     }
@@ -340,14 +325,10 @@ public final class RestartDoor implements Door {
     }
 
     private void notAutostarted(String name, UUID guest, String why) {
-      context
-          .events()
-          .guest(
-              EventName.AUTOSTART_SKIPPED,
-              LOCKSPACE,
-              new TreeMap<>(Map.of("guest", name, "uuid", guest.toString())),
-              "guest %s is marked to start at boot, and was not started here: %s"
-                  .formatted(name, why));
+      Map<String, Object> facts = new TreeMap<>(Map.of("guest", name, "uuid", guest.toString()));
+      String words =
+          "guest " + name + " is marked to start at boot, and was not started here: " + why;
+      context.events().add(EventName.AUTOSTART_SKIPPED, LOCKSPACE, facts, words);
     }
 
     // ---- the hosts ----
@@ -415,12 +396,12 @@ public final class RestartDoor implements Door {
 
     @Override
     public long nanos() {
-      return context.ports().clock().bootNanos();
+      return context.clock().bootNanos();
     }
 
     @Override
     public Instant now() {
-      return context.ports().clock().wallTime();
+      return context.clock().wallTime();
     }
 
     @Override
@@ -451,20 +432,11 @@ public final class RestartDoor implements Door {
     @Override
     public Optional<Restarter.Leader> leader(String lease) throws IOException {
       try {
-        LeaderRecord leader =
-            manager
-                .leases()
-                .readResource(
-                    ResourceLocation.of(
-                        new ResourceId(LOCKSPACE, Name.of(lease)),
-                        DiskLocation.of(config.leasePath(lease))));
+        LeaderRecord leader = manager.leases().readResource(config.first().lease(lease));
+        Member owner = new Member(leader.ownerId(), leader.ownerGeneration());
         return leader.ownerId() == 0
             ? Optional.empty()
-            : Optional.of(
-                new Restarter.Leader(
-                    new Member(leader.ownerId(), leader.ownerGeneration()),
-                    leader.lver(),
-                    leader.isFree()));
+            : Optional.of(new Restarter.Leader(owner, leader.lver(), leader.isFree()));
       } catch (LeaseException e) {
         if (e.code() == ErrorCode.ENOENT) {
           return Optional.empty();
@@ -578,20 +550,14 @@ public final class RestartDoor implements Door {
           Optional.ofNullable(lastSign.get(guest.run().member()))
               .or(() -> Optional.ofNullable(lastOffer.get(guest.run().machine())));
       Optional<Long> down = since.map(at -> Math.max(0, Duration.between(at, now()).toSeconds()));
-      tell(
-          EventName.GUEST_RESTARTED,
-          guest,
-          down,
-          "guest %s runs again, on host %s; it was lost with host %s%s"
-              .formatted(
-                  guest.guest().name(),
-                  machine.name(),
-                  guest.run().host(),
-                  down.map(
-                          s ->
-                              ", and down for about %d s, since %s"
-                                  .formatted(s, shown(since.orElseThrow())))
-                      .orElse("")));
+      String words =
+          "guest %s runs again, on host %s; it was lost with host %s"
+              .formatted(guest.guest().name(), machine.name(), guest.run().host());
+      if (down.isPresent()) {
+        words +=
+            ", and down for about %d s, since %s".formatted(down.get(), shown(since.orElseThrow()));
+      }
+      tell(EventName.GUEST_RESTARTED, guest, down, words);
     }
 
     @Override
@@ -601,13 +567,12 @@ public final class RestartDoor implements Door {
 
     @Override
     public void settled(GuestRecord guest) {
-      String name = guest.guest().name();
+      String words = " does not wait for a restart any more: it was started, or is not to be";
       tell(
           EventName.GUEST_SETTLED,
           guest,
           Optional.empty(),
-          "guest %s does not wait for a restart any more: it was started, or is not to be"
-              .formatted(name));
+          "guest " + guest.guest().name() + words);
     }
 
     private void tell(EventName name, GuestRecord guest, Optional<Long> down, String words) {
@@ -616,7 +581,7 @@ public final class RestartDoor implements Door {
       facts.put("uuid", guest.uuid().toString());
       facts.put("lost_with", guest.run().host());
       down.ifPresent(seconds -> facts.put("down_seconds", seconds));
-      context.events().guest(name, LOCKSPACE, facts, words);
+      context.events().add(name, LOCKSPACE, facts, words);
     }
   }
 }

@@ -72,14 +72,7 @@ final class TestHost implements AutoCloseable {
     storage = new FreezableStorage(ports.storage());
     Path run = Files.createTempDirectory(leases, "run-");
     EventLog events = new EventLog(ports.clock(), (level, line) -> {});
-    Restart restart =
-        new Restart(
-            run.resolve(Restart.JOURNAL),
-            ports.tasks(),
-            ports.clock(),
-            ports.processes(),
-            events,
-            line -> {});
+    Restart restart = new Restart(run.resolve(Restart.JOURNAL), ports, events, line -> {});
     Restart.FormerTests none =
         answering(
             Restart.FormerTests.class, Map.of("guard", ResetKind.NONE, "ofWdmd", Optional.empty()));

@@ -167,8 +167,7 @@ class RestartTest {
     private final LeaseManager manager;
 
     Next(Path journal, int grace) throws IOException {
-      restart =
-          new Restart(journal, ports.tasks(), ports.clock(), ports.processes(), events, said::add);
+      restart = new Restart(journal, ports, events, said::add);
       watchdog = restart.gate(new NoWatchdog(), NO_TESTS, 60);
       EngineConfig config =
           EngineConfig.of(restart.hostName().orElse(Name.of("kvm2")))

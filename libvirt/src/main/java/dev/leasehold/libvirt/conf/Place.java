@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.conf;
 
+import dev.leasehold.engine.resource.DiskLocation;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
 import java.util.HexFormat;
 import java.util.UUID;
 import java.util.regex.Pattern;
@@ -62,6 +65,11 @@ public record Place(String path, String lockspace) {
   /** Path of a lease by its name. */
   public String leasePath(String leaseName) {
     return path + "/" + leaseName;
+  }
+
+  /** A lease by its name, as the engine takes it. */
+  public ResourceLocation lease(String name) {
+    return ResourceLocation.of(ResourceId.of(lockspace, name), DiskLocation.of(leasePath(name)));
   }
 
   /** Whether a path can only be meant as that of a device, be it there or not. Looks at nothing. */
