@@ -36,11 +36,8 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
    * @throws IOException if it may not do so
    */
   public static void joinGroups(String user, int gid) throws IOException {
-    int result = AccountCalls.initGroups(user, gid);
-    if (result < 0) {
-      throw new IOException(
-          "the groups of user " + user + " cannot be used: " + Errno.describe(-result));
-    }
+    String otherwise = "the groups of user " + user + " cannot be used";
+    Errno.check(AccountCalls.initGroups(user, gid), otherwise);
   }
 
   /**

@@ -6,20 +6,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 
 /** What /proc tells of a process. */
 public final class ProcFile {
-
-  /** Fields of /proc/PID/stat (proc_pid_stat(5)), counted from the third. */
-  private static final int STATE = 0;
-
-  private static final int PROCESS_GROUP = 5 - 3;
-  private static final int TERMINAL_GROUP = 8 - 3;
-  private static final int FLAGS = 9 - 3;
-  private static final int START_TIME = 22 - 3;
-  private static final int EXITING = 4;
 
   /** For {@link #id}: who has started a process. */
   public static final int REAL = 1;
@@ -38,39 +30,77 @@ public final class ProcFile {
   }
 
   /**
-   * The fields of a process or thread from the third on (proc_pid_stat(5)).
+   * What /proc/PID/stat says (proc_pid_stat(5)).
    *
-   * @param task its directory in /proc
+   * @param fields those behind the name: the first is field 3
    */
-  public static List<String> stat(Path task) throws IOException {
-    return fields(Files.readString(task.resolve("stat"), StandardCharsets.ISO_8859_1));
-  }
+  public record Stat(List<String> fields) {
+    private static final long PF_EXITING = 4;
+    private static final long PF_KTHREAD = 0x0020_0000;
 
-  private static List<String> stat(int pid) {
-    try {
-      return stat(of(pid));
-    } catch (IOException e) {
-      return List.of(); // ENOENT and ESRCH both mean: gone
+    /** Of a process or thread, by its directory in /proc. */
+    public static Stat of(Path task) throws IOException {
+      return parse(Files.readString(task.resolve("stat"), StandardCharsets.ISO_8859_1));
+    }
+
+    /**
+     * The name stands in parentheses and may itself have spaces and parentheses, so the last ")"
+     * counts.
+     */
+    static Stat parse(String line) {
+      return new Stat(List.of(line.substring(line.lastIndexOf(')') + 1).strip().split(" ", -1)));
+    }
+
+    private String field(int number) {
+      return fields.get(number - 3);
+    }
+
+    private boolean has(int number) {
+      return number - 3 < fields.size();
+    }
+
+    OptionalLong startTicks() {
+      return has(22) && field(22).matches("[0-9]{1,18}")
+          ? OptionalLong.of(Long.parseLong(field(22)))
+          : OptionalLong.empty();
+    }
+
+    boolean isEnding() {
+      return has(9) && (isDead() || (Long.parseLong(field(9)) & PF_EXITING) != 0);
+    }
+
+    /** Whether it is a thread of the kernel. */
+    public boolean isKernel() {
+      return (Long.parseLong(field(9)) & PF_KTHREAD) != 0;
+    }
+
+    /** Whether it has ended; other threads of its process may live. */
+    public boolean isDead() {
+      return field(3).equals("Z") || field(3).equals("X");
+    }
+
+    /** How many its process has. */
+    public int threads() {
+      return Integer.parseInt(field(20));
+    }
+
+    /** Until exec(2) has put an environment in place, its start and end are 0. */
+    public boolean hasEmptyEnvironment() {
+      return !field(51).equals("0") && field(50).equals(field(51));
     }
   }
 
-  /**
-   * From the third on. The second is the command in parentheses and may itself have spaces and
-   * parentheses, so the last ")" counts.
-   */
-  static List<String> fields(String stat) {
-    return List.of(stat.substring(stat.lastIndexOf(')') + 1).strip().split(" ", -1));
+  private static Optional<Stat> stat(Path process) {
+    try {
+      return Optional.of(Stat.of(process));
+    } catch (IOException e) {
+      return Optional.empty(); // ENOENT and ESRCH both mean: gone
+    }
   }
 
   /** Start time in clock ticks since boot; empty if there is no such process. */
   public static OptionalLong startTicks(int pid) {
-    return startTicks(stat(pid));
-  }
-
-  static OptionalLong startTicks(List<String> stat) {
-    return stat.size() > START_TIME && stat.get(START_TIME).matches("[0-9]{1,18}")
-        ? OptionalLong.of(Long.parseLong(stat.get(START_TIME)))
-        : OptionalLong.empty();
+    return stat(of(pid)).map(Stat::startTicks).orElse(OptionalLong.empty());
   }
 
   /**
@@ -78,24 +108,13 @@ public final class ProcFile {
    * PF_EXITING, which is set before its files are closed.
    */
   public static boolean ending(int pid) {
-    return ending(stat(pid));
-  }
-
-  static boolean ending(List<String> stat) {
-    boolean known = stat.size() > FLAGS;
-    return stat.isEmpty()
-        || (known && stat.get(STATE).matches("[ZX]"))
-        || (known && (Long.parseLong(stat.get(FLAGS)) & EXITING) != 0);
+    return stat(of(pid)).map(Stat::isEnding).orElse(true);
   }
 
   /** Whether this process is in its terminal's foreground, where Ctrl-C goes to its whole group. */
   public static boolean isInForeground() {
-    try {
-      List<String> stat = stat(Path.of("/proc/self"));
-      return stat.get(PROCESS_GROUP).equals(stat.get(TERMINAL_GROUP));
-    } catch (IOException e) {
-      return false;
-    }
+    // Its own process group, and that of the terminal.
+    return stat(Path.of("/proc/self")).filter(own -> own.field(5).equals(own.field(8))).isPresent();
   }
 
   /**

@@ -23,18 +23,12 @@ public interface SystemProgram {
   static SystemProgram within(int seconds) {
     return argv -> {
       try {
-        Process process =
-            new ProcessBuilder(argv)
-                .redirectInput(Redirect.from(new File("/dev/null")))
-                .redirectError(Redirect.DISCARD)
-                .start();
+        Process process = silent(List.of(argv)).redirectOutput(Redirect.PIPE).start();
         // It may hang like everything else here, and then ends what is read from it.
         CompletableFuture.delayedExecutor(seconds, TimeUnit.SECONDS)
             .execute(process::destroyForcibly);
-        List<String> lines =
-            new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8)
-                .lines()
-                .toList();
+        byte[] said = process.getInputStream().readAllBytes();
+        List<String> lines = new String(said, StandardCharsets.UTF_8).lines().toList();
         return process.waitFor() == 0 ? Optional.of(lines) : Optional.empty();
       } catch (IOException e) {
         return Optional.empty();
@@ -43,5 +37,13 @@ public interface SystemProgram {
         return Optional.empty();
       }
     };
+  }
+
+  /** How a program is started that reads nothing, and to which nobody listens. */
+  static ProcessBuilder silent(List<String> argv) {
+    return new ProcessBuilder(argv)
+        .redirectInput(new File("/dev/null"))
+        .redirectOutput(Redirect.DISCARD)
+        .redirectError(Redirect.DISCARD);
   }
 }

@@ -24,8 +24,7 @@ class ProcFileTest {
   @ParameterizedTest
   @ValueSource(strings = {"sleep", "a b", "((", "))", ") S 1 2 3 4 (", "\n", ""})
   void findsTheStartTimeWhateverTheCommandIsCalled(String command) {
-    assertThat(ProcFile.startTicks(ProcFile.fields("42 (" + command + ")" + REST)))
-        .hasValue(987654);
+    assertThat(ProcFile.Stat.parse("42 (" + command + ")" + REST).startTicks()).hasValue(987654);
   }
 
   @ParameterizedTest
@@ -39,7 +38,7 @@ class ProcFileTest {
         "42 (sleep) S 1 42 42 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 9999999999999999999 1"
       })
   void refusesWhatIsNoStatLine(String stat) {
-    assertThat(ProcFile.startTicks(ProcFile.fields(stat))).isEmpty();
+    assertThat(ProcFile.Stat.parse(stat).startTicks()).isEmpty();
   }
 
   @Test
@@ -62,6 +61,6 @@ class ProcFileTest {
   }
 
   private static boolean ending(String stat) {
-    return ProcFile.ending(ProcFile.fields(stat));
+    return ProcFile.Stat.parse(stat).isEnding();
   }
 }

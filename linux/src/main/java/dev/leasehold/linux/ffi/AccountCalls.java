@@ -3,10 +3,8 @@ package dev.leasehold.linux.ffi;
 
 import static dev.leasehold.linux.ffi.NativeFunction.callInt;
 import static dev.leasehold.linux.ffi.NativeFunction.callLong;
-import static dev.leasehold.linux.ffi.NativeFunction.text;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 
-import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.List;
@@ -58,31 +56,24 @@ public final class AccountCalls {
 
   @SuppressWarnings("restricted") // two numbers of a struct that the C library has filled
   private static List<Integer> ids(String function, String name) {
-    try (Arena arena = Arena.ofConfined()) {
-      long found = callLong(function, text(arena, name), 0, 0);
-      return found <= 0
-          ? List.of()
-          : Arrays.stream(
-                  MemorySegment.ofAddress(found + FIRST_ID).reinterpret(8).toArray(JAVA_INT))
-              .boxed()
-              .toList();
+    long found = callLong(function, name);
+    if (found <= 0) {
+      return List.of();
     }
+    MemorySegment ids = MemorySegment.ofAddress(found + FIRST_ID).reinterpret(8);
+    return List.of(ids.getAtIndex(JAVA_INT, 0), ids.getAtIndex(JAVA_INT, 1));
   }
 
   /** initgroups(3), for every thread of this process. */
   public static int initGroups(String user, int gid) {
-    try (Arena arena = Arena.ofConfined()) {
-      return callInt("initgroups", text(arena, user), gid);
-    }
+    return callInt("initgroups", user, gid);
   }
 
   /** getgroups(2): the further groups of the calling thread. */
   public static List<Integer> groups() {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment list = arena.allocate(JAVA_INT, MOST_GROUPS);
-      int count = Math.max(0, callInt("getgroups", MOST_GROUPS, list.address()));
-      return Arrays.stream(list.toArray(JAVA_INT)).limit(count).boxed().toList();
-    }
+    int[] list = new int[MOST_GROUPS];
+    int count = Math.max(0, callInt("getgroups", list.length, list));
+    return Arrays.stream(list, 0, count).boxed().toList();
   }
 
   /**
@@ -93,12 +84,9 @@ public final class AccountCalls {
    * @return false if that may not be done; the thread must not open anything then
    */
   public static boolean thisThreadReachesFilesAs(int uid, int gid, List<Integer> groups) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment list =
-          arena.allocateFrom(JAVA_INT, groups.stream().mapToInt(Integer::intValue).toArray());
-      if (callLong("syscall", SYS_SETGROUPS, groups.size(), list.address()) < 0) {
-        return false;
-      }
+    int[] list = groups.stream().mapToInt(Integer::intValue).toArray();
+    if (callLong("syscall", SYS_SETGROUPS, list.length, list) < 0) {
+      return false;
     }
     long _ = callLong("syscall", SYS_SETFSGID, gid, 0);
     long _ = callLong("syscall", SYS_SETFSUID, uid, 0);

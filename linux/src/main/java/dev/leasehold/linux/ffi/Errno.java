@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.ffi;
 
+import java.io.IOException;
 import java.util.Map;
 
 /** The error numbers of Linux that the adapters look at, with their names. */
@@ -80,5 +81,17 @@ public final class Errno {
    */
   public static String describe(int errno) {
     return NAMES.getOrDefault(errno, "errno " + errno);
+  }
+
+  /**
+   * The result of a call that has succeeded.
+   *
+   * @param otherwise how the message begins if it has not
+   */
+  public static int check(int result, String otherwise) throws IOException {
+    if (result < 0) {
+      throw new IOException(otherwise + ": " + describe(-result));
+    }
+    return result;
   }
 }

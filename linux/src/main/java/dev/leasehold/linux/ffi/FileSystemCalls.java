@@ -3,12 +3,8 @@ package dev.leasehold.linux.ffi;
 
 import static dev.leasehold.linux.ffi.NativeFunction.callInt;
 import static dev.leasehold.linux.ffi.NativeFunction.callLong;
-import static dev.leasehold.linux.ffi.NativeFunction.text;
 
-import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
-import java.util.List;
 
 /**
  * Files: names, sizes, owners, transfers. Every result is zero or positive, or the negative errno.
@@ -34,9 +30,7 @@ public final class FileSystemCalls {
 
   /** open(2). Returns the descriptor. */
   public static int open(String path, int flags, int mode) {
-    try (Arena arena = Arena.ofConfined()) {
-      return callInt("open", text(arena, path), flags, mode);
-    }
+    return callInt("open", path, flags, mode);
   }
 
   /** fallocate(2) with mode 0: space for bytes 0 to {@code size}, which becomes the file's size. */
@@ -51,11 +45,9 @@ public final class FileSystemCalls {
 
   /** fstatfs(2): the type of the file system, such as 0x6969 for NFS. */
   public static long fileSystemType(int fd) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment result = arena.allocate(STATFS_SIZE, Long.BYTES);
-      int error = callInt("fstatfs", fd, result.address());
-      return error < 0 ? error : Integer.toUnsignedLong(result.get(ValueLayout.JAVA_INT, 0));
-    }
+    int[] statfs = new int[STATFS_SIZE / Integer.BYTES];
+    int error = callInt("fstatfs", fd, statfs);
+    return error < 0 ? error : Integer.toUnsignedLong(statfs[0]);
   }
 
   /** fchown(2); -1 leaves an id as it is. */
@@ -70,24 +62,17 @@ public final class FileSystemCalls {
 
   /** link(2): a further name for an existing file; fails with EEXIST where the name is taken. */
   public static int link(String existing, String name) {
-    try (Arena arena = Arena.ofConfined()) {
-      return callInt("link", text(arena, existing), text(arena, name));
-    }
+    return callInt("link", existing, name);
   }
 
   /** unlink(2). */
   public static int unlink(String path) {
-    try (Arena arena = Arena.ofConfined()) {
-      return callInt("unlink", text(arena, path));
-    }
+    return callInt("unlink", path);
   }
 
   /** renameat2(2) with RENAME_NOREPLACE: fails with EEXIST where the new name is taken. */
   public static int renameNoReplace(String from, String to) {
-    try (Arena arena = Arena.ofConfined()) {
-      return callInt(
-          "renameat2", AT_FDCWD, text(arena, from), AT_FDCWD, text(arena, to), RENAME_NOREPLACE);
-    }
+    return callInt("renameat2", AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE);
   }
 
   /**
@@ -95,9 +80,7 @@ public final class FileSystemCalls {
    * error. A mount with an open file stays, and the result is EBUSY; any other is unmounted.
    */
   public static int forceUnmount(String mountPoint) {
-    try (Arena arena = Arena.ofConfined()) {
-      return callInt("umount2", text(arena, mountPoint), MNT_FORCE | UMOUNT_NOFOLLOW);
-    }
+    return callInt("umount2", mountPoint, MNT_FORCE | UMOUNT_NOFOLLOW);
   }
 
   /**
@@ -105,11 +88,8 @@ public final class FileSystemCalls {
    * says, also to whatever is made there. Where there are none nothing happens.
    */
   public static void removeAccessLists(String directory) {
-    try (Arena arena = Arena.ofConfined()) {
-      for (String list : List.of("system.posix_acl_default", "system.posix_acl_access")) {
-        int _ = callInt("removexattr", text(arena, directory), text(arena, list));
-      }
-    }
+    int _ = callInt("removexattr", directory, "system.posix_acl_default");
+    int _ = callInt("removexattr", directory, "system.posix_acl_access");
   }
 
   /**
@@ -142,11 +122,7 @@ public final class FileSystemCalls {
 
   /** write(2) of one byte. */
   public static long write(int fd, byte value) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment cell = arena.allocate(1);
-      cell.set(ValueLayout.JAVA_BYTE, 0, value);
-      return callLong("write", fd, cell.address(), 1);
-    }
+    return callLong("write", fd, new byte[] {value}, 1);
   }
 
   /** close(2). The descriptor is gone whatever the result. */
@@ -165,12 +141,9 @@ public final class FileSystemCalls {
    * @return that int afterwards, or the negative errno
    */
   public static int ioctlInt(int fd, long request, int value) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment cell = arena.allocate(ValueLayout.JAVA_INT);
-      cell.set(ValueLayout.JAVA_INT, 0, value);
-      int result = callInt("ioctl", fd, request, cell.address());
-      return result < 0 ? result : cell.get(ValueLayout.JAVA_INT, 0);
-    }
+    int[] cell = {value};
+    int result = callInt("ioctl", fd, request, cell);
+    return result < 0 ? result : cell[0];
   }
 
   /**

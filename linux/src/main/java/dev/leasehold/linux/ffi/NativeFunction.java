@@ -8,13 +8,16 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.StructLayout;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The functions of the C library, called by name and with up to six numbers.
+ * The functions of the C library, called by name and with up to six arguments: numbers; strings;
+ * and arrays of bytes, ints or longs, which the function gets a pointer to and may change. Such a
+ * pointer is good until the function returns.
  *
  * <p>All functions share one shape, six 64-bit registers in and one out, whatever C declares:
  * pointers and integers travel in the same registers on x86_64 and aarch64, a callee looks at the
@@ -56,28 +59,46 @@ final class NativeFunction {
   }
 
   /** Calls a function that returns an int. */
-  static int callInt(String name, long... numbers) {
-    return (int) call(name, true, numbers);
+  static int callInt(String name, Object... arguments) {
+    return (int) call(name, true, arguments);
   }
 
   /** Calls a function that returns a long, a size or a pointer. */
-  static long callLong(String name, long... numbers) {
-    return call(name, false, numbers);
+  static long callLong(String name, Object... arguments) {
+    return call(name, false, arguments);
   }
 
   /**
    * @throws UnsupportedOperationException if the C library does not have it
    */
-  private static long call(String name, boolean returnsInt, long... numbers) {
+  private static long call(String name, boolean returnsInt, Object... arguments) {
     MethodHandle function = LINKED.get(name);
     if (function == null) {
       function = link(name);
       LINKED.put(name, function);
     }
-    long[] a = Arrays.copyOf(numbers, 6);
     try (Arena arena = Arena.ofConfined()) {
+      long[] a = new long[6];
+      MemorySegment[] copies = new MemorySegment[arguments.length];
+      for (int i = 0; i < arguments.length; i++) {
+        // Not a switch: the JVM would make a class for it at the start of every short command.
+        if (arguments[i] instanceof Number number) {
+          a[i] = number.longValue();
+        } else if (arguments[i] instanceof String text) {
+          a[i] = text(arena, text);
+        } else {
+          MemorySegment array = bytesOf(arguments[i]);
+          copies[i] = arena.allocate(array.byteSize(), Long.BYTES).copyFrom(array);
+          a[i] = copies[i].address();
+        }
+      }
       MemorySegment state = arena.allocate(CALL_STATE);
       long word = (long) function.invokeExact(state, a[0], a[1], a[2], a[3], a[4], a[5]);
+      for (int i = 0; i < copies.length; i++) {
+        if (copies[i] != null) {
+          bytesOf(arguments[i]).copyFrom(copies[i]);
+        }
+      }
       long result = returnsInt ? (int) word : word;
       return result == -1 ? -state.get(ValueLayout.JAVA_INT, ERRNO) : result;
     } catch (Error | RuntimeException thrown) {
@@ -92,17 +113,24 @@ final class NativeFunction {
    *
    * @throws IllegalArgumentException if it has a NUL character: C would see another, shorter string
    */
-  static long text(Arena arena, String text) {
+  private static long text(Arena arena, String text) {
     if (text.indexOf('\0') >= 0) {
       throw new IllegalArgumentException("a string for a system call has a NUL character");
     }
     return arena.allocateFrom(text, StandardCharsets.UTF_8).address();
   }
 
-  /** The same of bytes, whatever text they are; they have no NUL. */
-  static long text(Arena arena, byte[] text) {
-    MemorySegment string = arena.allocate(text.length + 1L); // zero, so that the end is there
-    MemorySegment.copy(text, 0, string, ValueLayout.JAVA_BYTE, 0, text.length);
-    return string.address();
+  private static MemorySegment bytesOf(Object array) {
+    if (array instanceof int[] ints) {
+      return MemorySegment.ofArray(ints);
+    }
+    return array instanceof long[] longs
+        ? MemorySegment.ofArray(longs)
+        : MemorySegment.ofArray((byte[]) array);
+  }
+
+  /** A struct of so many zero bytes; its {@code array()} is the argument. */
+  static ByteBuffer struct(int size) {
+    return ByteBuffer.allocate(size).order(ByteOrder.nativeOrder());
   }
 }

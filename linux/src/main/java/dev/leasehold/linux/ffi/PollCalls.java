@@ -2,13 +2,9 @@
 package dev.leasehold.linux.ffi;
 
 import static dev.leasehold.linux.ffi.NativeFunction.callInt;
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_INT_UNALIGNED;
-import static java.lang.foreign.ValueLayout.JAVA_LONG_UNALIGNED;
-import static java.lang.foreign.ValueLayout.JAVA_SHORT;
+import static dev.leasehold.linux.ffi.NativeFunction.struct;
 
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 
 /** Waiting for descriptors. Every result is zero or positive, or the negative errno. */
 public final class PollCalls {
@@ -26,20 +22,16 @@ public final class PollCalls {
   private static final int EPOLL_CTL_MOD = 3;
 
   // struct epoll_event is packed on x86_64 only.
-  private static final long EVENT_KEY = Architecture.CURRENT.choose(4, 8);
-  private static final long EVENT_SIZE = Architecture.CURRENT.choose(12, 16);
+  private static final int EVENT_KEY = Architecture.CURRENT.choose(4, 8);
+  private static final int EVENT_SIZE = Architecture.CURRENT.choose(12, 16);
 
   private PollCalls() {}
 
   /** poll(2) of one descriptor without waiting: 1 if it is readable, 0 if not. */
   public static int readable(int fd) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment pollfd = arena.allocate(8, 4);
-      pollfd.set(JAVA_INT, 0, fd);
-      pollfd.set(JAVA_SHORT, 4, POLLIN);
-      int result = callInt("poll", pollfd.address(), 1, 0);
-      return result <= 0 ? result : pollfd.get(JAVA_SHORT, 6) & POLLIN;
-    }
+    ByteBuffer pollfd = struct(8).putInt(0, fd).putShort(4, POLLIN);
+    int result = callInt("poll", pollfd.array(), 1, 0);
+    return result <= 0 ? result : pollfd.getShort(6) & POLLIN;
   }
 
   /** epoll_create1(2). Returns a descriptor, closed on exec. */
@@ -64,12 +56,8 @@ public final class PollCalls {
   }
 
   private static int epollControl(int epoll, int operation, int fd, int mask, long key) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment event = arena.allocate(EVENT_SIZE, Long.BYTES);
-      event.set(JAVA_INT_UNALIGNED, 0, mask);
-      event.set(JAVA_LONG_UNALIGNED, EVENT_KEY, key);
-      return callInt("epoll_ctl", epoll, operation, fd, event.address());
-    }
+    ByteBuffer event = struct(EVENT_SIZE).putInt(0, mask).putLong(EVENT_KEY, key);
+    return callInt("epoll_ctl", epoll, operation, fd, event.array());
   }
 
   /**
@@ -79,13 +67,11 @@ public final class PollCalls {
    * @return how many keys
    */
   public static int epollWait(int epoll, long[] keys) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment events = arena.allocate(EVENT_SIZE * keys.length, Long.BYTES);
-      int result = callInt("epoll_wait", epoll, events.address(), keys.length, -1);
-      for (int i = 0; i < result; i++) {
-        keys[i] = events.get(JAVA_LONG_UNALIGNED, i * EVENT_SIZE + EVENT_KEY);
-      }
-      return result;
+    ByteBuffer events = struct(EVENT_SIZE * keys.length);
+    int result = callInt("epoll_wait", epoll, events.array(), keys.length, -1);
+    for (int i = 0; i < result; i++) {
+      keys[i] = events.getLong(i * EVENT_SIZE + EVENT_KEY);
     }
+    return result;
   }
 }

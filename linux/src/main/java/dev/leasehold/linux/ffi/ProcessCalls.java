@@ -3,13 +3,8 @@ package dev.leasehold.linux.ffi;
 
 import static dev.leasehold.linux.ffi.NativeFunction.callInt;
 import static dev.leasehold.linux.ffi.NativeFunction.callLong;
-import static dev.leasehold.linux.ffi.NativeFunction.text;
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
 
 /**
  * Processes by pidfd, and what this one asks for itself. None of these calls blocks, but {@link
@@ -53,15 +48,9 @@ public final class ProcessCalls {
   private static final int LOG_PID_CONS_NDELAY = 1;
   private static final int LOG_DAEMON = 3 << 3;
 
-  // Kept for ever: syslog(3) goes on using the name.
-  private static final MemorySegment PERCENT_S = Arena.global().allocateFrom("%s");
-
   /** setrlimit(2) of a limit to RLIM_INFINITY. */
   public static int unlimited(int resource) {
-    try (Arena arena = Arena.ofConfined()) {
-      return callInt(
-          "setrlimit", resource, arena.allocateFrom(JAVA_LONG, INFINITY, INFINITY).address());
-    }
+    return callInt("setrlimit", resource, new long[] {INFINITY, INFINITY});
   }
 
   /** setsid(2): away from the terminal. */
@@ -76,10 +65,7 @@ public final class ProcessCalls {
    * @param priority 1 to 99
    */
   public static int roundRobin(int thread, int priority) {
-    try (Arena arena = Arena.ofConfined()) {
-      return callInt(
-          "sched_setscheduler", thread, SCHED_RR, arena.allocateFrom(JAVA_INT, priority).address());
-    }
+    return callInt("sched_setscheduler", thread, SCHED_RR, new int[] {priority});
   }
 
   /**
@@ -92,15 +78,13 @@ public final class ProcessCalls {
 
   /** openlog(3) with the facility "daemon". */
   public static void openLog(String name) {
-    callInt(
-        "openlog", Arena.global().allocateFrom(name).address(), LOG_PID_CONS_NDELAY, LOG_DAEMON);
+    long kept = Arena.global().allocateFrom(name).address(); // syslog(3) goes on using the name
+    callInt("openlog", kept, LOG_PID_CONS_NDELAY, LOG_DAEMON);
   }
 
   /** syslog(3). May block while the log's reader does. */
   public static void log(int priority, String text) {
-    try (Arena arena = Arena.ofConfined()) {
-      callInt("syslog", priority, PERCENT_S.address(), text(arena, text.replace('\0', '?')));
-    }
+    callInt("syslog", priority, "%s", text.replace('\0', '?'));
   }
 
   // ---- the clocks that java.lang.System does not promise ----
@@ -120,14 +104,10 @@ public final class ProcessCalls {
   }
 
   private static long nanos(int clock) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment timespec = arena.allocate(ValueLayout.JAVA_LONG, 2);
-      int result = callInt("clock_gettime", clock, timespec.address());
-      if (result != 0) {
-        throw new UnsupportedOperationException("this kernel has no clock " + clock);
-      }
-      return timespec.getAtIndex(ValueLayout.JAVA_LONG, 0) * NANOS_PER_SECOND
-          + timespec.getAtIndex(ValueLayout.JAVA_LONG, 1);
+    long[] timespec = new long[2];
+    if (callInt("clock_gettime", clock, timespec) != 0) {
+      throw new UnsupportedOperationException("this kernel has no clock " + clock);
     }
+    return timespec[0] * NANOS_PER_SECOND + timespec[1];
   }
 }

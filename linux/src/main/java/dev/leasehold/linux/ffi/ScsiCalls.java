@@ -2,10 +2,8 @@
 package dev.leasehold.linux.ffi;
 
 import static dev.leasehold.linux.ffi.NativeFunction.callInt;
+import static dev.leasehold.linux.ffi.NativeFunction.struct;
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-import static java.lang.foreign.ValueLayout.JAVA_SHORT;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -16,7 +14,7 @@ public final class ScsiCalls {
   private static final long SG_IO = 0x2285;
 
   /** sizeof(struct sg_io_hdr) where pointers have 64 bits. */
-  private static final long HEADER = 88;
+  private static final int HEADER = 88;
 
   private static final int TO_DEVICE = -2;
   private static final int SENSE = 32;
@@ -57,28 +55,22 @@ public final class ScsiCalls {
 
   private static int compareAndWrite(
       int fd, MemorySegment pair, long block, int blocks, int seconds, int flags) {
+    ByteBuffer command = ByteBuffer.allocate(16); // big endian
+    command.put(0, (byte) COMPARE_AND_WRITE).put(1, (byte) flags);
+    command.putLong(2, block).put(13, (byte) blocks);
     try (Arena arena = Arena.ofConfined()) {
-      MemorySegment command = arena.allocate(16);
-      command.copyFrom(
-          MemorySegment.ofArray(
-              ByteBuffer.allocate(16)
-                  .put(0, (byte) COMPARE_AND_WRITE)
-                  .put(1, (byte) flags)
-                  .putLong(2, block) // big endian
-                  .put(13, (byte) blocks)
-                  .array()));
       MemorySegment sense = arena.allocate(SENSE);
-      MemorySegment header = arena.allocate(HEADER, Long.BYTES);
-      header.set(JAVA_INT, 0, 'S');
-      header.set(JAVA_INT, 4, TO_DEVICE);
-      header.set(JAVA_BYTE, 8, (byte) command.byteSize());
-      header.set(JAVA_BYTE, 9, (byte) SENSE);
-      header.set(JAVA_INT, 12, (int) pair.byteSize());
-      header.set(JAVA_LONG, 16, pair.address());
-      header.set(JAVA_LONG, 24, command.address());
-      header.set(JAVA_LONG, 32, sense.address());
-      header.set(JAVA_INT, 40, seconds * 1000);
-      int result = callInt("ioctl", fd, SG_IO, header.address());
+      ByteBuffer header = struct(HEADER);
+      header.putInt(0, 'S');
+      header.putInt(4, TO_DEVICE);
+      header.put(8, (byte) command.capacity());
+      header.put(9, (byte) SENSE);
+      header.putInt(12, (int) pair.byteSize());
+      header.putLong(16, pair.address());
+      header.putLong(24, arena.allocateFrom(JAVA_BYTE, command.array()).address());
+      header.putLong(32, sense.address());
+      header.putInt(40, seconds * 1000);
+      int result = callInt("ioctl", fd, SG_IO, header.array());
       // No SCSI device, or a kind of mapping through which no command gets.
       return result == -Errno.ENOTTY || result == -Errno.EINVAL
           ? -Errno.EOPNOTSUPP
@@ -86,9 +78,9 @@ public final class ScsiCalls {
     }
   }
 
-  private static int outcome(MemorySegment header, MemorySegment sense) {
-    int status = header.get(JAVA_BYTE, 64);
-    int host = header.get(JAVA_SHORT, 68);
+  private static int outcome(ByteBuffer header, MemorySegment sense) {
+    int status = header.get(64);
+    int host = header.getShort(68);
     if (host != 0) {
       return host == TIMED_OUT ? -Errno.ETIMEDOUT : -Errno.EIO;
     }

@@ -3,17 +3,17 @@ package dev.leasehold.linux.ffi;
 
 import static dev.leasehold.linux.ffi.NativeFunction.callInt;
 import static dev.leasehold.linux.ffi.NativeFunction.callLong;
+import static dev.leasehold.linux.ffi.NativeFunction.struct;
 import static dev.leasehold.linux.ffi.OpenFlags.CLOSE_ON_EXEC;
 import static dev.leasehold.linux.ffi.OpenFlags.NON_BLOCKING;
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
-import static java.lang.foreign.ValueLayout.JAVA_SHORT;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -46,7 +46,6 @@ public final class SocketCalls {
   private static final int USUAL_GROUPS = 64;
   private static final int ERANGE = 34;
 
-  private static final int F_GETFD = 1;
   private static final int F_SETFD = 2;
   private static final int F_GETFL = 3;
   private static final int F_SETFL = 4;
@@ -54,7 +53,7 @@ public final class SocketCalls {
   private static final int FD_CLOEXEC = 1;
 
   // Sizes in bytes on 64-bit machines.
-  private static final int IOVEC = 16;
+
   private static final int MSGHDR = 56;
   private static final int CMSGHDR = 16;
 
@@ -67,12 +66,7 @@ public final class SocketCalls {
 
   /** socketpair(2) of connected local stream sockets, closed on exec: both into {@code ends}. */
   public static int socketPair(int[] ends) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment pair = arena.allocate(JAVA_INT, 2);
-      int result = callInt("socketpair", AF_UNIX, SOCK_STREAM | CLOSE_ON_EXEC, 0, pair.address());
-      MemorySegment.copy(pair, JAVA_INT, 0, ends, 0, 2);
-      return result;
-    }
+    return callInt("socketpair", AF_UNIX, SOCK_STREAM | CLOSE_ON_EXEC, 0, ends);
   }
 
   /**
@@ -80,29 +74,23 @@ public final class SocketCalls {
    * fchmod(2) gave the socket, less the umask.
    */
   public static int bind(int socket, String path) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment address = address(arena, path);
-      return callInt("bind", socket, address.address(), address.byteSize());
-    }
+    byte[] address = address(path);
+    return callInt("bind", socket, address, address.length);
   }
 
   /** connect(2); EAGAIN while the other end's queue is full. */
   public static int connect(int socket, String path) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment address = address(arena, path);
-      return callInt("connect", socket, address.address(), address.byteSize());
-    }
+    byte[] address = address(path);
+    return callInt("connect", socket, address, address.length);
   }
 
-  private static MemorySegment address(Arena arena, String path) {
+  /** struct sockaddr_un. */
+  private static byte[] address(String path) {
     byte[] bytes = path.getBytes(StandardCharsets.UTF_8);
     if (bytes.length == 0 || bytes.length > MAX_PATH || path.indexOf('\0') >= 0) {
       throw new IllegalArgumentException("a socket's path has 1 to 107 bytes without a NUL");
     }
-    MemorySegment address = arena.allocate(2L + bytes.length + 1, 2);
-    address.set(JAVA_SHORT, 0, (short) AF_UNIX);
-    MemorySegment.copy(bytes, 0, address, JAVA_BYTE, 2, bytes.length);
-    return address;
+    return struct(2 + bytes.length + 1).putShort((short) AF_UNIX).put(bytes).array();
   }
 
   /**
@@ -112,13 +100,10 @@ public final class SocketCalls {
    *     bytes and one
    */
   public static int name(int socket, byte[] path) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment address = arena.allocate(2L + path.length, 2);
-      MemorySegment length = arena.allocateFrom(JAVA_INT, (int) address.byteSize());
-      int result = callInt("getsockname", socket, address.address(), length.address());
-      MemorySegment.copy(address, JAVA_BYTE, 2, path, 0, path.length);
-      return result;
-    }
+    ByteBuffer address = struct(2 + path.length);
+    int result = callInt("getsockname", socket, address.array(), new int[] {address.capacity()});
+    address.get(2, path);
+    return result;
   }
 
   /**
@@ -126,10 +111,7 @@ public final class SocketCalls {
    * connections that it accepts. ENOPROTOOPT on an older kernel.
    */
   public static int refuseDescriptors(int socket) {
-    try (Arena arena = Arena.ofConfined()) {
-      long no = arena.allocateFrom(JAVA_INT, 0).address();
-      return callInt("setsockopt", socket, SOL_SOCKET, SO_PASSRIGHTS, no, Integer.BYTES);
-    }
+    return callInt("setsockopt", socket, SOL_SOCKET, SO_PASSRIGHTS, new int[] {0}, Integer.BYTES);
   }
 
   /** listen(2). */
@@ -184,7 +166,7 @@ public final class SocketCalls {
       return fd;
     }
     try (Arena arena = Arena.ofConfined()) {
-      MemorySegment address = address(arena, path);
+      MemorySegment address = arena.allocateFrom(JAVA_BYTE, address(path));
       if (path.startsWith("@")) {
         address.set(JAVA_BYTE, 2, (byte) 0);
       }
@@ -218,11 +200,9 @@ public final class SocketCalls {
   /** struct msghdr: address and its length, parts and their number, control data and its length. */
   private static MemorySegment message(Arena arena, String text, MemorySegment control) {
     MemorySegment body = arena.allocateFrom(text, StandardCharsets.UTF_8);
-    MemorySegment part = arena.allocate(IOVEC, Long.BYTES);
-    part.set(JAVA_LONG, 0, body.address());
-    part.set(JAVA_LONG, Long.BYTES, body.byteSize() - 1);
+    MemorySegment iovec = arena.allocateFrom(JAVA_LONG, body.address(), body.byteSize() - 1);
     MemorySegment message = arena.allocate(MSGHDR, Long.BYTES);
-    message.set(JAVA_LONG, 16, part.address());
+    message.set(JAVA_LONG, 16, iovec.address());
     message.set(JAVA_LONG, 24, 1);
     message.set(JAVA_LONG, 32, control.address());
     message.set(JAVA_LONG, 40, control.byteSize());
@@ -262,14 +242,7 @@ public final class SocketCalls {
    * @param label gets it, with zeros behind it
    */
   public static int peerLabel(int socket, byte[] label) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment value = arena.allocate(label.length);
-      MemorySegment length = arena.allocateFrom(JAVA_INT, label.length);
-      int result =
-          callInt("getsockopt", socket, SOL_SOCKET, SO_PEERSEC, value.address(), length.address());
-      MemorySegment.copy(value, JAVA_BYTE, 0, label, 0, label.length);
-      return result;
-    }
+    return callInt("getsockopt", socket, SOL_SOCKET, SO_PEERSEC, label, new int[] {label.length});
   }
 
   /**
@@ -290,29 +263,27 @@ public final class SocketCalls {
   }
 
   private static int option(int socket, int option) {
-    List<Integer> value = new ArrayList<>(1);
-    int result = option(socket, option, 1, value);
-    return result < 0 ? result : value.getFirst();
+    int[] value = {0};
+    int result =
+        callInt("getsockopt", socket, SOL_SOCKET, option, value, new int[] {Integer.BYTES});
+    return result < 0 ? result : value[0];
   }
 
   /**
    * @param room numbers that are expected; more are had as well
    */
   private static int option(int socket, int option, int room, List<Integer> numbers) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment values = arena.allocate(JAVA_INT, room);
-      MemorySegment length = arena.allocateFrom(JAVA_INT, room * Integer.BYTES);
-      int result =
-          callInt("getsockopt", socket, SOL_SOCKET, option, values.address(), length.address());
-      int count = length.get(JAVA_INT, 0) / Integer.BYTES;
-      if (result == -ERANGE && count > room) {
-        return option(socket, option, count, numbers);
-      }
-      for (int i = 0; i < count && result >= 0; i++) {
-        numbers.add(values.getAtIndex(JAVA_INT, i));
-      }
-      return result;
+    int[] values = new int[room];
+    int[] length = {room * Integer.BYTES};
+    int result = callInt("getsockopt", socket, SOL_SOCKET, option, values, length);
+    int count = length[0] / Integer.BYTES;
+    if (result == -ERANGE && count > room) {
+      return option(socket, option, count, numbers);
     }
+    for (int i = 0; i < count && result >= 0; i++) {
+      numbers.add(values[i]);
+    }
+    return result;
   }
 
   /** fcntl(2): another descriptor of the same socket, closed on exec. */
@@ -329,9 +300,6 @@ public final class SocketCalls {
 
   /** fcntl(2): whether a program started by exec(3) inherits the descriptor. */
   public static int keepOnExec(int descriptor, boolean keep) {
-    int flags = callInt("fcntl", descriptor, F_GETFD);
-    return flags < 0
-        ? flags
-        : callInt("fcntl", descriptor, F_SETFD, keep ? flags & ~FD_CLOEXEC : flags | FD_CLOEXEC);
+    return callInt("fcntl", descriptor, F_SETFD, keep ? 0 : FD_CLOEXEC); // there is no other flag
   }
 }

@@ -2,12 +2,13 @@
 package dev.leasehold.linux.ffi;
 
 import static dev.leasehold.linux.ffi.NativeFunction.callInt;
-import static dev.leasehold.linux.ffi.NativeFunction.text;
 
 import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 
 /** Starting a program that inherits chosen descriptors. Errors as the negative errno. */
 public final class SpawnCalls {
@@ -36,84 +37,56 @@ public final class SpawnCalls {
   private SpawnCalls() {}
 
   /**
-   * posix_spawn(3). The program has those descriptors from number 0 on, and none of the others that
-   * are open now: much of what a JVM opens is not closed on exec. No signal is blocked in it, as
-   * some are in the threads of a JVM.
+   * posix_spawn(3). The program has these descriptors, and none of the others that are open now but
+   * the standard ones: much of what a JVM opens is not closed on exec. No signal is blocked in it,
+   * as some are in the threads of a JVM.
    *
    * @param argv path of the program, and its arguments
    * @param environment lines {@code NAME=value}
-   * @param descriptors of this process, at most 32; -1 leaves that number as it is
+   * @param descriptors of this process, by the number, at most 31, that the program knows them by
    * @param others what the program is not to have; it need not be open
    * @return its process id
    */
   public static int spawn(
       List<byte[]> argv,
       List<byte[]> environment,
-      List<Integer> descriptors,
+      Map<Integer, Integer> descriptors,
       List<Integer> others) {
-    int[] aside = new int[descriptors.size()];
+    List<Integer> aside = new ArrayList<>();
     try (Arena arena = Arena.ofConfined()) {
-      MemorySegment actions = arena.allocate(ACTIONS_SIZE, Long.BYTES);
-      int _ = callInt("posix_spawn_file_actions_init", actions.address());
+      long actions = arena.allocate(ACTIONS_SIZE, Long.BYTES).address();
+      long attributes = arena.allocate(ATTRIBUTES_SIZE, Long.BYTES).address();
+      int _ = callInt("posix_spawn_file_actions_init", actions);
+      int _ = callInt("posix_spawnattr_init", attributes);
       try {
-        int result = copy(actions, descriptors, aside);
-        for (int other : others) {
-          int _ = callInt("posix_spawn_file_actions_addclose", actions.address(), other);
-        }
-        return result < 0 ? result : spawn(arena, argv, environment, actions);
-      } finally {
-        int _ = callInt("posix_spawn_file_actions_destroy", actions.address());
-        for (int copy : aside) {
-          if (copy > 0) {
-            FileSystemCalls.close(copy);
+        // By way of numbers that are out of the way, so that none is overwritten before it is
+        // copied.
+        for (Map.Entry<Integer, Integer> wanted : descriptors.entrySet()) {
+          int copy = callInt("fcntl", wanted.getValue(), F_DUPFD_CLOEXEC, ASIDE);
+          if (copy < 0) {
+            return copy;
+          }
+          aside.add(copy);
+          int errno = callInt("posix_spawn_file_actions_adddup2", actions, copy, wanted.getKey());
+          if (errno != 0) {
+            return -errno;
           }
         }
-      }
-    }
-  }
-
-  /** By way of numbers that are out of the way, so that none is overwritten before it is copied. */
-  private static int copy(MemorySegment actions, List<Integer> descriptors, int[] aside) {
-    for (int i = 0; i < aside.length; i++) {
-      if (descriptors.get(i) >= 0) {
-        aside[i] = callInt("fcntl", descriptors.get(i), F_DUPFD_CLOEXEC, ASIDE);
-        int result =
-            aside[i] < 0
-                ? aside[i]
-                : -callInt("posix_spawn_file_actions_adddup2", actions.address(), aside[i], i);
-        if (result < 0) {
-          return result;
+        for (int other : others) {
+          int _ = callInt("posix_spawn_file_actions_addclose", actions, other);
         }
+        int _ = callInt("posix_spawnattr_setsigmask", attributes, new byte[SIGNAL_SET_SIZE]);
+        int _ = callInt("posix_spawnattr_setflags", attributes, POSIX_SPAWN_SETSIGMASK);
+        int[] pid = {0};
+        long[] words = pointers(arena, argv);
+        long[] lines = pointers(arena, environment);
+        int errno = callInt("posix_spawn", pid, words[0], actions, attributes, words, lines);
+        return errno == 0 ? pid[0] : -errno;
+      } finally {
+        int _ = callInt("posix_spawnattr_destroy", attributes);
+        int _ = callInt("posix_spawn_file_actions_destroy", actions);
+        aside.forEach(FileSystemCalls::close);
       }
-    }
-    return 0;
-  }
-
-  private static int spawn(
-      Arena arena, List<byte[]> argv, List<byte[]> environment, MemorySegment actions) {
-    MemorySegment pid = arena.allocate(ValueLayout.JAVA_INT);
-    MemorySegment words = words(arena, argv);
-    long attributes = arena.allocate(ATTRIBUTES_SIZE, Long.BYTES).address();
-    int _ = callInt("posix_spawnattr_init", attributes);
-    try {
-      int _ =
-          callInt(
-              "posix_spawnattr_setsigmask",
-              attributes,
-              arena.allocate(SIGNAL_SET_SIZE, Long.BYTES).address());
-      int _ = callInt("posix_spawnattr_setflags", attributes, POSIX_SPAWN_SETSIGMASK);
-      int errno =
-          callInt(
-              "posix_spawn",
-              pid.address(),
-              words.getAtIndex(ValueLayout.JAVA_LONG, 0),
-              actions.address(),
-              attributes,
-              words.address(),
-              words(arena, environment).address());
-      return errno == 0 ? pid.get(ValueLayout.JAVA_INT, 0) : -errno;
-    } finally {
-      int _ = callInt("posix_spawnattr_destroy", attributes);
     }
   }
 
@@ -133,19 +106,10 @@ public final class SpawnCalls {
         int _ = callInt("fcntl", other, F_SETFD, FD_CLOEXEC);
       }
       int copy = callInt("fcntl", kept, F_DUPFD, KEPT);
-      MemorySegment words = words(arena, argv);
-      MemorySegment lines = words(arena, environment);
-      int _ =
-          callInt(
-              "sigprocmask", SIG_SETMASK, arena.allocate(SIGNAL_SET_SIZE, Long.BYTES).address(), 0);
-      int result =
-          copy < 0
-              ? copy
-              : callInt(
-                  "execvpe",
-                  words.getAtIndex(ValueLayout.JAVA_LONG, 0),
-                  words.address(),
-                  lines.address());
+      long[] words = pointers(arena, argv);
+      long[] lines = pointers(arena, environment);
+      int _ = callInt("sigprocmask", SIG_SETMASK, new byte[SIGNAL_SET_SIZE], 0);
+      int result = copy < 0 ? copy : callInt("execvpe", words[0], words, lines);
       FileSystemCalls.close(copy);
       return result;
     }
@@ -154,17 +118,19 @@ public final class SpawnCalls {
   /** execv(3). Returns only if it failed, with the negative errno. */
   public static int exec(List<byte[]> argv) {
     try (Arena arena = Arena.ofConfined()) {
-      MemorySegment words = words(arena, argv);
-      return callInt("execv", words.getAtIndex(ValueLayout.JAVA_LONG, 0), words.address());
+      long[] words = pointers(arena, argv);
+      return callInt("execv", words[0], words);
     }
   }
 
-  private static MemorySegment words(Arena arena, List<byte[]> texts) {
-    MemorySegment words = arena.allocate(ValueLayout.JAVA_LONG, texts.size() + 1L);
+  /** To C strings of these bytes, whatever text they are; a null pointer is the last. */
+  private static long[] pointers(Arena arena, List<byte[]> texts) {
+    long[] pointers = new long[texts.size() + 1];
     for (int i = 0; i < texts.size(); i++) {
-      words.setAtIndex(ValueLayout.JAVA_LONG, i, text(arena, texts.get(i)));
+      byte[] withNul = Arrays.copyOf(texts.get(i), texts.get(i).length + 1);
+      pointers[i] = arena.allocateFrom(ValueLayout.JAVA_BYTE, withNul).address();
     }
-    return words;
+    return pointers;
   }
 
   /**
@@ -173,15 +139,11 @@ public final class SpawnCalls {
    * @return its exit code, or 128 and the number of the signal that killed it
    */
   public static int await(int pid) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment status = arena.allocate(ValueLayout.JAVA_INT);
-      int result = callInt("waitpid", pid, status.address(), 0);
-      while (result == -Errno.EINTR) {
-        result = callInt("waitpid", pid, status.address(), 0);
-      }
-      int word = status.get(ValueLayout.JAVA_INT, 0);
-      int signal = word & 0x7F;
-      return signal == 0 ? word >> 8 & 0xFF : 0x80 + signal;
+    int[] status = {0};
+    while (callInt("waitpid", pid, status, 0) == -Errno.EINTR) {
+      // It has not ended yet.
     }
+    int signal = status[0] & 0x7F;
+    return signal == 0 ? status[0] >> 8 & 0xFF : 0x80 + signal;
   }
 }

@@ -2,13 +2,9 @@
 package dev.leasehold.linux.ffi;
 
 import static dev.leasehold.linux.ffi.NativeFunction.callInt;
-import static dev.leasehold.linux.ffi.NativeFunction.text;
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-import static java.lang.foreign.ValueLayout.JAVA_SHORT;
+import static dev.leasehold.linux.ffi.NativeFunction.struct;
 
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
 
 /** statx(2): its struct is the same on every processor, unlike that of fstat. */
 public final class Statx {
@@ -19,7 +15,7 @@ public final class Statx {
   private static final int STATX_BASIC_STATS = 0x7FF;
   private static final int STATX_DIOALIGN = 0x2000;
 
-  private static final long SIZE = 256;
+  private static final int SIZE = 256;
 
   private Statx() {}
 
@@ -53,41 +49,30 @@ public final class Statx {
    * @return major and minor number, "8:1"; "0:0" if it is none, or cannot be looked at
    */
   public static String deviceOf(int fd) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment out = arena.allocate(SIZE, Long.BYTES);
-      int _ =
-          callInt("statx", fd, text(arena, ""), AT_EMPTY_PATH, STATX_BASIC_STATS, out.address());
-      return unsigned(out, 128) + ":" + unsigned(out, 132);
-    }
+    ByteBuffer out = struct(SIZE);
+    int _ = callInt("statx", fd, "", AT_EMPTY_PATH, STATX_BASIC_STATS, out.array());
+    return unsigned(out, 128) + ":" + unsigned(out, 132);
   }
 
   private static StatResult statx(int directory, String path, int flags) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment out = arena.allocate(SIZE, Long.BYTES);
-      int result =
-          callInt(
-              "statx",
-              directory,
-              text(arena, path),
-              flags,
-              STATX_BASIC_STATS | STATX_DIOALIGN,
-              out.address());
-      return result < 0 ? new StatResult.Failed(-result) : new StatResult.Ok(decode(out));
-    }
+    ByteBuffer out = struct(SIZE);
+    int wanted = STATX_BASIC_STATS | STATX_DIOALIGN;
+    int result = callInt("statx", directory, path, flags, wanted, out.array());
+    return result < 0 ? new StatResult.Failed(-result) : new StatResult.Ok(decode(out));
   }
 
-  private static FileStatus decode(MemorySegment statx) {
-    boolean tellsAlign = (statx.get(JAVA_INT, 0) & STATX_DIOALIGN) != 0;
+  private static FileStatus decode(ByteBuffer statx) {
+    boolean tellsAlign = (statx.getInt(0) & STATX_DIOALIGN) != 0;
     return new FileStatus(
-        Short.toUnsignedInt(statx.get(JAVA_SHORT, 28)),
+        Short.toUnsignedInt(statx.getShort(28)),
         unsigned(statx, 16),
         unsigned(statx, 136) << 32 | unsigned(statx, 140),
-        statx.get(JAVA_LONG, 32),
-        statx.get(JAVA_LONG, 40),
+        statx.getLong(32),
+        statx.getLong(40),
         tellsAlign ? unsigned(statx, 156) : FileStatus.UNKNOWN);
   }
 
-  private static long unsigned(MemorySegment statx, long offset) {
-    return Integer.toUnsignedLong(statx.get(JAVA_INT, offset));
+  private static long unsigned(ByteBuffer statx, int offset) {
+    return Integer.toUnsignedLong(statx.getInt(offset));
   }
 }

@@ -2,10 +2,9 @@
 package dev.leasehold.linux.ffi;
 
 import static dev.leasehold.linux.ffi.NativeFunction.callInt;
+import static dev.leasehold.linux.ffi.NativeFunction.struct;
 
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
+import java.nio.ByteBuffer;
 import java.util.Optional;
 
 /** A terminal at a file descriptor. */
@@ -14,8 +13,8 @@ public final class TerminalCalls {
   /** The C library's struct termios, the same on x86_64 and aarch64. */
   private static final int TERMIOS = 60;
 
-  private static final long LFLAG = 12;
-  private static final long CONTROL_CHARACTERS = 17;
+  private static final int LFLAG = 12;
+  private static final int CONTROL_CHARACTERS = 17;
   private static final int VTIME = 5;
   private static final int VMIN = 6;
   private static final int ISIG = 1;
@@ -28,44 +27,30 @@ public final class TerminalCalls {
 
   /** The settings of the terminal, to be given back to {@link #set}; empty if it is none. */
   public static Optional<byte[]> settings(int descriptor) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment termios = arena.allocate(TERMIOS, 8);
-      return callInt("tcgetattr", descriptor, termios.address()) < 0
-          ? Optional.empty()
-          : Optional.of(termios.toArray(ValueLayout.JAVA_BYTE));
-    }
+    byte[] termios = new byte[TERMIOS];
+    return callInt("tcgetattr", descriptor, termios) < 0 ? Optional.empty() : Optional.of(termios);
   }
 
   /** Changes the settings; the negative errno if that cannot be done. */
   public static int set(int descriptor, byte[] settings) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment termios = arena.allocate(TERMIOS, 8);
-      termios.copyFrom(MemorySegment.ofArray(settings));
-      return callInt("tcsetattr", descriptor, TCSADRAIN, termios.address());
-    }
+    return callInt("tcsetattr", descriptor, TCSADRAIN, settings);
   }
 
   /** The same settings, but each key is read as it comes, is not shown, and sends no signal. */
   public static byte[] keyByKey(byte[] settings) {
-    byte[] changed = settings.clone();
-    MemorySegment termios = MemorySegment.ofArray(changed);
-    int flags = termios.get(ValueLayout.JAVA_INT_UNALIGNED, LFLAG);
-    termios.set(ValueLayout.JAVA_INT_UNALIGNED, LFLAG, flags & ~(ISIG | ICANON | ECHO));
-    termios.set(ValueLayout.JAVA_BYTE, CONTROL_CHARACTERS + VMIN, (byte) 1);
-    termios.set(ValueLayout.JAVA_BYTE, CONTROL_CHARACTERS + VTIME, (byte) 0);
-    return changed;
+    ByteBuffer termios = struct(TERMIOS).put(settings);
+    termios.putInt(LFLAG, termios.getInt(LFLAG) & ~(ISIG | ICANON | ECHO));
+    termios.put(CONTROL_CHARACTERS + VMIN, (byte) 1);
+    termios.put(CONTROL_CHARACTERS + VTIME, (byte) 0);
+    return termios.array();
   }
 
   /** Rows and columns, both at least 1; empty if it is none, or does not know. */
   public static Optional<int[]> size(int descriptor) {
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment window = arena.allocate(8, 2);
-      if (callInt("ioctl", descriptor, TIOCGWINSZ, window.address()) < 0) {
-        return Optional.empty();
-      }
-      int rows = Short.toUnsignedInt(window.get(ValueLayout.JAVA_SHORT, 0));
-      int columns = Short.toUnsignedInt(window.get(ValueLayout.JAVA_SHORT, 2));
-      return rows == 0 || columns == 0 ? Optional.empty() : Optional.of(new int[] {rows, columns});
-    }
+    ByteBuffer window = struct(8);
+    int _ = callInt("ioctl", descriptor, TIOCGWINSZ, window.array()); // it stays zero if that fails
+    int rows = Short.toUnsignedInt(window.getShort(0));
+    int columns = Short.toUnsignedInt(window.getShort(2));
+    return rows == 0 || columns == 0 ? Optional.empty() : Optional.of(new int[] {rows, columns});
   }
 }

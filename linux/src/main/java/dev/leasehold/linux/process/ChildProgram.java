@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.process;
 
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.ffi.Descriptor;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
@@ -14,7 +15,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -41,7 +41,7 @@ public final class ChildProgram {
     this.pid = pid;
     this.pidfd = pidfd;
     this.input = input;
-    Thread.ofPlatform().daemon().name("end of " + pid).start(this::awaitEnd);
+    Threads.start("end of " + pid, this::awaitEnd);
   }
 
   /**
@@ -82,29 +82,17 @@ public final class ChildProgram {
     }
     Map<Integer, Integer> descriptors = new TreeMap<>(inherited);
     descriptors.put(input, ends[1]);
-    int pidfd = -1;
+    Descriptor ours = owned(ends[0]);
     try {
-      int pid = spawn(argv, environment, descriptors);
-      pidfd = pid < 0 ? pid : ProcessCalls.pidfdOpen(pid);
-      if (pidfd < 0) {
-        throw new IOException(argv.getFirst() + ": " + Errno.describe(-pidfd));
-      }
-      return new ChildProgram(pid, owned(pidfd), owned(ends[0]));
+      int pid = SpawnCalls.spawn(bytes(argv), environment, descriptors, openOthers(descriptors));
+      int pidfd = Errno.check(pid < 0 ? pid : ProcessCalls.pidfdOpen(pid), argv.getFirst());
+      return new ChildProgram(pid, owned(pidfd), ours);
+    } catch (IOException | RuntimeException e) {
+      ours.close(); // should it run, it ends by itself at the end of its input
+      throw e;
     } finally {
       FileSystemCalls.close(ends[1]);
-      if (pidfd < 0) {
-        FileSystemCalls.close(ends[0]); // should it run, it ends by itself at the end of its input
-      }
     }
-  }
-
-  private static int spawn(
-      List<String> argv, List<byte[]> environment, Map<Integer, Integer> descriptors)
-      throws IOException {
-    int last = Collections.max(descriptors.keySet());
-    List<Integer> numbers = new ArrayList<>(Collections.nCopies(last + 1, -1));
-    descriptors.forEach(numbers::set);
-    return SpawnCalls.spawn(bytes(argv), environment, numbers, openOthers(descriptors));
   }
 
   private static Descriptor owned(int fd) {
@@ -187,6 +175,11 @@ public final class ChildProgram {
 
   /** Kills it, if it has not ended. */
   public void kill() {
-    int _ = pidfd.use(fd -> ProcessCalls.pidfdSendSignal(fd, SIGKILL));
+    signal(SIGKILL);
+  }
+
+  /** Sends it a signal, if it has not ended. */
+  public void signal(int number) {
+    int _ = pidfd.use(fd -> ProcessCalls.pidfdSendSignal(fd, number));
   }
 }

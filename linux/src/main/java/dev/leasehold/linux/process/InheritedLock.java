@@ -31,6 +31,10 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
   private static final int OWN = 0600;
   private static final int READABLE = 0644;
 
+  /** How a file is opened that may be anybody's. */
+  private static final int AT_ONCE =
+      OpenFlags.NO_FOLLOW | OpenFlags.NON_BLOCKING | OpenFlags.CLOSE_ON_EXEC;
+
   /**
    * Makes a new file with its whole content.
    *
@@ -41,10 +45,7 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
     // Not for writing: the command inherits it, and may give up the rights of this user.
     int flags =
         OpenFlags.READ_ONLY | OpenFlags.CREATE | OpenFlags.EXCLUSIVE | OpenFlags.CLOSE_ON_EXEC;
-    int fd = FileSystemCalls.open(hidden.toString(), flags, OWN);
-    if (fd < 0) {
-      throw new IOException(file.getParent() + ": " + Errno.describe(-fd));
-    }
+    int fd = Errno.check(FileSystemCalls.open("" + hidden, flags, OWN), "" + file.getParent());
     InheritedLock lock = new InheritedLock(file, fd);
     try {
       // In this order: whoever can open the file could lock it first.
@@ -63,8 +64,8 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
 
   /** Whether somebody has the lock of a file; a file that cannot be asked counts as locked. */
   public static boolean isHeld(Path file) {
-    int flags = OpenFlags.NO_FOLLOW | OpenFlags.NON_BLOCKING | OpenFlags.CLOSE_ON_EXEC;
-    int fd = FileSystemCalls.open(file.toString(), flags, 0);
+
+    int fd = FileSystemCalls.open(file.toString(), AT_ONCE, 0);
     if (fd < 0) {
       return fd != -Errno.ENOENT;
     }
@@ -82,11 +83,8 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
    * @throws IOException if it is no plain file, too long, or cannot be read at once
    */
   public static byte[] read(Path file, int most) throws IOException {
-    int flags = OpenFlags.NO_FOLLOW | OpenFlags.NON_BLOCKING | OpenFlags.CLOSE_ON_EXEC;
-    int fd = FileSystemCalls.open(file.toString(), flags, 0);
-    if (fd < 0) {
-      throw new IOException(file + ": " + Errno.describe(-fd));
-    }
+
+    int fd = Errno.check(FileSystemCalls.open("" + file, AT_ONCE, 0), "" + file);
     try (Arena arena = Arena.ofConfined()) {
       if (!(Statx.ofDescriptor(fd, Freshness.CACHED) instanceof StatResult.Ok(FileStatus status))
           || !status.isRegularFile()
@@ -94,10 +92,7 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
         throw new IOException(file + " is no run's");
       }
       MemorySegment bytes = arena.allocate(status.size());
-      long got = FileSystemCalls.pread(fd, bytes, 0);
-      if (got < 0) {
-        throw new IOException(file + ": " + Errno.describe((int) -got));
-      }
+      int got = Errno.check((int) FileSystemCalls.pread(fd, bytes, 0), "" + file);
       return bytes.asSlice(0, got).toArray(ValueLayout.JAVA_BYTE);
     } finally {
       FileSystemCalls.close(fd);
@@ -112,13 +107,10 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
    * @throws IOException if it could not be done
    */
   public void become(List<String> command) throws IOException {
-    int errno =
-        -SpawnCalls.become(
-            ChildProgram.bytes(command),
-            ChildProgram.environment(),
-            descriptor,
-            ChildProgram.openOthers(Map.of()));
-    throw new IOException(Errno.describe(errno));
+    List<byte[]> argv = ChildProgram.bytes(command);
+    List<Integer> others = ChildProgram.openOthers(Map.of());
+    int result = SpawnCalls.become(argv, ChildProgram.environment(), descriptor, others);
+    throw new IOException(Errno.describe(-result));
   }
 
   /** Removes the file. */

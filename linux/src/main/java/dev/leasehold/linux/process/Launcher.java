@@ -3,9 +3,7 @@ package dev.leasehold.linux.process;
 
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.Threads;
-import java.io.File;
 import java.io.IOException;
-import java.lang.ProcessBuilder.Redirect;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -79,12 +77,7 @@ final class Launcher {
 
   private static boolean startNow(List<String> argv) {
     try {
-      Process _ =
-          new ProcessBuilder(argv)
-              .redirectInput(Redirect.from(new File("/dev/null")))
-              .redirectOutput(Redirect.DISCARD)
-              .redirectError(Redirect.DISCARD)
-              .start();
+      Process _ = SystemProgram.silent(argv).start();
       return true;
     } catch (IOException | RuntimeException e) {
       return false;

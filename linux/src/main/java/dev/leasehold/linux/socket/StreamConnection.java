@@ -275,7 +275,7 @@ public class StreamConnection implements AutoCloseable {
   }
 
   private static int succeeded(int result, String what) throws IOException {
-    return UnixSockets.succeeded(result, "cannot " + what + " the socket");
+    return Errno.check(result, "cannot " + what + " the socket");
   }
 
   /** Closes this end, and ends every wait, now and later. Idempotent. */

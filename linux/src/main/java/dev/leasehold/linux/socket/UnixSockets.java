@@ -16,7 +16,6 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -42,13 +41,13 @@ public final class UnixSockets implements AutoCloseable {
   public StreamListener listen(SocketFile file) throws IOException {
     String path = checked(file.path());
     removeOld(file.path());
-    int fd = succeeded(SocketCalls.socket(), "a socket cannot be made");
+    int fd = Errno.check(SocketCalls.socket(), "a socket cannot be made");
     try {
       // The file appears with these permissions less the umask, so it is never open to more.
-      succeeded(FileSystemCalls.fchmod(fd, file.mode()), path + " cannot be protected");
-      succeeded(SocketCalls.bind(fd, path), "a socket cannot be made at " + path);
+      Errno.check(FileSystemCalls.fchmod(fd, file.mode()), path + " cannot be protected");
+      Errno.check(SocketCalls.bind(fd, path), "a socket cannot be made at " + path);
       own(file);
-      succeeded(SocketCalls.listen(fd, file.backlog()), path + " cannot be listened at");
+      Errno.check(SocketCalls.listen(fd, file.backlog()), path + " cannot be listened at");
     } catch (IOException | RuntimeException e) {
       FileSystemCalls.close(fd);
       throw e;
@@ -76,7 +75,7 @@ public final class UnixSockets implements AutoCloseable {
         if (result == -Errno.EAGAIN) {
           socket.await(Readiness.READABLE, System.nanoTime() + StreamConnection.FOREVER.toNanos());
         } else if (result != -ECONNABORTED) {
-          return new StreamConnection(succeeded(result, "a connection cannot be accepted"), all);
+          return new StreamConnection(Errno.check(result, "a connection cannot be accepted"), all);
         }
       }
     }
@@ -110,21 +109,17 @@ public final class UnixSockets implements AutoCloseable {
   }
 
   private static void checkNobodyListens(String path) throws IOException {
-    int fd = succeeded(SocketCalls.socket(), "a socket cannot be made");
-    try {
-      int result = SocketCalls.connect(fd, path);
-      if (result >= 0 || result == -Errno.EAGAIN) {
-        throw new IOException(
-            "another process listens at " + path + "; end it, or use another path");
-      }
-      if (result != -Errno.ECONNREFUSED) {
-        throw new IOException(
-            ("it cannot be told whether another process listens at %s (%s): make sure that none"
-                    + " does, then remove it")
-                .formatted(path, Errno.describe(-result)));
-      }
-    } finally {
-      FileSystemCalls.close(fd);
+    int fd = Errno.check(SocketCalls.socket(), "a socket cannot be made");
+    int result = SocketCalls.connect(fd, path);
+    FileSystemCalls.close(fd);
+    if (result >= 0 || result == -Errno.EAGAIN) {
+      throw new IOException("another process listens at " + path + "; end it, or use another path");
+    }
+    if (result != -Errno.ECONNREFUSED) {
+      throw new IOException(
+          ("it cannot be told whether another process listens at %s (%s): make sure that none"
+                  + " does, then remove it")
+              .formatted(path, Errno.describe(-result)));
     }
   }
 
@@ -136,7 +131,7 @@ public final class UnixSockets implements AutoCloseable {
   public static void own(SocketFile file) throws IOException {
     // Whoever may write to the directory can put a link there at any moment.
     int flags = OpenFlags.PATH | OpenFlags.NO_FOLLOW | OpenFlags.CLOSE_ON_EXEC;
-    int fd = succeeded(FileSystemCalls.open("" + file.path(), flags, 0), "" + file.path());
+    int fd = Errno.check(FileSystemCalls.open("" + file.path(), flags, 0), "" + file.path());
     try {
       Path opened = Path.of("/proc/self/fd", "" + fd);
       if (((int) Files.getAttribute(opened, "unix:mode") & FILE_TYPE) != SOCKET_FILE) {
@@ -165,7 +160,7 @@ public final class UnixSockets implements AutoCloseable {
     if (!SocketCalls.isListener(descriptor)) {
       throw new IOException("descriptor " + descriptor + " is no listening local socket");
     }
-    succeeded(SocketCalls.makeOurs(descriptor), "descriptor " + descriptor + " cannot be used");
+    Errno.check(SocketCalls.makeOurs(descriptor), "descriptor " + descriptor + " cannot be used");
     return listener(descriptor);
   }
 
@@ -173,7 +168,7 @@ public final class UnixSockets implements AutoCloseable {
   public static Optional<Path> path(int descriptor) throws IOException {
     // Not by /proc/net/unix: any user can write lines there, by the name of a socket of his.
     byte[] bytes = new byte[SocketCalls.MAX_PATH + 1];
-    succeeded(SocketCalls.name(descriptor, bytes), "descriptor " + descriptor + " has no name");
+    Errno.check(SocketCalls.name(descriptor, bytes), "descriptor " + descriptor + " has no name");
     String name = new String(bytes, StandardCharsets.UTF_8).split("\0", -1)[0];
     return name.startsWith("/") ? Optional.of(Path.of(name)) : Optional.empty();
   }
@@ -184,7 +179,7 @@ public final class UnixSockets implements AutoCloseable {
    * @throws IOException if the descriptor is not open
    */
   public StreamConnection inheritedConnection(int descriptor) throws IOException {
-    succeeded(SocketCalls.makeOurs(descriptor), "descriptor " + descriptor + " cannot be used");
+    Errno.check(SocketCalls.makeOurs(descriptor), "descriptor " + descriptor + " cannot be used");
     return connection(descriptor);
   }
 
@@ -198,7 +193,7 @@ public final class UnixSockets implements AutoCloseable {
    */
   public StreamConnection connect(Path path, Duration limit) throws IOException {
     String text = checked(path);
-    int fd = succeeded(SocketCalls.socket(), "a socket cannot be made");
+    int fd = Errno.check(SocketCalls.socket(), "a socket cannot be made");
     try {
       connect(fd, text, System.nanoTime() + limit.toNanos());
     } catch (IOException | RuntimeException e) {
@@ -227,7 +222,7 @@ public final class UnixSockets implements AutoCloseable {
   public static String labelOfListener(Path path, Duration limit) throws IOException {
     try (StreamConnection connection = new UnixSockets().connect(path, limit)) {
       byte[] label = new byte[256];
-      succeeded(connection.call(fd -> SocketCalls.peerLabel(fd, label)), path + " has no label");
+      Errno.check(connection.call(fd -> SocketCalls.peerLabel(fd, label)), path + " has no label");
       return new String(label, StandardCharsets.UTF_8).split("\0", -1)[0];
     }
   }
@@ -256,23 +251,9 @@ public final class UnixSockets implements AutoCloseable {
     };
   }
 
-  /** Two connections, each the other end of the other. */
-  public List<StreamConnection> pair() throws IOException {
-    int[] ends = new int[2];
-    succeeded(SocketCalls.socketPair(ends), "a pair of sockets cannot be made");
-    return List.of(connection(ends[0]), connection(ends[1]));
-  }
-
   /** How many sockets are open. */
   public int open() {
     return all.size();
-  }
-
-  static int succeeded(int result, String otherwise) throws IOException {
-    if (result < 0) {
-      throw new IOException(otherwise + ": " + Errno.describe(-result));
-    }
-    return result;
   }
 
   /** Closes what is still open. */

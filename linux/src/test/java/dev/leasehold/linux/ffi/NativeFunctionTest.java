@@ -38,4 +38,18 @@ class NativeFunctionTest {
   void passesTextAsUtf8() {
     assertThat(FileSystemCalls.unlink("/nonexistent/ß漢\uD83D\uDD12")).isEqualTo(-Errno.ENOENT);
   }
+
+  @Test
+  void passesStringsAndArraysAndGivesBackWhatWasWrittenThere() {
+    byte[] bytes = {1, 1, 1, 1};
+    int[] ints = {0, 5};
+    long[] longs = {0, 5};
+    NativeFunction.callLong("strcpy", bytes, "ab");
+    NativeFunction.callLong("memcpy", ints, new int[] {-7}, Integer.BYTES);
+    NativeFunction.callLong("memcpy", longs, new long[] {-7}, Long.BYTES);
+
+    assertThat(bytes).containsExactly('a', 'b', 0, 1);
+    assertThat(ints).containsExactly(-7, 5);
+    assertThat(longs).containsExactly(-7, 5);
+  }
 }

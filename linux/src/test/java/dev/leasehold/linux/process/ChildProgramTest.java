@@ -4,6 +4,7 @@ package dev.leasehold.linux.process;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.linux.socket.SocketPair;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import java.io.IOException;
@@ -94,7 +95,7 @@ class ChildProgramTest {
     Path other = dir.resolve("other");
     try (UnixSockets sockets = new UnixSockets();
         var _ = Files.newOutputStream(other)) {
-      List<StreamConnection> pair = sockets.pair();
+      List<StreamConnection> pair = SocketPair.of(sockets);
       ChildProgram program =
           start(
               "printf hello >&3; for fd in /proc/$$/fd/*; do [ -e $fd ] && echo ${fd##*/}; done"

@@ -36,7 +36,7 @@ class AcceptLoopTest {
   @Test
   void neitherWantOfDescriptorsNorAFaultWithOneConnectionEndsIt() throws Exception {
     UnixSockets sockets = new UnixSockets();
-    List<StreamConnection> pair = sockets.pair();
+    List<StreamConnection> pair = SocketPair.of(sockets);
     StreamConnection faulty = pair.get(0);
     StreamConnection fine = pair.get(1);
     script.addAll(

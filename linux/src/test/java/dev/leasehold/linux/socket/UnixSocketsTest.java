@@ -44,7 +44,7 @@ class UnixSocketsTest {
   void bytesArriveInOrderHoweverTheyAreCut() throws Exception {
     byte[] sent = new byte[3_000_000];
     new Random(1).nextBytes(sent);
-    List<StreamConnection> pair = sockets.pair();
+    List<StreamConnection> pair = SocketPair.of(sockets);
     try (StreamConnection writer = pair.get(0);
         StreamConnection reader = pair.get(1)) {
       CompletableFuture<Void> writing =
@@ -72,7 +72,7 @@ class UnixSocketsTest {
 
   @Test
   void aReadEndsWithItsLimitAndTheConnectionStaysUsable() throws Exception {
-    List<StreamConnection> pair = sockets.pair();
+    List<StreamConnection> pair = SocketPair.of(sockets);
     try (StreamConnection one = pair.get(0);
         StreamConnection other = pair.get(1)) {
       byte[] buffer = new byte[8];
@@ -87,7 +87,7 @@ class UnixSocketsTest {
 
   @Test
   void aWriteToSomebodyWhoDoesNotReadEndsWithItsLimit() throws Exception {
-    List<StreamConnection> pair = sockets.pair();
+    List<StreamConnection> pair = SocketPair.of(sockets);
     try (StreamConnection one = pair.get(0);
         StreamConnection silent = pair.get(1)) {
       byte[] much = new byte[4_000_000];
@@ -100,7 +100,7 @@ class UnixSocketsTest {
 
   @Test
   void oneThreadReadsWhileAnotherWrites() throws Exception {
-    List<StreamConnection> pair = sockets.pair();
+    List<StreamConnection> pair = SocketPair.of(sockets);
     try (StreamConnection one = pair.get(0);
         StreamConnection other = pair.get(1)) {
       CompletableFuture<Integer> reading = new CompletableFuture<>();
@@ -123,7 +123,7 @@ class UnixSocketsTest {
 
   @Test
   void closingEndsTheWaitOfAReader() throws Exception {
-    List<StreamConnection> pair = sockets.pair();
+    List<StreamConnection> pair = SocketPair.of(sockets);
     StreamConnection one = pair.get(0);
     CountDownLatch begun = new CountDownLatch(1);
     CompletableFuture<Void> reader =
@@ -148,7 +148,7 @@ class UnixSocketsTest {
   /** A signal calls off a request whose answer may take minutes. */
   @Test
   void anInterruptEndsTheWaitOfAReaderAndIsKept() throws Exception {
-    List<StreamConnection> pair = sockets.pair();
+    List<StreamConnection> pair = SocketPair.of(sockets);
     try (StreamConnection one = pair.get(0);
         StreamConnection _ = pair.get(1)) {
       CompletableFuture<Thread> reader = new CompletableFuture<>();
