@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
+import static dev.leasehold.run.RunLeases.LOCKSPACE;
+
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Faults;
@@ -8,7 +10,6 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.DiskMode;
-import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.engine.port.Processes.ProcessId;
@@ -17,6 +18,7 @@ import dev.leasehold.lease.LeaseDisk;
 import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.lease.ValidityCheck;
 import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.AreaImage;
 import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
@@ -47,7 +49,7 @@ import java.util.OptionalInt;
  * holder is. Never writes what the daemon reads, except into a file that has no name yet.
  */
 final class BesideDaemon {
-  private static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
+
   private static final int GROUP_READS_AND_WRITES = 0060;
   private static final int READ_AND_WRITE = 0666;
 
@@ -66,10 +68,6 @@ final class BesideDaemon {
     this.timeout = Duration.ofSeconds(Math.max(1, space.ioTimeout()));
   }
 
-  private String path(Disk disk) {
-    return options.directory().leasePath(disk.leaseName());
-  }
-
   /**
    * Makes the lease of a disk, free, complete or not at all; if another host is faster, its file
    * stays. Whoever may use the lockspace may use it: the daemon need not be this user.
@@ -78,13 +76,11 @@ final class BesideDaemon {
    * @param highest host id that was ever seen in the lockspace
    */
   void make(Disk disk, Geometry sizes, int highest) throws Failure {
-    String path = path(disk);
+    String path = options.leasePath(disk);
     try {
-      int hosts = LeaseTaking.policy(options).numHosts(sizes, highest, LOCKSPACE);
-      NewFile file =
-          likeLockspace(
-              NewFile.of(AreaImages.resource(LOCKSPACE, Name.of(disk.leaseName()), sizes, hosts)));
-      switch (storage.publish(path, file, timeout.multipliedBy(2))) {
+      int hosts = options.creation().numHosts(sizes, highest, LOCKSPACE);
+      AreaImage image = AreaImages.resource(LOCKSPACE, Name.of(disk.leaseName()), sizes, hosts);
+      switch (storage.publish(path, likeLockspace(image), timeout.multipliedBy(2))) {
         case Publication.Created created -> created.store().close();
         case Publication.NameTaken _ -> {
           // Another host has just made it.
@@ -109,16 +105,15 @@ final class BesideDaemon {
     }
   }
 
-  private NewFile likeLockspace(NewFile file) throws IOException {
+  private NewFile likeLockspace(AreaImage image) throws IOException {
     Path lockspace = Path.of(options.directory().lockspacePath());
     int uid = (int) Files.getAttribute(lockspace, "unix:uid");
     int gid = (int) Files.getAttribute(lockspace, "unix:gid");
     int mode = (int) Files.getAttribute(lockspace, "unix:mode") & READ_AND_WRITE;
     boolean isOurs = uid == OwnDirectory.userId();
     boolean canGiveAway = OwnDirectory.isRoot();
-    return new NewFile(
-        file.size(),
-        file.pieces(),
+    return NewFile.of(
+        image,
         isOurs || canGiveAway ? mode : mode | GROUP_READS_AND_WRITES,
         canGiveAway ? OptionalInt.of(uid) : OptionalInt.empty(),
         isOurs ? OptionalInt.empty() : OptionalInt.of(gid));
@@ -126,7 +121,7 @@ final class BesideDaemon {
 
   /** Whether the lease was taken away, and its file is about to be removed. */
   boolean isBeingRemoved(Disk disk) {
-    try (BlockStore store = storage.openReadOnly(path(disk), timeout);
+    try (BlockStore store = storage.openReadOnly(options.leasePath(disk), timeout);
         Block block = new LeaseArea(store, 0, Geometry.SECTOR_4K_1M).readSector(0, timeout)) {
       return LeaderRecord.decode(block.bytes(), 0).isCleared();
     } catch (StorageException e) {
@@ -166,7 +161,7 @@ final class BesideDaemon {
    * daemon.
    */
   boolean isHeldThere(Disk disk) {
-    try (BlockStore store = storage.openReadOnly(path(disk), timeout)) {
+    try (BlockStore store = storage.openReadOnly(options.leasePath(disk), timeout)) {
       return held(disk, store).isPresent();
     } catch (StorageException e) {
       return e.toLeaseException().code() != ErrorCode.ENOENT;
@@ -183,18 +178,15 @@ final class BesideDaemon {
    * @param since seconds since 1970
    */
   void note(Disk disk, ProcessId command, long since) {
-    try (BlockStore store = storage.open(path(disk), timeout)) {
+    try (BlockStore store = storage.open(options.leasePath(disk), timeout)) {
       Optional<Held> held = held(disk, store);
-      if (held.isPresent() && isStill(disk, held.get())) {
+      held.ifPresent(now -> noted.putIfAbsent(disk, now));
+      if (held.isPresent() && held.get().equals(noted.get(disk))) {
         note(disk, store, held.get(), command, since);
       }
     } catch (StorageException | LeaseException e) {
       // Nothing depends on it.
     }
-  }
-
-  private boolean isStill(Disk disk, Held now) {
-    return noted.computeIfAbsent(disk, _ -> now).equals(now);
   }
 
   private void note(Disk disk, BlockStore store, Held held, ProcessId command, long since)

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
+import static dev.leasehold.run.RunLeases.LOCKSPACE;
+
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonHeld;
@@ -26,13 +28,12 @@ import java.util.OptionalInt;
  * Who has a lease that the daemon refused with nothing but a number: what the lease's file and the
  * holder's note say, and what the daemon knows of hosts and of its own clients. For people only.
  */
-record Culprit(SanlockClient client, DaemonReader reader, RunOptions options) {
-  private static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
+record Culprit(SanlockClient client, DaemonReader reader, LeaseDirectory directory) {
 
   /** The exclusive owner, else a sharer that is alive; empty if nothing is known. */
   Optional<LeaseHolder> of(LeaseRequest wanted) {
     try {
-      DaemonReport report = reader.read(options.directory());
+      DaemonReport report = reader.read(directory);
       long here = report.here().map(space -> space.hostId()).orElse(0L);
       Optional<DaemonHeld> held =
           report.held().stream()

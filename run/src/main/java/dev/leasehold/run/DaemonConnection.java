@@ -3,6 +3,7 @@ package dev.leasehold.run;
 
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.run.local.RunRecord.Peer;
 import dev.leasehold.sanlock.wire.Flags;
 import dev.leasehold.sanlock.wire.Header;
 import dev.leasehold.sanlock.wire.WireCommand;
@@ -13,7 +14,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.OptionalInt;
 
 /**
  * The connection by which a daemon knows the holder of leases (docs/spec/wire.md 4.1): it gives
@@ -25,32 +25,23 @@ import java.util.OptionalInt;
  * daemon would take it for this process. Thread-safe.
  */
 final class DaemonConnection implements KeptConnection, AutoCloseable {
-  private static final UnixSockets SOCKETS = new UnixSockets();
 
   private final StreamConnection connection;
   private volatile boolean empty;
 
+  /** Connects; this process is no holder yet. */
+  DaemonConnection(Path socket, Duration limit) throws IOException {
+    this.connection = new UnixSockets().connect(socket, limit);
+  }
+
   /**
-   * Registers this process.
+   * Makes this process a holder. A registration is not answered; the restriction is, so both have
+   * come in force then.
    *
    * @param limit for the daemon's answer
    * @throws IOException if it does not take this process
    */
-  DaemonConnection(Path socket, Duration limit) throws IOException {
-    this.connection = SOCKETS.connect(socket, limit);
-    boolean registered = false;
-    try {
-      register(connection, limit);
-      registered = true;
-    } finally {
-      if (!registered) {
-        connection.close();
-      }
-    }
-  }
-
-  /** A registration is not answered; the restriction is, so both have come in force then. */
-  private static void register(StreamConnection connection, Duration limit) throws IOException {
+  void register(Duration limit) throws IOException {
     // In one piece: a daemon that refuses the first hangs up, and its reason could not be read.
     ByteArrayOutputStream both = new ByteArrayOutputStream();
     both.writeBytes(WireMessage.request(WireCommand.REGISTER, 0, 0, 0, List.of()).encode());
@@ -86,13 +77,13 @@ final class DaemonConnection implements KeptConnection, AutoCloseable {
   }
 
   @Override
-  public OptionalInt descriptor() {
-    return OptionalInt.of(connection.descriptor());
+  public Peer peer() {
+    return Peer.DAEMON;
   }
 
   @Override
-  public boolean isForCommand() {
-    return true;
+  public int descriptor() {
+    return connection.descriptor();
   }
 
   @Override

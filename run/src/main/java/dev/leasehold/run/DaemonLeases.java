@@ -45,7 +45,6 @@ import java.util.concurrent.ThreadLocalRandom;
  * becomes of the daemon (docs/decisions/0062-a-run-is-a-client-of-the-daemon.md).
  */
 final class DaemonLeases implements RunLeases {
-  private static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
 
   /** For what a daemon does at once, and for what it does on storage. */
   private static final ClientTimeouts TIMEOUTS =
@@ -67,6 +66,8 @@ final class DaemonLeases implements RunLeases {
   private static final long[] NOTE_PAUSES = {100, 1900};
 
   private final Needs run;
+  private final LeaseDirectory directory;
+  private final LossWatch losses;
   private final ServingDaemon daemon;
   private final DaemonConnection connection;
   private final SanlockClient client;
@@ -81,6 +82,8 @@ final class DaemonLeases implements RunLeases {
 
   DaemonLeases(Needs run, ServingDaemon daemon, DaemonConnection connection) {
     this.run = run;
+    this.directory = run.options().directory();
+    this.losses = run.losses();
     this.daemon = daemon;
     this.connection = connection;
     this.client = SanlockClient.at(daemon.socket()).with(TIMEOUTS);
@@ -98,7 +101,7 @@ final class DaemonLeases implements RunLeases {
   // ---- taking ----
 
   @Override
-  public void take(ProcessId command) throws Failure, Interrupted {
+  public void take(ProcessId command) throws Failure, InterruptedException {
     Thread taking = Thread.currentThread();
     run.interruption().abortWith(taking::interrupt);
     Optional<Refusal> refusal;
@@ -109,11 +112,10 @@ final class DaemonLeases implements RunLeases {
       boolean _ = Thread.interrupted();
     }
     if (refusal.isPresent()) {
-      throw LeaseTaking.failure(refusal.get());
+      throw RunLeases.failure(refusal.get());
     }
     long since = clock.wallTime().getEpochSecond();
-    DaemonSpace space = daemon.space();
-    run.entry().change(record -> record.holding(space.hostId(), since));
+    run.entry().change(record -> record.holding(daemon.space().hostId(), since));
     look();
     Threads.start("leases", this::watch);
     Threads.start("notes", () -> note(command, since));
@@ -135,7 +137,7 @@ final class DaemonLeases implements RunLeases {
   private Optional<Refusal> takeAll() throws Failure {
     RunOptions options = run.options();
     WaitReport report = new WaitReport(run.terminal(), clock, options.quiet());
-    long end = clock.bootNanos() + options.patience().orElse(Duration.ZERO).toNanos();
+    long end = clock.bootNanos() + options.patience().toNanos();
     List<Disk> order = new ArrayList<>(options.leasedDisks());
     int waits = 0;
     try (Ticker _ = Ticker.start(run.terminal(), options.quiet(), report::line)) {
@@ -178,18 +180,15 @@ final class DaemonLeases implements RunLeases {
   }
 
   private Pause pause(Refused refused, int tries, boolean inTime) {
-    Optional<ErrorCode> code = refused.why().code();
-    if (code.isEmpty()) {
-      return Pause.NONE;
-    }
-    return switch (code.get()) {
+    ErrorCode code = refused.code();
+    return switch (code) {
       case ACQUIRE_OWNED_RETRY ->
-          inTime || run.options().patience().isEmpty() ? Pause.FOR_DEAD_HOST : Pause.NONE;
+          inTime || run.options().patience().isZero() ? Pause.FOR_DEAD_HOST : Pause.NONE;
       case LEADER_MAGIC ->
           tries < LONG_RETRIES && beside.isBeingRemoved(refused.disk()) ? Pause.MOMENT : Pause.NONE;
       case EAGAIN, EBUSY, ACQUIRE_OWNED, ACQUIRE_OTHER, ACQUIRE_SHRETRY, ESTALE ->
           tries < RETRIES ? Pause.MOMENT : inTime ? Pause.FOR_HOLDER : Pause.NONE;
-      default -> code.get().isInUse() && inTime ? Pause.FOR_HOLDER : Pause.NONE;
+      default -> code.isInUse() && inTime ? Pause.FOR_HOLDER : Pause.NONE;
     };
   }
 
@@ -204,7 +203,11 @@ final class DaemonLeases implements RunLeases {
   }
 
   /** A lease that the daemon did not give. */
-  private record Refused(Disk disk, SanlockException why) {}
+  private record Refused(Disk disk, SanlockException why) {
+    ErrorCode code() {
+      return why.code().orElse(ErrorCode.ERROR);
+    }
+  }
 
   /** One after the other, so that it is known which one cannot be had. */
   private Optional<Refused> attempt(List<Disk> disks) throws Failure {
@@ -214,14 +217,19 @@ final class DaemonLeases implements RunLeases {
       } catch (SanlockException e) {
         return Optional.of(new Refused(disk, e));
       } catch (IOException e) {
-        throw silent(e);
+        throw new Failure(
+            ExitCode.IO_ERROR,
+            "this host's daemon does not answer: "
+                + Printable.line(String.valueOf(e.getMessage()))
+                + "\nLook at its log, or let the run join by itself with --own-engine.",
+            e);
       }
     }
     return Optional.empty();
   }
 
   private void acquire(Disk disk) throws Failure, IOException, SanlockException {
-    String path = run.options().directory().leasePath(disk.leaseName());
+    String path = run.options().leasePath(disk);
     WireResource resource =
         WireResource.of(LOCKSPACE, Name.of(disk.leaseName()), List.of(WireDisk.of(path, 0)));
     // For "sanlock client status".
@@ -243,13 +251,9 @@ final class DaemonLeases implements RunLeases {
         if (!e.is(ErrorCode.ENOENT) || tries >= LONG_RETRIES) {
           throw e;
         }
-        beside.make(disk, sizes(), highestHostId());
+        beside.make(disk, reader.geometry(directory).orElse(Geometry.SECTOR_512), highestHostId());
       }
     }
-  }
-
-  private Geometry sizes() throws IOException, SanlockException {
-    return reader.geometry(run.options().directory()).orElse(Geometry.SECTOR_512);
   }
 
   private int highestHostId() {
@@ -257,41 +261,27 @@ final class DaemonLeases implements RunLeases {
     return Math.toIntExact(Math.max(seen, daemon.space().hostId()));
   }
 
-  private Failure silent(IOException e) {
-    return new Failure(
-        ExitCode.IO_ERROR,
-        "this host's daemon does not answer: "
-            + Printable.line(String.valueOf(e.getMessage()))
-            + "\nLook at its log, or let the run join by itself with --own-engine.",
-        e);
-  }
-
   // ---- why not ----
 
   private Refusal refusal(Refused refused) {
-    LeaseRequest request = LeaseTaking.request(run.options(), refused.disk());
+    LeaseRequest request = run.options().request(refused.disk());
     SanlockException why = refused.why();
-    ErrorCode code = why.code().orElse(ErrorCode.ERROR);
+    ErrorCode code = refused.code();
     Optional<LeaseHolder> culprit =
-        code.isInUse() ? new Culprit(client, reader, run.options()).of(request) : Optional.empty();
-    String addition =
-        code == ErrorCode.ACQUIRE_OWNED_RETRY
-            ? "; that host shows no sign of life, but is not yet known to be dead"
-            : "";
-    String words =
-        culprit
-            .map(
-                one ->
-                    one.sentence(request.described(), clock.wallTime(), ZoneId.systemDefault())
-                        + addition)
-            .orElseGet(
-                () ->
-                    "%s: this host's daemon refuses the lease %s: %s (%s)"
-                        .formatted(
-                            request.described(),
-                            request.where().disks().getFirst().path(),
-                            why.code().map(ErrorCode::sentence).orElse("unknown reason"),
-                            why.number()));
+        code.isInUse() ? new Culprit(client, reader, directory).of(request) : Optional.empty();
+    String words;
+    if (culprit.isPresent()) {
+      words = culprit.get().sentence(request.described(), clock.wallTime(), ZoneId.systemDefault());
+      if (code == ErrorCode.ACQUIRE_OWNED_RETRY) {
+        words += "; that host shows no sign of life, but is not yet known to be dead";
+      }
+    } else {
+      String reason = why.code().map(ErrorCode::sentence).orElse("unknown reason");
+      String path = run.options().leasePath(refused.disk());
+      words =
+          "%s: this host's daemon refuses the lease %s: %s (%s)"
+              .formatted(request.described(), path, reason, why.number());
+    }
     return new Refusal(code, OptionalInt.empty(), Optional.of(request), words, culprit);
   }
 
@@ -301,7 +291,7 @@ final class DaemonLeases implements RunLeases {
   private void watch() {
     long next = clock.bootNanos();
     long period = Duration.ofSeconds(Math.max(1, daemon.space().ioTimeout() / 2)).toNanos();
-    while (!over && run.losses().lost().isEmpty()) {
+    while (!over && losses.lost().isEmpty()) {
       Threads.sleep(WATCH_MILLIS);
       long now = clock.bootNanos();
       boolean isDue = now >= next;
@@ -334,7 +324,7 @@ final class DaemonLeases implements RunLeases {
   private void look() {
     long asked = clock.bootNanos();
     try {
-      Optional<DaemonSpace> space = reader.space(run.options().directory());
+      Optional<DaemonSpace> space = reader.space(directory);
       if (space.isEmpty()) {
         lost("this host's daemon has left the lockspace");
         return;
@@ -342,7 +332,7 @@ final class DaemonLeases implements RunLeases {
       switch (space.get().health()) {
         case WELL, MISSING, FAILING, AT_RISK -> {
           goodUntil = goodUntil(asked, space.get());
-          run.losses().renewed(LOCKSPACE, 0);
+          losses.renewed(LOCKSPACE, 0);
         }
         case LOST -> lost("this host's daemon could not renew them in time");
         case JOINING -> {
@@ -355,11 +345,8 @@ final class DaemonLeases implements RunLeases {
       }
     } catch (IOException | SanlockException e) {
       // It may be busy, or be handing over to its successor: there is time.
-      run.losses()
-          .renewalFailed(
-              LOCKSPACE,
-              new LeaseException(ErrorCode.EIO, "this host's daemon does not answer"),
-              Duration.ZERO);
+      LeaseException why = new LeaseException(ErrorCode.EIO, "this host's daemon does not answer");
+      losses.renewalFailed(LOCKSPACE, why, Duration.ZERO);
     }
   }
 
@@ -387,16 +374,16 @@ final class DaemonLeases implements RunLeases {
       lost("they were not renewed in time");
     } else if (left < half.toNanos()) {
       atRisk = true;
-      run.losses().atRisk(LOCKSPACE, Duration.ofNanos(left));
+      losses.atRisk(LOCKSPACE, Duration.ofNanos(left));
     } else if (atRisk) {
       atRisk = false;
-      run.losses().outOfRisk(LOCKSPACE);
+      losses.outOfRisk(LOCKSPACE);
     }
   }
 
   private synchronized void lost(String words) {
-    if (!over && run.losses().lost().isEmpty()) {
-      run.losses().lost(LOCKSPACE, LossReason.EXPIRED, words);
+    if (!over && losses.lost().isEmpty()) {
+      losses.lost(LOCKSPACE, LossReason.EXPIRED, words);
     }
   }
 
@@ -407,7 +394,7 @@ final class DaemonLeases implements RunLeases {
   private void endBeforeItsSuccessorJoins() {
     while (!over) {
       try {
-        if (reader.space(run.options().directory()).isPresent()) {
+        if (reader.space(directory).isPresent()) {
           run.killAtOnce().run();
           return;
         }
@@ -420,10 +407,10 @@ final class DaemonLeases implements RunLeases {
 
   @Override
   public boolean areGood() {
-    if (run.losses().lost().isEmpty()) {
+    if (losses.lost().isEmpty()) {
       boolean _ = check(true); // It may have ended the command a moment ago.
     }
-    return run.losses().lost().isEmpty();
+    return losses.lost().isEmpty();
   }
 
   @Override
@@ -436,8 +423,7 @@ final class DaemonLeases implements RunLeases {
   @Override
   public void giveBack() {
     over = true;
-    boolean given = releaseTaken();
-    if (given) {
+    if (releaseTaken()) {
       connection.leasesAreGivenBack();
     }
   }

@@ -4,7 +4,6 @@ package dev.leasehold.run;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Faults;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
@@ -12,9 +11,15 @@ import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.engine.resource.AcquireOptions;
+import dev.leasehold.engine.resource.AcquireRequest;
+import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.HostName;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.run.local.HostRecords;
@@ -22,12 +27,13 @@ import dev.leasehold.run.local.RunRecord;
 import dev.leasehold.run.local.RunRecord.Phase;
 import dev.leasehold.storage.StorageException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.Supplier;
 
 /** The leases of a run that joins the lockspace by itself, with an engine in this process. */
 final class EngineLeases implements RunLeases {
-  private static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
 
   private final Needs run;
   private final HostRecords records;
@@ -50,7 +56,7 @@ final class EngineLeases implements RunLeases {
   }
 
   @Override
-  public void take(ProcessId command) throws Failure, Interrupted {
+  public void take(ProcessId command) throws Failure, InterruptedException {
     LockspaceView view = new Joiner(run, manager, records).join();
     run.entry().change(record -> record.in(Phase.ACQUIRING));
     run.losses().renewed(LOCKSPACE, 0);
@@ -64,13 +70,54 @@ final class EngineLeases implements RunLeases {
       run.interruption().check();
       throw Faults.of("the command", e);
     }
-    Optional<Refusal> refusal = new LeaseTaking(run, manager).take(holder);
+    Optional<Refusal> refusal = acquire(holder);
     run.interruption().check();
     if (refusal.isPresent()) {
-      throw LeaseTaking.failure(refusal.get());
+      throw RunLeases.failure(refusal.get());
     }
     long since = clock.wallTime().getEpochSecond();
     run.entry().change(record -> record.holding(view.spec().hostId(), since));
+  }
+
+  /** All or none; why not, if it did not. */
+  private Optional<Refusal> acquire(HolderId holder) {
+    RunOptions options = run.options();
+    WaitReport report = new WaitReport(run.terminal(), clock, options.quiet());
+    AcquireOptions how = AcquireOptions.DEFAULT.reportingTo(report);
+    long end = clock.bootNanos() + options.patience().toNanos();
+    List<LeaseRequest> leases = options.leasedDisks().stream().map(options::request).toList();
+    try (Ticker _ = Ticker.start(run.terminal(), options.quiet(), report::line)) {
+      return inTime(options.ioTimeout(), () -> attempt(holder, leases, how, end));
+    }
+  }
+
+  /**
+   * @param end until when somebody else who holds a lease is waited for
+   */
+  private Optional<Refusal> attempt(
+      HolderId holder, List<LeaseRequest> leases, AcquireOptions how, long end) {
+    Duration left = Duration.ofNanos(end - clock.bootNanos());
+    AcquireOptions patient = left.isPositive() ? how.waitingUpTo(left) : how;
+    return switch (manager.leases().acquire(holder, new AcquireRequest(leases, patient))) {
+      case AcquireResult.Granted _ -> Optional.empty();
+      case AcquireResult.Refused refused -> Optional.of(refused.refusal());
+    };
+  }
+
+  /**
+   * Tries a second time if the io timeout is short and was missed. What the first attempt has
+   * written is the engine's to undo: until it has, it refuses the same lease with EAGAIN and names
+   * nobody, and then the first reason is the one that matters.
+   */
+  static Optional<Refusal> inTime(int ioTimeout, Supplier<Optional<Refusal>> attempt) {
+    Optional<Refusal> first = attempt.get();
+    if (first.filter(why -> Joiner.isWorthAnother(ioTimeout, why.code())).isEmpty()) {
+      return first;
+    }
+    Optional<Refusal> second = attempt.get();
+    boolean isOurs =
+        second.filter(why -> why.code() == ErrorCode.EAGAIN && why.culprit().isEmpty()).isPresent();
+    return isOurs ? first : second;
   }
 
   @Override
@@ -135,7 +182,7 @@ final class EngineLeases implements RunLeases {
    * it would never return. Then the process ends all the same, as far as the kernel lets it.
    */
   private boolean close() {
-    Thread closer = Thread.ofPlatform().daemon().name("close").start(manager::close);
+    Thread closer = Threads.start("close", manager::close);
     try {
       return closer.join(Duration.ofSeconds(5L * run.options().ioTimeout() + 5));
     } catch (InterruptedException e) {

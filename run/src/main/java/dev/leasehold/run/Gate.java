@@ -36,10 +36,8 @@ final class Gate implements AutoCloseable {
     line.addAll(command);
     try {
       List<byte[]> environment = new ArrayList<>(ChildProgram.environment());
-      environment.removeIf(
-          variable ->
-              new String(variable, StandardCharsets.ISO_8859_1)
-                  .startsWith(RunProcesses.VARIABLE + "="));
+      String outer = RunProcesses.line("");
+      environment.removeIf(one -> new String(one, StandardCharsets.ISO_8859_1).startsWith(outer));
       environment.add(ChildProgram.bytes(RunProcesses.line(mark)));
       this.process = ChildProgram.start(line, environment, INPUT, descriptors);
     } catch (IOException e) {

@@ -3,12 +3,13 @@ package dev.leasehold.run;
 
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.engine.port.Processes.ProcessId;
-import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.GuardProcess;
 import dev.leasehold.linux.writes.KeptFiles;
 import dev.leasehold.run.local.RunProcesses;
+import dev.leasehold.run.local.RunRecord.Peer;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -32,20 +33,20 @@ final class Guard {
    * Starts it.
    *
    * @param mark that the run's processes bear
-   * @param reaper what it runs when this process was killed
+   * @param options of the run, for {@link Reap}, which it runs when this process was killed
    * @param kept is the guard's too
    * @param onLoss called when the guard itself was killed and another one took its place
    */
-  Guard(String mark, List<String> reaper, KeptConnection kept, Runnable onLoss, Clock clock)
-      throws Failure {
+  Guard(String mark, RunOptions options, KeptConnection kept, Runnable onLoss) throws Failure {
     // With bash a wait costs no process; any other shell will do.
     String shell = ProgramSearch.find("bash").map(Object::toString).orElse("/bin/sh");
     List<String> line = new ArrayList<>(List.of(shell, "-c", Scripts.text("guard.sh")));
     // A session of its own: the terminal's signals are not for the guard.
     ProgramSearch.find("setsid").ifPresent(setsid -> line.addFirst(setsid.toString()));
     line.add("leasehold-guard");
-    line.add(kept.descriptor().isPresent() ? "kept" : "");
-    line.addAll(reaper);
+    boolean keeps = kept.peer() != Peer.NOTHING;
+    line.add(keeps ? "kept" : "");
+    line.addAll(Reap.commandLine(options, kept.peer()));
     Map<String, String> environment = new HashMap<>(System.getenv());
     // The mark of a run in which this one is nested: its guard must not kill this guard.
     environment.remove(RunProcesses.VARIABLE);
@@ -54,12 +55,9 @@ final class Guard {
     environment.remove("BASH_ENV");
     environment.remove("ENV");
     try {
-      this.uptime = new Uptime(Path.of("/proc/uptime"), clock);
+      this.uptime = new Uptime(Path.of("/proc/uptime"), HostPorts.clock());
       this.files = new KeptFiles();
-      List<Integer> inherited =
-          kept.descriptor().isPresent()
-              ? List.of(kept.descriptor().getAsInt(), files.descriptor())
-              : List.of();
+      List<Integer> inherited = keeps ? List.of(kept.descriptor(), files.descriptor()) : List.of();
       this.process = new GuardProcess(line, environment, inherited, onLoss);
     } catch (IOException e) {
       throw new Failure(
@@ -69,15 +67,14 @@ final class Guard {
 
   /** Has it keep these disks open from now on, each as soon as it exists. Returns at once. */
   void keep(List<String> disks) {
-    List<String> missing = new ArrayList<>(disks);
-    Runnable keep =
-        () -> {
-          while (!missing.isEmpty()) {
-            missing.removeIf(files::keep);
-            Threads.sleep(NEW_DISK_MILLIS);
-          }
-        };
-    Threads.start("disks", keep);
+    Threads.start("disks", () -> keepEach(new ArrayList<>(disks)));
+  }
+
+  private void keepEach(List<String> missing) {
+    while (!missing.isEmpty()) {
+      missing.removeIf(files::keep);
+      Threads.sleep(NEW_DISK_MILLIS);
+    }
   }
 
   /**

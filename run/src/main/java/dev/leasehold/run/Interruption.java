@@ -11,7 +11,6 @@ import java.util.function.IntConsumer;
 final class Interruption {
   private int first;
   private IntConsumer receiver = signal -> {};
-  private boolean started;
 
   /** A signal has come. */
   void signal(int number) {
@@ -23,16 +22,21 @@ final class Interruption {
     now.accept(number);
   }
 
+  /** The number of the first one that has come. */
+  synchronized int first() {
+    return first;
+  }
+
   /** From now on a signal calls off what is under way like this. */
-  synchronized void abortWith(Runnable action) throws Interrupted {
+  synchronized void abortWith(Runnable action) throws InterruptedException {
     receiver = signal -> action.run();
     check();
   }
 
-  /** Ends the run if a signal has come. */
-  synchronized void check() throws Interrupted {
-    if (first != 0 && !started) {
-      throw new Interrupted(first);
+  /** Ends the run if a signal has come; not to be asked once the command is started. */
+  synchronized void check() throws InterruptedException {
+    if (first != 0) {
+      throw new InterruptedException("signal " + first);
     }
   }
 
@@ -43,10 +47,10 @@ final class Interruption {
   }
 
   /** Starts the command; from now on it gets the signals. */
-  synchronized void start(Start start, IntConsumer command) throws Failure, Interrupted {
+  synchronized void start(Start start, IntConsumer command) throws Failure, InterruptedException {
     check();
     receiver = command;
-    started = true;
+
     start.start();
   }
 }

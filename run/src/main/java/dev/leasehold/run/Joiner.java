@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
+import static dev.leasehold.run.RunLeases.LOCKSPACE;
+
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Faults;
@@ -33,14 +35,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
 
 /**
  * Joins the lockspace of the lease directory, with the host id that was asked for or with one that
  * is free. It is noted down in the journal before it is tried.
  */
 final class Joiner {
-  private static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
 
   /**
    * New leases have room for so many host ids: 256 sectors to read for an acquisition, and there is
@@ -74,19 +74,15 @@ final class Joiner {
   /**
    * Checks that a directory without a lockspace may get one.
    *
-   * @throws Failure if it had one when a run or the daemon of this host used it last, or its
+   * @throws LeaseFailure if it had one when a run or the daemon of this host used it last, or its
    *     storage is not mounted
    */
-  static void requireNew(LeaseDirectory directory) throws Failure {
-    try {
-      new KnownDirectory(STATE, directory.path()).requireNew();
-      new KnownDirectory(StateDirectory.path(), directory.path()).requireNew();
-    } catch (LeaseFailure e) {
-      throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.words()), e);
-    }
+  static void requireNew(LeaseDirectory directory) throws LeaseFailure {
+    new KnownDirectory(STATE, directory.path()).requireNew();
+    new KnownDirectory(StateDirectory.path(), directory.path()).requireNew();
   }
 
-  LockspaceView join() throws Failure, Interrupted {
+  LockspaceView join() throws Failure, InterruptedException {
     try {
       known.requireSame(
           manager.lockspaces().readLockspace(path(), 0, 0, Optional.of(LOCKSPACE)).identity());
@@ -115,27 +111,32 @@ final class Joiner {
             joined.spec().hostId(),
             joined.generation(),
             Name.ofOwner(run.entry().run().owner()),
-            run.entry().run().bootId());
+            run.entry().run().origin().bootId());
   }
 
-  private LockspaceView joinAsAny() throws LeaseException, Interrupted {
+  private LockspaceView joinAsAny() throws LeaseException, InterruptedException {
     AutoHostId any =
         AutoHostId.ANY.preferring(known.hostId()).withRoom(ROOM).claimedBy(this::claim);
     try {
       return joinAsAny(any.upTo(ROOM));
     } catch (LeaseException e) {
-      run.interruption().check();
-      if (e.code() != ErrorCode.HOSTID_BUSY) {
-        throw e;
-      }
+      requireBusy(e);
       return joinAsAny(any);
+    }
+  }
+
+  /** Only a host id that is in use is no reason to end here. */
+  private void requireBusy(LeaseException e) throws LeaseException, InterruptedException {
+    run.interruption().check();
+    if (e.code() != ErrorCode.HOSTID_BUSY) {
+      throw e;
     }
   }
 
   /** What may fail because something took longer than the io timeout. */
   @FunctionalInterface
   interface Attempt<T> {
-    T make() throws LeaseException, Interrupted;
+    T make() throws LeaseException, InterruptedException;
   }
 
   /**
@@ -145,7 +146,7 @@ final class Joiner {
    * @param isUndone whether nothing is left of the first attempt
    */
   static <T> T inTime(int ioTimeout, BooleanSupplier isUndone, Attempt<T> attempt)
-      throws LeaseException, Interrupted {
+      throws LeaseException, InterruptedException {
     try {
       return attempt.make();
     } catch (LeaseException e) {
@@ -173,11 +174,12 @@ final class Joiner {
     return manager.lockspaces().all().isEmpty() && records.isClean(run.entry().run());
   }
 
-  private LockspaceView joinAsAny(AutoHostId choice) throws LeaseException, Interrupted {
-    long end = clock.bootNanos() + timing().renewal().toNanos();
+  private LockspaceView joinAsAny(AutoHostId choice) throws LeaseException, InterruptedException {
+    String words = "joining " + options.directory().shown();
     return join(
         0,
-        () -> left(end) + "joining " + options.directory().shown(),
+        timing().renewal(),
+        words,
         () -> manager.lockspaces().addLockspace(LOCKSPACE, path(), 0, choice, how));
   }
 
@@ -189,52 +191,38 @@ final class Joiner {
     }
   }
 
-  private LockspaceView joinAs(long id) throws Failure, LeaseException, Interrupted {
-    OptionalLong claimed =
-        run.entry()
-            .claimHostId(
-                others -> others.contains(id) ? OptionalLong.empty() : OptionalLong.of(id));
-    if (claimed.isEmpty()) {
+  private LockspaceView joinAs(long id) throws Failure, LeaseException, InterruptedException {
+    AutoHostId.Choice only =
+        others -> others.contains(id) ? OptionalLong.empty() : OptionalLong.of(id);
+    if (run.entry().claimHostId(only).isEmpty()) {
       throw new Failure(
           ExitCode.JOIN_FAILED,
-          "host id "
-              + id
-              + " is in use by another run on this machine\n"
+          "host id %s is in use by another run on this machine\n".formatted(id)
               + "Leave --host-id out: a free one is found then.");
     }
     LeaderRecord before = record(id);
-    String host = Printable.line(HostNames.shown(before.resourceName()));
-    Duration wait =
-        before.isFree()
-            ? timing().renewal()
-            : timing().hostDead(before.ioTimeout()).plus(timing().renewal());
-    long end = clock.bootNanos() + wait.toNanos();
-    String words =
-        before.isFree()
-            ? "joining " + options.directory().shown() + " as host id " + id
-            : "host id " + id + " belongs to host " + host + ": making sure that it is gone";
+    Duration wait = timing().renewal();
+    String words = "joining " + options.directory().shown() + " as host id " + id;
+    if (!before.isFree()) {
+      wait = wait.plus(timing().hostDead(before.ioTimeout()));
+      words =
+          "host id " + id + " belongs to host " + host(before) + ": making sure that it is gone";
+    }
     try {
-      return join(
-          id,
-          () -> left(end) + words,
-          () ->
-              manager.lockspaces().addLockspace(new LockspaceSpec(LOCKSPACE, id, path(), 0), how));
+      return join(id, wait, words, () -> manager.lockspaces().addLockspace(spec(id), how));
     } catch (LeaseException e) {
-      run.interruption().check();
-      if (e.code() != ErrorCode.HOSTID_BUSY) {
-        throw e;
-      }
+      requireBusy(e);
       throw new Failure(
           ExitCode.JOIN_FAILED,
-          "host id "
-              + id
-              + " in "
-              + options.directory().shown()
-              + " is in use by host "
-              + Printable.line(HostNames.shown(record(id).resourceName()))
+          "host id %s in %s is in use by host %s"
+                  .formatted(id, options.directory().shown(), host(record(id)))
               + "\nGive another one, or leave --host-id out: a free one is found then.",
           e);
     }
+  }
+
+  private static String host(LeaderRecord record) {
+    return Printable.line(HostNames.shown(record.resourceName()));
   }
 
   /**
@@ -260,29 +248,34 @@ final class Joiner {
    * Joins, says what is waited for, and lets a signal end it.
    *
    * @param id 0 if the engine is to find one
+   * @param wait how long it is expected to take
    */
-  private LockspaceView join(long id, Supplier<String> words, Attempt<LockspaceView> join)
-      throws LeaseException, Interrupted {
+  private LockspaceView join(long id, Duration wait, String words, Attempt<LockspaceView> join)
+      throws LeaseException, InterruptedException {
+    long end = clock.bootNanos() + wait.toNanos();
     return inTime(
         options.ioTimeout(),
         this::isUndone,
         () -> {
-          run.interruption().abortWith(() -> leave(new LockspaceSpec(LOCKSPACE, id, path(), 0)));
-          try (Ticker _ =
-              Ticker.start(run.terminal(), options.quiet(), () -> Optional.of(words.get()))) {
+          run.interruption().abortWith(() -> leave(id));
+          try (Ticker _ = Ticker.start(run.terminal(), options.quiet(), () -> line(end, words))) {
             return join.make();
           }
         });
   }
 
-  private String left(long endNanos) {
+  private Optional<String> line(long endNanos, String words) {
     long seconds = Clocks.secondsUntil(clock, endNanos);
-    return seconds > 0 ? seconds + " s left: " : "";
+    return Optional.of(seconds > 0 ? seconds + " s left: " + words : words);
   }
 
-  private void leave(LockspaceSpec spec) {
+  private LockspaceSpec spec(long id) {
+    return new LockspaceSpec(LOCKSPACE, id, path(), 0);
+  }
+
+  private void leave(long id) {
     try {
-      manager.lockspaces().startRemoveLockspace(spec, false);
+      manager.lockspaces().startRemoveLockspace(spec(id), false);
     } catch (LeaseException e) {
       // It is not there yet or not any more.
     }
@@ -297,16 +290,11 @@ final class Joiner {
   }
 
   private Failure failed(LeaseException e) {
-    ExitCode code =
-        Faults.exitCode(e.code()) == ExitCode.LEASE_BUSY
-            ? ExitCode.JOIN_FAILED
-            : Faults.exitCode(e.code());
+    ExitCode code = Faults.exitCode(e.code());
+    String why = Faults.words(Printable.line(path()), e.code(), e.detail());
     return new Failure(
-        code,
-        "lease directory "
-            + options.directory().shown()
-            + " cannot be joined\n"
-            + Faults.words(Printable.line(path()), e.code(), e.detail()),
+        code == ExitCode.LEASE_BUSY ? ExitCode.JOIN_FAILED : code,
+        "lease directory " + options.directory().shown() + " cannot be joined\n" + why,
         e);
   }
 }

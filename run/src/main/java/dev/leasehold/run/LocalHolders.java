@@ -17,7 +17,6 @@ import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunEntry;
 import dev.leasehold.run.local.RunRecord;
 import dev.leasehold.run.local.RunRecord.Phase;
-import dev.leasehold.run.local.ThisHost;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
@@ -49,7 +48,7 @@ record LocalHolders(RunOptions options, Terminal terminal) {
    */
   RunEntry enter(RunRecord own) throws Failure {
     Clock clock = HostPorts.clock();
-    Duration patience = options.patience().orElse(Duration.ZERO);
+    Duration patience = options.patience();
     long begin = clock.bootNanos();
     for (int look = 1; ; look++) {
       RunEntry entry = LocalRuns.HERE.enter(own);
@@ -67,7 +66,7 @@ record LocalHolders(RunOptions options, Terminal terminal) {
       boolean mayBeDying = !use.get().run().isLocal() && !isRenewed(use.get());
       Duration limit = mayBeDying && patience.compareTo(DEATH) < 0 ? DEATH : patience;
       if (look >= LOOKS && clock.bootNanos() - begin > limit.toNanos()) {
-        throw new Failure(ExitCode.LEASE_BUSY, words(use.get()) + "\n" + LeaseTaking.BUSY_REMEDY);
+        throw new Failure(ExitCode.LEASE_BUSY, words(use.get()) + "\n" + RunLeases.BUSY_REMEDY);
       }
       if (look == LOOKS && !patience.isZero() && !options.quiet()) {
         terminal.say(words(use.get()) + ": waiting until that ends");
@@ -122,27 +121,24 @@ record LocalHolders(RunOptions options, Terminal terminal) {
   /** The process that the run is known by; what keeps the disk may be what that has started. */
   private static String process(RunRecord run) {
     ProcessId process = run.command().orElse(run.supervisor());
-    boolean hasEnded =
-        run.pidNamespace() == ThisHost.pidNamespace() && !HostPorts.processes().lives(process);
+    boolean hasEnded = run.origin().isThisPidNamespace() && !HostPorts.processes().lives(process);
     return "pid " + process.pid() + (hasEnded ? ", which has ended and left others running" : "");
   }
 
   private static String words(Use use) {
     RunRecord run = use.run();
     boolean isHeld = run.phase() == Phase.HELD || run.phase() == Phase.RELEASING;
+    String held = use.held().mode() == DiskMode.SHARED ? "in shared use" : "in use";
+    boolean sameName = use.held().path().equals(use.wanted().path());
     return "disk %s is %s by %s (%s) on this host, %s%s since %s%s"
         .formatted(
             use.wanted().shown(),
-            !isHeld
-                ? "being taken"
-                : use.held().mode() == DiskMode.SHARED ? "in shared use" : "in use",
+            isHeld ? held : "being taken",
             Printable.line(run.commandLine()),
             process(run),
             Printable.line(HostName.current()),
             run.hostId() == 0 ? "" : " (host id " + run.hostId() + ")",
             ClockTime.of(Instant.ofEpochSecond(run.since()), HostPorts.clock().wallTime()),
-            use.held().path().equals(use.wanted().path())
-                ? ""
-                : ", under the name " + use.held().shown());
+            sameName ? "" : ", under the name " + use.held().shown());
   }
 }

@@ -80,23 +80,14 @@ final class LossWatch implements LeaseListener {
 
   @Override
   public void lost(Name lockspace, LossReason reason, String words) {
-    switch (reason) {
-      case EXPIRED, CORRUPT, REPLACED -> {
-        String why =
-            reason == LossReason.EXPIRED
-                ? standstill
-                    .recent()
-                    .map(still -> still + " and could not renew them")
-                    .orElse(words)
-                : words;
-        announcer.say("the leases are lost: " + why + "; the command is ended"); // returns at once
-        lost = Optional.of(why);
-        onLoss.run();
-      }
-      case REMOVED, SHUTDOWN -> {
-        // Our own doing, at the end.
-      }
+    if (reason == LossReason.REMOVED || reason == LossReason.SHUTDOWN) {
+      return; // our own doing, at the end
     }
+    Optional<String> stoodStill = standstill.recent().filter(_ -> reason == LossReason.EXPIRED);
+    String why = stoodStill.map(still -> still + " and could not renew them").orElse(words);
+    announcer.say("the leases are lost: " + why + "; the command is ended"); // returns at once
+    lost = Optional.of(why);
+    onLoss.run();
   }
 
   @Override

@@ -2,10 +2,9 @@
 package dev.leasehold.run;
 
 import dev.leasehold.console.disk.Disk;
+import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.process.InheritedLock;
-import java.io.File;
 import java.io.IOException;
-import java.lang.ProcessBuilder.Redirect;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -33,14 +32,8 @@ final class NewDisks {
     line.addAll(List.of(Scripts.text("disks.sh"), "disks.sh", run.file().toString()));
     line.add(Long.toString(pid));
     line.addAll(missing);
-    Process started =
-        new ProcessBuilder(line)
-            .redirectInput(new File("/dev/null"))
-            .redirectOutput(Redirect.DISCARD)
-            .redirectError(Redirect.DISCARD)
-            .start();
     try {
-      int _ = started.waitFor();
+      int _ = SystemProgram.silent(line).start().waitFor();
     } catch (InterruptedException e) {
       // It ends by itself in a moment.
     }

@@ -6,7 +6,6 @@ import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Program;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonReader;
 import dev.leasehold.console.hostdaemon.DaemonSocket;
@@ -24,11 +23,13 @@ import dev.leasehold.linux.writes.LateWrites;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.Reaper;
 import dev.leasehold.run.local.RunProcesses;
+import dev.leasehold.run.local.RunRecord.Peer;
 import dev.leasehold.sanlock.client.SanlockException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
@@ -37,15 +38,11 @@ import java.util.function.BooleanSupplier;
  * run can write any more, and gives the leases back. So they are free for every host at once, not
  * only when the next run starts on this machine.
  *
- * <p>Its arguments are the lease directory, what {@link ChildProgram#INHERITED} is a copy of, and
- * the disks that the run could write to. The descriptor after that one is the socket of {@link
- * dev.leasehold.linux.writes.KeptFiles}.
+ * <p>Its arguments are the lease directory, the {@link Peer} of {@link ChildProgram#INHERITED} in
+ * small letters, and the disks that the run could write to. The descriptor after that one is the
+ * socket of {@link dev.leasehold.linux.writes.KeptFiles}.
  */
 public final class Reap {
-  private static final String WDMD = "wdmd";
-  private static final String DAEMON = "daemon";
-  private static final String NOTHING = "nothing";
-
   /** From the guard: the command's pid and start, and until when the leases were good at last. */
   private static final String TOLD = "LEASEHOLD_GUARD_TOLD";
 
@@ -62,37 +59,32 @@ public final class Reap {
   }
 
   /** How to start it from outside of this process, when that has ended. */
-  static List<String> commandLine(RunOptions options, KeptConnection kept) {
+  static List<String> commandLine(RunOptions options, Peer peer) {
     List<String> line = new ArrayList<>();
     line.add(System.getProperty("java.home") + "/bin/java");
-    line.addAll(
-        List.of(
-            "-XX:+UseSerialGC",
-            "-XX:TieredStopAtLevel=1",
-            "-XX:-UsePerfData",
-            "-Xmx64m",
-            "--enable-native-access=ALL-UNNAMED"));
+    line.addAll(List.of("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"));
+    line.addAll(List.of("-Xmx64m", "--enable-native-access=ALL-UNNAMED"));
     line.addAll(List.of("-cp", System.getProperty("java.class.path"), Reap.class.getName()));
     line.add(options.directory().path());
-    line.add(kept.descriptor().isEmpty() ? NOTHING : kept.isForCommand() ? DAEMON : WDMD);
-    options.leasedDisks().stream().map(Disk::path).forEach(line::add);
+    line.add(peer.name().toLowerCase(Locale.ROOT));
+    line.addAll(options.leasedPaths());
     return line;
   }
 
   private static int run(List<String> args, Terminal terminal) throws Failure {
-    String kept = args.get(1);
+    Peer peer = Peer.valueOf(args.get(1).toUpperCase(Locale.ROOT));
     LeaseDirectory directory = new LeaseDirectory(args.getFirst(), false);
     List<String> disks = args.subList(2, args.size());
     String[] told = Optional.ofNullable(System.getenv(TOLD)).orElse("0 0 0").split(" ", -1);
     ProcessId command = new ProcessId(Integer.parseInt(told[0]), Long.parseLong(told[1]));
     long goodUntil = Long.parseLong(told[2]);
     try (Announcer announcer = new Announcer(terminal)) {
-      if (kept.equals(DAEMON)) {
+      if (peer == Peer.DAEMON) {
         DaemonReader daemon = new DaemonReader(DaemonSocket.of(System.getenv()), DAEMON_LIMIT);
         awaitQuiet(command, disks, () -> hasLost(daemon, directory), announcer);
         return ExitCode.OK.number(); // the guard closes the connection: that gives the leases back
       }
-      if (kept.equals(WDMD)) {
+      if (peer == Peer.WDMD) {
         BooleanSupplier isLost = () -> goodUntil > 0 && HostPorts.clock().bootNanos() > goodUntil;
         awaitQuiet(command, disks, isLost, announcer);
         disarm(terminal); // before anything that may hang: the test has not much time left

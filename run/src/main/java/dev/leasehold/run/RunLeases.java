@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
+import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.Faults;
 import dev.leasehold.console.Terminal;
+import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.run.local.RunEntry;
 import java.util.OptionalLong;
 
@@ -11,14 +16,18 @@ import java.util.OptionalLong;
  * The leases of a run, whoever keeps them: an engine in this process, or the daemon of this host.
  */
 interface RunLeases {
+  Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
+  String BUSY_REMEDY =
+      "Stop it there first, or let this command wait for it with --wait TIME, such as 5m.";
+
   /**
    * Takes all of them or none.
    *
    * @param command the process that they are for
    * @throws Failure if they cannot be had
-   * @throws Interrupted if a signal calls it off
+   * @throws InterruptedException if a signal calls it off
    */
-  void take(ProcessId command) throws Failure, Interrupted;
+  void take(ProcessId command) throws Failure, InterruptedException;
 
   /** Whether they are held, and good at this moment. */
   boolean areGood();
@@ -46,10 +55,10 @@ interface RunLeases {
       LossWatch losses,
       Runnable killAtOnce) {}
 
-  /** Begins to keep the leases of a run; none is taken yet. */
-  @FunctionalInterface
-  interface Keeper {
-    /** For this run. */
-    RunLeases of(Needs run);
+  /** A refusal as the end of the run. */
+  static Failure failure(Refusal refusal) {
+    ExitCode code = Faults.exitCode(refusal.code());
+    String remedy = code == ExitCode.LEASE_BUSY ? BUSY_REMEDY : refusal.code().remedy();
+    return new Failure(code, refusal.message() + "\n" + remedy);
   }
 }

@@ -6,9 +6,15 @@ import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.engine.resource.CreatePolicy;
+import dev.leasehold.engine.resource.DiskLocation;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.lease.HoldMode;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 
 /**
@@ -23,7 +29,7 @@ import java.util.OptionalLong;
  * @param grace seconds from the loss of the leases, or SIGTERM, to SIGKILL
  * @param maxHosts how many host ids a new lease has room for, at least; empty for as usual
  * @param watchdog whether wdmd may reset this host
- * @param patience how long to wait for a lease that somebody else holds
+ * @param patience how long to wait for a lease that somebody else holds; zero for not at all
  * @param quiet say nothing but errors
  * @param ownEngine join the lockspace also if this host's daemon has
  */
@@ -37,7 +43,7 @@ record RunOptions(
     int grace,
     OptionalLong maxHosts,
     boolean watchdog,
-    Optional<Duration> patience,
+    Duration patience,
     boolean quiet,
     boolean ownEngine) {
 
@@ -57,7 +63,8 @@ record RunOptions(
       Arguments arguments, LeaseDirectory directory, List<Disk> disks, int watchdogFire)
       throws UsageException {
     int longestGrace = Math.max(0, watchdogFire - KILL_TIME);
-    OptionalLong wait = arguments.seconds("wait", 0, LONGEST_WAIT);
+    Duration wait = Duration.ofSeconds(arguments.seconds("wait", 0, LONGEST_WAIT).orElse(0));
+    int usualGrace = Math.min(DEFAULT_GRACE, longestGrace);
     return new RunOptions(
         directory,
         List.copyOf(disks),
@@ -65,15 +72,10 @@ record RunOptions(
         hostId(arguments),
         (int) arguments.seconds("io-timeout", 1, LONGEST_IO_TIMEOUT).orElse(IO_TIMEOUT),
         watchdogFire,
-        (int)
-            arguments
-                .seconds("grace", 0, longestGrace)
-                .orElse(Math.min(DEFAULT_GRACE, longestGrace)),
+        (int) arguments.seconds("grace", 0, longestGrace).orElse(usualGrace),
         arguments.number("max-hosts", 1, MOST_HOSTS, "hosts"),
         !arguments.flag("no-watchdog"),
-        wait.isPresent() && wait.getAsLong() > 0
-            ? Optional.of(Duration.ofSeconds(wait.getAsLong()))
-            : Optional.empty(),
+        wait,
         arguments.flag("quiet"),
         saysHowToJoin(arguments));
   }
@@ -100,6 +102,36 @@ record RunOptions(
   /** The disks that a lease is taken for. */
   List<Disk> leasedDisks() {
     return disks.stream().filter(disk -> disk.mode() != DiskMode.READ_ONLY).toList();
+  }
+
+  /** Their paths. */
+  List<String> leasedPaths() {
+    return leasedDisks().stream().map(Disk::path).toList();
+  }
+
+  /** Where the lease of a disk is. */
+  String leasePath(Disk disk) {
+    return directory.leasePath(disk.leaseName());
+  }
+
+  /** What an engine is asked for a disk. */
+  LeaseRequest request(Disk disk) {
+    ResourceId id = ResourceId.of(LeaseDirectory.LOCKSPACE, disk.leaseName());
+    HoldMode mode = disk.mode() == DiskMode.SHARED ? HoldMode.SHARED : HoldMode.EXCLUSIVE;
+    return LeaseRequest.of(ResourceLocation.of(id, DiskLocation.of(leasePath(disk))), mode)
+        .creating(creation())
+        .forDisk(disk.path());
+  }
+
+  /** How a lease is made that does not exist yet. */
+  CreatePolicy creation() {
+    CreatePolicy policy =
+        CreatePolicy.DEFAULT.owned(
+            directory.permissions(), OptionalInt.empty(), OptionalInt.empty());
+    int hosts = (int) maxHosts.orElse(Joiner.ROOM);
+    return maxHosts.isPresent()
+        ? policy.withMinHosts(hosts).withMaxHosts(hosts)
+        : policy.withMinHosts(hosts);
   }
 
   /**

@@ -79,15 +79,13 @@ record RunSession(RunOptions options, Terminal terminal) {
       }
       for (String path : guest.disks()) {
         Disk used = seen(path, hanging);
-        Optional<Disk> taken =
-            disks.stream()
-                .filter(disk -> disk.mode() == DiskMode.EXCLUSIVE && disk.isSameAs(used))
-                .findFirst();
-        if (taken.isPresent()) {
-          throw new Failure(
-              ExitCode.LEASE_BUSY,
-              "disk %s is in use by guest %s on this host\nShut that down first."
-                  .formatted(taken.get().shown(), Printable.line(guest.name())));
+        for (Disk disk : disks) {
+          if (disk.mode() == DiskMode.EXCLUSIVE && disk.isSameAs(used)) {
+            throw new Failure(
+                ExitCode.LEASE_BUSY,
+                "disk %s is in use by guest %s on this host\nShut that down first."
+                    .formatted(disk.shown(), Printable.line(guest.name())));
+          }
         }
       }
     }
@@ -145,7 +143,7 @@ record RunSession(RunOptions options, Terminal terminal) {
       }
     }
     if (isNew) {
-      Joiner.requireNew(options.directory());
+
       makeLockspace();
     }
     try (RunWatchdog watchdog = RunWatchdog.of(options)) {
@@ -162,6 +160,7 @@ record RunSession(RunOptions options, Terminal terminal) {
   private void makeLockspace() throws Failure {
     LeaseDirectory directory = options.directory();
     try {
+      Joiner.requireNew(directory);
       int mode = directory.permissions();
       new NewLockspace(HostPorts.storage(), directory.path())
           .make(

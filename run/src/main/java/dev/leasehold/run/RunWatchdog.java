@@ -7,10 +7,10 @@ import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.Wdmd;
+import dev.leasehold.run.local.RunRecord.Peer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
-import java.util.OptionalInt;
 
 /**
  * What resets this host when a run has lost its leases and its command could still write: one test
@@ -76,16 +76,14 @@ record RunWatchdog(Watchdog watchdog, Optional<Wdmd.Connected> test, String rema
         new NoWatchdog(), Optional.empty(), "no watchdog (" + why + ")" + WHAT_MAY_HAPPEN);
   }
 
-  /** The connection to wdmd. */
   @Override
-  public OptionalInt descriptor() {
-    return test.isPresent() ? OptionalInt.of(test.get().descriptor()) : OptionalInt.empty();
+  public Peer peer() {
+    return test.isPresent() ? Peer.WDMD : Peer.NOTHING;
   }
 
-  /** Nobody but the guard could clear the test. */
   @Override
-  public boolean isForCommand() {
-    return false;
+  public int descriptor() {
+    return test.orElseThrow().descriptor();
   }
 
   @Override

@@ -7,7 +7,6 @@ import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.run.local.DiskBarrier;
 import dev.leasehold.run.local.RunProcesses;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -24,24 +23,16 @@ final class RunWrites {
 
   private final Processes processes;
   private final List<String> disks;
-  private final Duration watchdogFire;
   private final Map<ProcessId, Handle> writers = new HashMap<>();
   private Optional<DiskBarrier> barrier = Optional.empty();
 
   /**
    * @param disks that other hosts may write to when the leases are given back; none if the leases
    *     are for this machine alone
-   * @param watchdogFire so long after the leases are lost others may take them
    */
-  RunWrites(Processes processes, List<String> disks, Duration watchdogFire) {
-    this.watchdogFire = watchdogFire;
+  RunWrites(Processes processes, List<String> disks) {
     this.processes = processes;
     this.disks = List.copyOf(disks);
-  }
-
-  /** Those that other hosts may write to when the leases are given back. */
-  List<String> disks() {
-    return disks;
   }
 
   /** Whether there is anything to be watched for. */
@@ -56,27 +47,26 @@ final class RunWrites {
     }
     for (Handle seen : found.alive()) {
       if (!writers.containsKey(seen.id())) {
-        note(seen.id());
+        watch(seen.id());
       }
     }
     forgetSettled();
   }
 
-  private void note(ProcessId id) {
+  private void watch(ProcessId id) {
     try {
-      processes
-          .find(id)
-          .ifPresent(
-              handle -> {
-                handle.noteWrites();
-                if (endedUnseen(handle)) {
-                  handle.close();
-                } else {
-                  writers.put(id, handle);
-                }
-              });
+      processes.find(id).ifPresent(this::watch);
     } catch (RuntimeException e) {
       // Too many open files, say: the next look tries again.
+    }
+  }
+
+  private void watch(Handle handle) {
+    handle.noteWrites();
+    if (endedUnseen(handle)) {
+      handle.close();
+    } else {
+      writers.put(handle.id(), handle);
     }
   }
 
@@ -92,16 +82,12 @@ final class RunWrites {
   }
 
   private void forgetSettled() {
-    writers
-        .values()
-        .removeIf(
-            handle -> {
-              boolean settled = handle.settled();
-              if (settled) {
-                handle.close();
-              }
-              return settled;
-            });
+    for (Handle handle : List.copyOf(writers.values())) {
+      if (handle.settled()) {
+        handle.close();
+        writers.remove(handle.id());
+      }
+    }
   }
 
   /**
@@ -131,11 +117,6 @@ final class RunWrites {
    */
   synchronized void cutOff(boolean all) {
     writers.values().stream().filter(handle -> all || handle.ending()).forEach(Handle::cutOff);
-  }
-
-  /** Whether others may have the leases so long after they were lost: no use in waiting then. */
-  boolean othersMayWrite(long nanosSinceLoss) {
-    return nanosSinceLoss > watchdogFire.toNanos();
   }
 
   /** Where something may still land, in words. */

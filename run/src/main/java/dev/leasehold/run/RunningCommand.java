@@ -3,14 +3,15 @@ package dev.leasehold.run;
 
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.run.local.RunProcesses;
+import dev.leasehold.run.local.RunRecord.Peer;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -37,8 +38,9 @@ final class RunningCommand implements AutoCloseable {
 
   private final String mark;
   private final Announcer announcer;
-  private final Clock clock;
-  private final Processes processes;
+  private final RunOptions options;
+  private final Clock clock = HostPorts.clock();
+
   private final RunProcesses marked;
   private final Gate gate;
   private final Guard guard;
@@ -53,39 +55,28 @@ final class RunningCommand implements AutoCloseable {
   /**
    * Starts the process that is to become the command, and its guard.
    *
-   * @param reaper what the guard runs if this process is killed
    * @param kept while the command may write
    * @param descriptors what the command inherits, by number
-   * @param writes of its processes
    */
   RunningCommand(
       String mark,
-      List<String> command,
-      List<String> reaper,
+      RunOptions options,
       KeptConnection kept,
       Map<Integer, Integer> descriptors,
-      RunWrites writes,
       Announcer announcer,
-      Clock clock,
       Processes processes)
       throws Failure {
     this.mark = mark;
+    this.options = options;
     this.announcer = announcer;
-    this.clock = clock;
-    this.processes = processes;
     this.marked = new RunProcesses(processes);
     this.kept = kept;
-    this.writes = writes;
-    this.guard =
-        new Guard(
-            mark,
-            reaper,
-            kept,
-            () -> announcer.say("the guard was killed; another one took its place"),
-            clock);
+    this.writes = new RunWrites(processes, options.leasedPaths());
+    Runnable onLoss = () -> announcer.say("the guard was killed; another one took its place");
+    this.guard = new Guard(mark, options, kept, onLoss);
     boolean started = false;
     try {
-      this.gate = new Gate(mark, command, descriptors);
+      this.gate = new Gate(mark, options.command(), descriptors);
       this.id = identity(gate, processes);
       guard.child(id);
       started = true;
@@ -141,8 +132,8 @@ final class RunningCommand implements AutoCloseable {
           ExitCode.CANNOT_EXECUTE, "the command's process was killed before it was started");
     }
     gate.open();
-    if (kept.descriptor().isPresent()) {
-      guard.keep(writes.disks());
+    if (kept.peer() != Peer.NOTHING) {
+      guard.keep(options.leasedPaths());
     }
     if (writes.matter()) {
       Threads.start("writers", this::noteWriters);
@@ -173,13 +164,7 @@ final class RunningCommand implements AutoCloseable {
       return; // Everybody has had it; a daemon that has lost the leases goes on sending it.
     }
     if (gate.process().isAlive()) {
-      processes
-          .find(id)
-          .ifPresent(
-              handle -> {
-                handle.signal(signal);
-                handle.close();
-              });
+      gate.process().signal(signal);
     } else {
       signalAll(signal);
     }
@@ -240,7 +225,8 @@ final class RunningCommand implements AutoCloseable {
                 + writes.where()
                 + ": the leases stay held until it cannot");
       }
-      if (ending && writes.othersMayWrite(now - goodUntil)) {
+      // So long after the loss others may have the leases: there is no use in waiting then.
+      if (ending && now - goodUntil > Duration.ofSeconds(options.watchdogFire()).toNanos()) {
         announcer.say(
             "what the command wrote may still land on "
                 + writes.where()

@@ -24,6 +24,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /**
  * The daemon of this host, Leasehold's or sanlock's, if it has joined the lockspace in the lease
@@ -103,11 +104,9 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
     Clock clock = HostPorts.clock();
     long end = clock.bootNanos() + Duration.ofSeconds(2L * options.ioTimeout() + 2).toNanos();
     String words = " s left: this host's daemon is joining " + options.directory().shown();
-    try (Ticker _ =
-        Ticker.start(
-            terminal,
-            options.quiet(),
-            () -> Optional.of("at most " + Clocks.secondsUntil(clock, end) + words))) {
+    Supplier<Optional<String>> line =
+        () -> Optional.of("at most " + Clocks.secondsUntil(clock, end) + words);
+    try (Ticker _ = Ticker.start(terminal, options.quiet(), line)) {
       while (clock.bootNanos() < end) {
         Threads.sleep(POLL_MILLIS);
         if (!isJoining(reader, options.directory())) {
@@ -132,41 +131,34 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
    * @return empty, after a line for the user, if the daemon does not take it
    */
   Optional<DaemonConnection> connect(Terminal terminal) {
-    Optional<DaemonConnection> connection = Optional.empty();
-    boolean known = false;
+    Duration limit = LIMIT.multipliedBy(TRIES);
+    String why = "does not see this process (it runs in a container)";
     try {
-      connection = Optional.of(new DaemonConnection(socket, LIMIT.multipliedBy(TRIES)));
-      known = isKnown();
+      DaemonConnection connection = new DaemonConnection(socket, limit);
+      boolean known = false;
+      try {
+        connection.register(limit);
+        known = isKnown(limit);
+      } finally {
+        if (!known) {
+          connection.close();
+        }
+      }
       if (known) {
-        return connection;
+        return Optional.of(connection);
       }
-      terminal.say(
-          "this host's daemon does not see this process (it runs in a container), so this run joins"
-              + " by itself");
     } catch (IOException | SanlockException e) {
-      terminal.say(
-          "this host's daemon takes no client at "
-              + Printable.line(socket.toString())
-              + " ("
-              + Printable.line(String.valueOf(e.getMessage()))
-              + "), so this run joins by itself");
-    } finally {
-      if (!known) {
-        connection.ifPresent(DaemonConnection::close);
-      }
+      why = Printable.line("takes no client at " + socket + " (" + e.getMessage() + ")");
     }
+    terminal.say("this host's daemon " + why + ", so this run joins by itself");
     return Optional.empty();
   }
 
   /** Process ids mean other processes elsewhere. */
-  private boolean isKnown() throws IOException, SanlockException {
+  private boolean isKnown(Duration limit) throws IOException, SanlockException {
     try {
-      Duration limit = LIMIT.multipliedBy(TRIES);
-      return SanlockClient.at(socket)
-          .with(ClientTimeouts.all(limit))
-          .process(HostPorts.processes().self().pid())
-          .inquire()
-          .isEmpty();
+      SanlockClient client = SanlockClient.at(socket).with(ClientTimeouts.all(limit));
+      return client.process(HostPorts.processes().self().pid()).inquire().isEmpty();
     } catch (SanlockException e) {
       if (e.is(ErrorCode.ESRCH)) {
         return false;

@@ -5,16 +5,17 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.console.disk.Disk;
 import dev.leasehold.linux.Signals;
+import dev.leasehold.run.RunLeases.Needs;
 import dev.leasehold.run.local.RunEntry;
 import dev.leasehold.run.local.RunProcesses;
+import dev.leasehold.run.local.RunRecord.Peer;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 
 /**
  * The part of a run during which there are leases: takes them, lets the command start, waits for
@@ -42,28 +43,18 @@ final class Supervision {
       Announcer announcer,
       RunEntry entry,
       RunningCommand command,
-      boolean byDaemon,
-      RunLeases.Keeper keeper) {
+      Function<Needs, RunLeases> keeper) {
     this.options = options;
     this.announcer = announcer;
     this.entry = entry;
     this.command = command;
+    Duration grace = Duration.ofSeconds(options.graceWhenLost(entry.run().peer() == Peer.DAEMON));
     this.losses =
-        new LossWatch(
-            announcer,
-            standstill,
-            this::tellGuard,
-            () -> command.endForLoss(Duration.ofSeconds(options.graceWhenLost(byDaemon))));
+        new LossWatch(announcer, standstill, this::tellGuard, () -> command.endForLoss(grace));
+    Runnable killAtOnce = () -> command.endForLoss(Duration.ZERO);
     this.leases =
-        keeper.of(
-            new RunLeases.Needs(
-                options,
-                terminal,
-                announcer,
-                entry,
-                interruption,
-                losses,
-                () -> command.endForLoss(Duration.ZERO)));
+        keeper.apply(
+            new Needs(options, terminal, announcer, entry, interruption, losses, killAtOnce));
   }
 
   /**
@@ -71,41 +62,27 @@ final class Supervision {
    *
    * @param entry what it is noted down as
    * @param kept must not end before the command has
-   * @param keeper keeps the leases
+   * @param keeper begins to keep the leases; none is taken yet
    */
   static int run(
       RunOptions options,
       Terminal terminal,
       RunEntry entry,
       KeptConnection kept,
-      RunLeases.Keeper keeper)
+      Function<Needs, RunLeases> keeper)
       throws Failure {
     String mark = RunProcesses.newMark(entry.run().owner());
-    Map<Integer, Integer> descriptors = new HashMap<>(Map.of(LOCK, entry.lock().descriptor()));
-    if (kept.isForCommand()) {
-      kept.descriptor().ifPresent(connection -> descriptors.put(KEPT, connection));
-    }
+    int lock = entry.lock().descriptor();
+    Map<Integer, Integer> inherited =
+        kept.peer() == Peer.DAEMON
+            ? Map.of(LOCK, lock, KEPT, kept.descriptor())
+            : Map.of(LOCK, lock);
     try (Announcer announcer = new Announcer(terminal);
         RunningCommand command =
-            new RunningCommand(
-                mark,
-                options.command(),
-                Reap.commandLine(options, kept),
-                kept,
-                descriptors,
-                new RunWrites(
-                    HostPorts.processes(),
-                    options.leasedDisks().stream().map(Disk::path).toList(),
-                    Duration.ofSeconds(options.watchdogFire())),
-                announcer,
-                HostPorts.clock(),
-                HostPorts.processes())) {
+            new RunningCommand(mark, options, kept, inherited, announcer, HostPorts.processes())) {
       HostPorts.processes().tellCuts(announcer::say);
-      boolean byDaemon = kept.isForCommand();
-      boolean watchdog = !byDaemon && kept.descriptor().isPresent();
-      entry.change(run -> run.running(command.id(), watchdog, byDaemon));
-      return new Supervision(options, terminal, announcer, entry, command, byDaemon, keeper)
-          .supervise();
+      entry.change(run -> run.running(command.id(), kept.peer()));
+      return new Supervision(options, terminal, announcer, entry, command, keeper).supervise();
     }
   }
 
@@ -116,8 +93,8 @@ final class Supervision {
       leases.take(command.id());
       interruption.start(this::start, command::pass);
       return finish(command.awaitEnd());
-    } catch (Interrupted e) {
-      return ExitCode.SIGNALLED + e.signal();
+    } catch (InterruptedException e) {
+      return ExitCode.SIGNALLED + interruption.first();
     } finally {
       giveBack();
     }

@@ -44,9 +44,9 @@ class RunOptionsTest {
   void timesMayHaveAUnit() throws Exception {
     assertThat(options(60, Map.of("wait", List.of("300"))).patience())
         .isEqualTo(options(60, Map.of("wait", List.of("5m"))).patience())
-        .contains(Duration.ofMinutes(5));
-    assertThat(options(60, Map.of("wait", List.of("2d"))).patience()).contains(Duration.ofDays(2));
-    assertThat(options(60, Map.of("wait", List.of("0s"))).patience()).isEmpty();
+        .isEqualTo(Duration.ofMinutes(5));
+    assertThat(options(60, Map.of("wait", List.of("2d"))).patience()).isEqualTo(Duration.ofDays(2));
+    assertThat(options(60, Map.of("wait", List.of("0s"))).patience()).isZero();
     assertThat(options(60, Map.of("io-timeout", List.of("1m"))).ioTimeout()).isEqualTo(60);
     for (String wrong : List.of("5x", "m", "-5", "1.5m", "", "5 m", "99999d")) {
       assertThatThrownBy(() -> options(60, Map.of("wait", List.of(wrong))))

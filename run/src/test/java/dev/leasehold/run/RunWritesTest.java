@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.run.local.RunProcesses;
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -17,7 +16,7 @@ class RunWritesTest {
   private final Writing process = new Writing();
 
   private RunWrites noted(List<String> disks) {
-    RunWrites writes = new RunWrites(new One(), disks, Duration.ofSeconds(60));
+    RunWrites writes = new RunWrites(new One(), disks);
     writes.note(new RunProcesses.Found(List.of(process), Optional.empty()));
     return writes;
   }

@@ -5,20 +5,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.daemon.OwnName;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.run.local.RunRecord.Peer;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -40,13 +41,13 @@ class RunningCommandTest {
   /** No leases of others are to be seen to. */
   private record Nothing() implements KeptConnection {
     @Override
-    public OptionalInt descriptor() {
-      return OptionalInt.empty();
+    public Peer peer() {
+      return Peer.NOTHING;
     }
 
     @Override
-    public boolean isForCommand() {
-      return false;
+    public int descriptor() {
+      throw new UnsupportedOperationException();
     }
 
     @Override
@@ -57,17 +58,9 @@ class RunningCommandTest {
 
   @BeforeEach
   void startACommand() throws Exception {
-    command =
-        new RunningCommand(
-            owner,
-            List.of("sleep", "300"),
-            List.of("true"),
-            new Nothing(),
-            Map.of(),
-            new RunWrites(processes, List.of(), Duration.ZERO),
-            announcer,
-            HostPorts.clock(),
-            processes);
+    Arguments sleep = new Arguments(Map.of(), List.of(), List.of("sleep", "300"));
+    RunOptions options = RunOptions.of(sleep, new LeaseDirectory("/nowhere", false), List.of(), 60);
+    command = new RunningCommand(owner, options, new Nothing(), Map.of(), announcer, processes);
     command.open();
   }
 

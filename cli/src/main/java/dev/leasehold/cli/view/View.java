@@ -156,7 +156,7 @@ final class View implements AutoCloseable {
       hosts =
           watch.look(
               image,
-              runs.stream().filter(run -> run.bootId().equals(boot)).toList(),
+              runs.stream().filter(run -> run.origin().bootId().equals(boot)).toList(),
               host::hasWritten,
               daemon().joined(),
               daemon().fireTimeout());

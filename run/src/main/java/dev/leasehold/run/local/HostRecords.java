@@ -11,26 +11,16 @@ import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.BlockStore;
-import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.time.Duration;
 import java.util.OptionalLong;
 
 /** What the lockspace says of runs of this machine, and the giving back of it. Thread-safe. */
-public final class HostRecords {
+public record HostRecords(LeaseDirectory leases) {
   /** W in seconds: every sanlock host has this. */
   private static final int WATCHDOG_FIRE = 60;
 
   private static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
-
-  private final LeaseDirectory leases;
-  private final Storage storage = HostPorts.storage();
-  private final Clock clock = HostPorts.clock();
-
-  /** Those of this machine's runs in a lease directory. */
-  public HostRecords(LeaseDirectory leases) {
-    this.leases = leases;
-  }
 
   /**
    * Whether the lockspace has no record of this run that is not free; false if that cannot be found
@@ -38,7 +28,7 @@ public final class HostRecords {
    */
   public boolean isClean(RunRecord run) {
     Duration timeout = Duration.ofSeconds(run.ioTimeout());
-    try (BlockStore store = storage.open(leases.lockspacePath(), timeout)) {
+    try (BlockStore store = HostPorts.storage().open(leases.lockspacePath(), timeout)) {
       return AbandonedHostId.heldBy(area(store, timeout), LOCKSPACE, name(run), timeout).isEmpty();
     } catch (LeaseException | StorageException e) {
       return false;
@@ -53,20 +43,14 @@ public final class HostRecords {
    */
   public void giveBack(RunRecord run) throws LeaseException, StorageException {
     Duration timeout = Duration.ofSeconds(run.ioTimeout());
-    try (BlockStore store = storage.open(leases.lockspacePath(), timeout)) {
+    try (BlockStore store = HostPorts.storage().open(leases.lockspacePath(), timeout)) {
       LeaseArea area = area(store, timeout);
-      long unseen = ThisHost.suspendedSeconds(clock) - run.suspendedSeconds();
+      OptionalLong unseen = OptionalLong.of(run.origin().suspendedSince());
+      Clock clock = HostPorts.clock();
       for (long id : AbandonedHostId.heldBy(area, LOCKSPACE, name(run), timeout)) {
         boolean _ =
             AbandonedHostId.giveBack(
-                area,
-                LOCKSPACE,
-                id,
-                name(run),
-                OptionalLong.of(Math.max(0, unseen)),
-                WATCHDOG_FIRE,
-                run.ioTimeout(),
-                clock);
+                area, LOCKSPACE, id, name(run), unseen, WATCHDOG_FIRE, run.ioTimeout(), clock);
       }
     }
   }

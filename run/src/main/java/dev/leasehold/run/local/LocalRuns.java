@@ -5,7 +5,6 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
-import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
@@ -21,6 +20,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -81,7 +81,7 @@ public final class LocalRuns {
         Optional<RunRecord> run = read(file);
         if (InheritedLock.isHeld(file) || run.filter(LocalRuns::lives).isPresent()) {
           run.ifPresent(runs::add);
-        } else if (run.filter(LocalRuns::isToBeReaped).isEmpty()) {
+        } else if (run.filter(RunRecord::isToBeReaped).isEmpty()) {
           Files.delete(file);
         }
       } catch (IOException e) {
@@ -91,28 +91,25 @@ public final class LocalRuns {
     return runs;
   }
 
-  /** A run, alive or not, that nobody but this user can have noted down. */
-  record Own(Path file, RunRecord run) {}
-
   /** Those of this user with a lease directory, alive or not. */
   public List<RunRecord> in(LeaseDirectory directory) throws Failure {
-    return own(realPath(directory)).stream().map(Own::run).toList();
+    return List.copyOf(own(realPath(directory)).values());
   }
 
   /**
-   * The same.
+   * The same by their files, which nobody but this user can have written.
    *
    * @param leaseDirectory by its {@link #realPath}
    */
-  List<Own> own(String leaseDirectory) throws Failure {
-    List<Own> own = new ArrayList<>();
+  Map<Path, RunRecord> own(String leaseDirectory) throws Failure {
+    Map<Path, RunRecord> own = new LinkedHashMap<>();
     int user = OwnDirectory.userId();
     for (Path file : files()) {
       try {
         if (Files.getAttribute(file, "unix:uid", LinkOption.NOFOLLOW_LINKS).equals(user)) {
           read(file)
               .filter(run -> run.leaseDirectory().equals(leaseDirectory))
-              .ifPresent(run -> own.add(new Own(file, run)));
+              .ifPresent(run -> own.put(file, run));
         }
       } catch (IOException e) {
         // It has just ended.
@@ -170,48 +167,9 @@ public final class LocalRuns {
 
   /** Files of others may be anything: what is no record keeps nobody off a disk. */
   private static Optional<RunRecord> read(Path file) throws IOException {
-    try {
-      // A disk that was made may have a name in another character set.
-      return decode(new String(InheritedLock.read(file, LONGEST), StandardCharsets.UTF_8));
-    } catch (IllegalArgumentException e) {
-      return Optional.empty();
-    }
-  }
-
-  /**
-   * The last whole record counts. Behind it stands which files the disks are that the command has
-   * made (disks.sh).
-   */
-  private static Optional<RunRecord> decode(String text) {
-    int last = text.lastIndexOf(RunRecordText.LAST_LINE);
-    if (last < 0) {
-      return Optional.empty();
-    }
-    int end = last + RunRecordText.LAST_LINE.length();
-    int start = text.lastIndexOf(RunRecordText.FIRST_LINE, last) + 1;
-    Optional<RunRecord> run = RunRecordText.decode(text.substring(start, end));
-    for (String line : text.substring(end).lines().toList()) {
-      String[] made = line.split(" ", 4);
-      run =
-          run.map(
-              known -> known.using(known.disks().stream().map(disk -> seen(disk, made)).toList()));
-    }
-    return run;
-  }
-
-  private static Disk seen(Disk disk, String[] made) {
-    return made.length == 4 && made[3].equals(disk.path())
-        ? disk.madeAs(Long.parseLong(made[1]), Long.parseLong(made[2]))
-        : disk;
-  }
-
-  /** Whether its host id may still be taken, and this machine can tell that nobody uses it. */
-  static boolean isToBeReaped(RunRecord run) {
-    return run.hostId() != 0 && !run.byDaemon() && isOfThisBoot(run);
-  }
-
-  private static boolean isOfThisBoot(RunRecord run) {
-    return run.bootId().equals(HostPorts.processes().bootId());
+    // A disk that was made may have a name in another character set.
+    return RunRecordText.decode(
+        new String(InheritedLock.read(file, LONGEST), StandardCharsets.UTF_8));
   }
 
   /**
@@ -219,7 +177,7 @@ public final class LocalRuns {
    * back.
    */
   private static boolean lives(RunRecord run) {
-    if (!isOfThisBoot(run) || run.pidNamespace() != ThisHost.pidNamespace()) {
+    if (!run.origin().isThisBoot() || !run.origin().isThisPidNamespace()) {
       return false;
     }
     if (HostPorts.processes().lives(run.supervisor())) {

@@ -12,7 +12,6 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 
 /**
@@ -90,7 +89,7 @@ final class ProcessEnvironment {
   /** The answer when nothing could be read; empty if it is open. */
   private static Optional<Boolean> without(Path task, byte[] line, boolean isThread)
       throws IOException {
-    TaskState state = new TaskState(ProcFile.stat(task));
+    ProcFile.Stat state = ProcFile.Stat.of(task);
     if (state.isKernel() || state.hasEmptyEnvironment()) {
       return Optional.of(false);
     }
@@ -126,35 +125,5 @@ final class ProcessEnvironment {
   private static boolean contains(byte[] environment, byte[] line) {
     String all = "\0" + new String(environment, StandardCharsets.ISO_8859_1);
     return all.contains("\0" + new String(line, StandardCharsets.ISO_8859_1));
-  }
-
-  /**
-   * What /proc/PID/stat says (proc_pid_stat(5)).
-   *
-   * @param fields those behind the name: the first is field 3
-   */
-  private record TaskState(List<String> fields) {
-    private static final long PF_KTHREAD = 0x0020_0000;
-
-    private String field(int number) {
-      return fields.get(number - 3);
-    }
-
-    boolean isKernel() {
-      return (Long.parseLong(field(9)) & PF_KTHREAD) != 0;
-    }
-
-    boolean isDead() {
-      return field(3).equals("Z") || field(3).equals("X");
-    }
-
-    int threads() {
-      return Integer.parseInt(field(20));
-    }
-
-    /** Until exec(2) has put an environment in place, its start and end are 0. */
-    boolean hasEmptyEnvironment() {
-      return !field(51).equals("0") && field(50).equals(field(51));
-    }
   }
 }

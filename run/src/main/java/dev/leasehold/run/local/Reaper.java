@@ -9,6 +9,7 @@ import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.InheritedLock;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.run.local.RunRecord.Phase;
 import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
@@ -19,6 +20,7 @@ import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -56,14 +58,14 @@ public final class Reaper {
    */
   public List<String> reap() throws Failure {
     List<String> remarks = new ArrayList<>();
-    for (LocalRuns.Own own : runs.own(directory)) {
-      RunRecord run = own.run();
-      if (LocalRuns.isToBeReaped(run)
-          && run.pidNamespace() == ThisHost.pidNamespace() // else its processes cannot be seen
-          && !InheritedLock.isHeld(own.file())
+    for (Map.Entry<Path, RunRecord> own : runs.own(directory).entrySet()) {
+      RunRecord run = own.getValue();
+      if (run.isToBeReaped()
+          && run.origin().isThisPidNamespace() // else its processes cannot be seen
+          && !InheritedLock.isHeld(own.getKey())
           && !mayLive(run, remarks)) {
         try {
-          reap(own.file(), run).ifPresent(why -> remarks.add(remark(run, why)));
+          reap(own.getKey(), run).ifPresent(why -> remarks.add(remark(run, why)));
         } catch (NoSuchFileException e) {
           // Another one is at it.
         } catch (IOException e) {
@@ -103,10 +105,12 @@ public final class Reaper {
     Files.move(file, taken, StandardCopyOption.ATOMIC_MOVE);
     boolean isOver = false;
     try {
-      if (mayLand(run)) {
+      if (!new DiskBarrier(run.disks().stream().map(Disk::path).toList()).passedWithin(PATIENCE)) {
         return Optional.of("what it wrote may still reach its disks");
       }
-      if (!wasWriting(run)) {
+      // What it was writing to leases may still land: those are free when the time has passed
+      // that every host waits.
+      if (run.phase() == Phase.JOINING || run.phase() == Phase.HELD) {
         records.giveBack(run);
       }
       isOver = true;
@@ -124,23 +128,6 @@ public final class Reaper {
         Files.move(taken, file, StandardCopyOption.ATOMIC_MOVE);
       }
     }
-  }
-
-  /** Of its command, on disks that other hosts may have the leases of next. */
-  private static boolean mayLand(RunRecord run) {
-    List<String> disks = run.disks().stream().map(Disk::path).toList();
-    return !new DiskBarrier(disks).passedWithin(PATIENCE);
-  }
-
-  /**
-   * To leases: that may still land, so they are free when the time has passed that every host
-   * waits.
-   */
-  private static boolean wasWriting(RunRecord run) {
-    return switch (run.phase()) {
-      case JOINING, HELD -> false;
-      case ACQUIRING, RELEASING -> true;
-    };
   }
 
   private static String remark(RunRecord run, String why) {

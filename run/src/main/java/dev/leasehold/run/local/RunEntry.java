@@ -86,8 +86,7 @@ public final class RunEntry implements AutoCloseable {
 
   private Set<Long> claimed() throws Failure {
     String own = run().owner();
-    return runs.own(run().leaseDirectory()).stream()
-        .map(LocalRuns.Own::run)
+    return runs.own(run().leaseDirectory()).values().stream()
         .filter(other -> !other.owner().equals(own) && other.hostId() != 0)
         .map(RunRecord::hostId)
         .collect(Collectors.toSet());
@@ -101,7 +100,7 @@ public final class RunEntry implements AutoCloseable {
   /** If its host id may still be taken, what is noted down stays for a {@link Reaper}. */
   @Override
   public void close() {
-    if (LocalRuns.isToBeReaped(run())) {
+    if (run().isToBeReaped()) {
       return;
     }
     try {

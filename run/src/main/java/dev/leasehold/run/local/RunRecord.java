@@ -11,10 +11,6 @@ import java.util.Optional;
 /**
  * What a run noted down about itself, for everybody to read.
  *
- * @param bootId of the host when the run was started
- * @param suspendedSeconds how long the host had been suspended since its boot when the run was
- *     started
- * @param pidNamespace in which the process ids are (inode number of /proc/self/ns/pid)
  * @param supervisor the process that holds the leases, or the command itself
  * @param owner the host name in its delta lease: no other run ever has the same
  * @param leaseDirectory its {@link LocalRuns#realPath}; empty if it has none
@@ -26,13 +22,10 @@ import java.util.Optional;
  * @param command the process that the leases are held for, once there is one
  * @param commandLine that command as it was given, or the beginning of it
  * @param disks the disks with a lease
- * @param watchdog whether wdmd resets this host if the run loses its leases and could still write
- * @param byDaemon whether this host's daemon holds the leases: the host id is that one's then
+ * @param peer what it has a connection to that must outlast its processes
  */
 public record RunRecord(
-    String bootId,
-    long suspendedSeconds,
-    long pidNamespace,
+    Origin origin,
     ProcessId supervisor,
     String owner,
     String leaseDirectory,
@@ -43,8 +36,7 @@ public record RunRecord(
     Optional<ProcessId> command,
     String commandLine,
     List<Disk> disks,
-    boolean watchdog,
-    boolean byDaemon) {
+    Peer peer) {
 
   /** Enough to know it by: there may be little room, and a run notes itself down some times. */
   private static final int LONGEST = 500;
@@ -61,6 +53,16 @@ public record RunRecord(
     RELEASING
   }
 
+  /** The other end of that connection. */
+  public enum Peer {
+    /** It renews its leases itself, without a watchdog. */
+    NOTHING,
+    /** It renews them itself; wdmd resets this host if it loses them and could still write. */
+    WDMD,
+    /** This host's daemon holds the leases: the host id is that one's. */
+    DAEMON
+  }
+
   /** Keeps the list from being changed. */
   public RunRecord {
     disks = List.copyOf(disks);
@@ -69,7 +71,7 @@ public record RunRecord(
   /** Of a run without a lease directory, which is to become its command. */
   public static RunRecord local(String commandLine, List<Disk> disks) {
     return of("", 0, commandLine, disks)
-        .running(HostPorts.processes().self(), false, false)
+        .running(HostPorts.processes().self(), Peer.NOTHING)
         .in(Phase.HELD);
   }
 
@@ -77,9 +79,7 @@ public record RunRecord(
   public static RunRecord of(
       String leaseDirectory, int ioTimeout, String commandLine, List<Disk> disks) {
     return new RunRecord(
-        HostPorts.processes().bootId(),
-        ThisHost.suspendedSeconds(HostPorts.clock()),
-        ThisHost.pidNamespace(),
+        Origin.now(),
         HostPorts.processes().self(),
         OwnName.ofRun(),
         leaseDirectory,
@@ -90,8 +90,7 @@ public record RunRecord(
         Optional.empty(),
         commandLine.substring(0, Math.min(commandLine.length(), LONGEST)),
         disks,
-        false,
-        false);
+        Peer.NOTHING);
   }
 
   /** Whether it has no leases, but keeps off other starts on this machine alone. */
@@ -99,43 +98,39 @@ public record RunRecord(
     return leaseDirectory.isEmpty();
   }
 
+  /** Whether wdmd resets this host if it loses its leases and could still write. */
+  public boolean watchdog() {
+    return peer == Peer.WDMD;
+  }
+
+  /** Whether its host id may still be taken, and this machine can tell that nobody uses it. */
+  boolean isToBeReaped() {
+    return hostId != 0 && peer != Peer.DAEMON && origin.isThisBoot();
+  }
+
   /** The same with the host id that it is about to take; 0 if it has none any more. */
   RunRecord claiming(long id) {
-    return with(id, since, Phase.JOINING, command, disks, watchdog, byDaemon);
+    return with(id, since, Phase.JOINING, command, peer);
   }
 
   /** The same with its command, and who keeps its leases. */
-  public RunRecord running(ProcessId process, boolean hasWatchdog, boolean hasDaemon) {
-    return with(hostId, since, phase, Optional.of(process), disks, hasWatchdog, hasDaemon);
+  public RunRecord running(ProcessId process, Peer connected) {
+    return with(hostId, since, phase, Optional.of(process), connected);
   }
 
   /** The same in another phase. */
   public RunRecord in(Phase now) {
-    return with(hostId, since, now, command, disks, watchdog, byDaemon);
+    return with(hostId, since, now, command, peer);
   }
 
   /** The same, holding its leases under a host id since a moment in seconds since 1970. */
   public RunRecord holding(long id, long from) {
-    return with(id, from, Phase.HELD, command, disks, watchdog, byDaemon);
+    return with(id, from, Phase.HELD, command, peer);
   }
 
-  /** The same with what is known of its disks now. */
-  RunRecord using(List<Disk> known) {
-    return with(hostId, since, phase, command, known, watchdog, byDaemon);
-  }
-
-  private RunRecord with(
-      long id,
-      long from,
-      Phase now,
-      Optional<ProcessId> process,
-      List<Disk> known,
-      boolean hasWatchdog,
-      boolean hasDaemon) {
+  private RunRecord with(long id, long from, Phase now, Optional<ProcessId> process, Peer other) {
     return new RunRecord(
-        bootId,
-        suspendedSeconds,
-        pidNamespace,
+        origin,
         supervisor,
         owner,
         leaseDirectory,
@@ -145,8 +140,7 @@ public record RunRecord(
         now,
         process,
         commandLine,
-        known,
-        hasWatchdog,
-        hasDaemon);
+        disks,
+        other);
   }
 }

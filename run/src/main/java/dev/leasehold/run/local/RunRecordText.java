@@ -4,6 +4,7 @@ package dev.leasehold.run.local;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.run.local.RunRecord.Peer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -17,8 +18,8 @@ import java.util.Optional;
 final class RunRecordText {
   private static final String FORMAT = "leasehold-run 1";
   private static final String END = "end";
-  static final String FIRST_LINE = "\n" + FORMAT + "\n";
-  static final String LAST_LINE = "\n" + END + "\n";
+  private static final String FIRST_LINE = "\n" + FORMAT + "\n";
+  private static final String LAST_LINE = "\n" + END + "\n";
   private static final String NO_FILE = "none";
 
   /** Of the year 9999: everybody may write a record, and later times cannot be shown. */
@@ -28,17 +29,17 @@ final class RunRecordText {
 
   static String encode(RunRecord run) {
     StringBuilder text = new StringBuilder(FORMAT).append('\n');
-    line(text, "boot", run.bootId());
-    line(text, "suspended", Long.toString(run.suspendedSeconds()));
-    line(text, "pidns", Long.toString(run.pidNamespace()));
+    line(text, "boot", run.origin().bootId());
+    line(text, "suspended", run.origin().suspendedSeconds());
+    line(text, "pidns", run.origin().pidNamespace());
     line(text, "supervisor", process(run.supervisor()));
     line(text, "owner", run.owner());
     line(text, "lease-dir", run.leaseDirectory());
-    line(text, "host-id", Long.toString(run.hostId()));
+    line(text, "host-id", run.hostId());
     // Runs that an earlier version has started, and that still wait, read no record without it.
     line(text, "generation", "0");
-    line(text, "io-timeout", Integer.toString(run.ioTimeout()));
-    line(text, "since", Long.toString(run.since()));
+    line(text, "io-timeout", run.ioTimeout());
+    line(text, "since", run.since());
     line(text, "phase", run.phase().name());
     run.command().ifPresent(command -> line(text, "command", process(command)));
     line(text, "command-line", run.commandLine());
@@ -49,7 +50,7 @@ final class RunRecordText {
     if (run.watchdog()) {
       line(text, "watchdog", "wdmd");
     }
-    if (run.byDaemon()) {
+    if (run.peer() == Peer.DAEMON) {
       line(text, "leases-by", "daemon");
     }
     return text.append(END).append('\n').toString();
@@ -59,29 +60,45 @@ final class RunRecordText {
     return id.pid() + " " + id.startTicks();
   }
 
-  private static void line(StringBuilder text, String key, String value) {
-    String escaped = value.replace("\\", "\\\\").replace("\n", "\\n").replace("\r", "\\r");
+  private static void line(StringBuilder text, String key, Object value) {
+    String escaped =
+        value.toString().replace("\\", "\\\\").replace("\n", "\\n").replace("\r", "\\r");
     text.append(key).append(' ').append(escaped).append('\n');
   }
 
-  /** Empty if it is not whole, or of a later version. */
+  /**
+   * The last whole record of a file, to which each change was added. Empty if there is none, or it
+   * is of a later version.
+   */
   static Optional<RunRecord> decode(String text) {
-    List<String> lines = text.lines().toList();
-    if (lines.size() < 2 || !lines.getFirst().equals(FORMAT) || !lines.getLast().equals(END)) {
+    int last = text.lastIndexOf(LAST_LINE);
+    if (last < 0) {
+      return Optional.empty();
+    }
+    int start = text.lastIndexOf(FIRST_LINE, last) + 1;
+    List<String> lines = text.substring(start, last + 1).lines().toList();
+    if (!lines.getFirst().equals(FORMAT)) {
       return Optional.empty();
     }
     Map<String, String> values = new HashMap<>();
     List<Disk> disks = new ArrayList<>();
     try {
-      for (String line : lines.subList(1, lines.size() - 1)) {
+      for (String line : lines.subList(1, lines.size())) {
         String[] pair = line.translateEscapes().split(" ", 2);
         if (pair[0].equals("disk")) {
-          disks.add(disk(pair[1].split(" ", 2)));
+          String[] modeAndPath = pair[1].split(" ", 2);
+          disks.add(new Disk(modeAndPath[1], DiskMode.valueOf(modeAndPath[0]), Optional.empty()));
         } else if (pair[0].equals("file")) {
-          disks.add(withFile(disks.remove(disks.size() - 1), pair[1]));
+          Disk disk = disks.remove(disks.size() - 1);
+          Optional<String> file = Optional.of(pair[1]).filter(known -> !known.equals(NO_FILE));
+          disks.add(new Disk(disk.path(), disk.mode(), file));
         } else if (pair.length < 2 || values.put(pair[0], pair[1]) != null) {
           return Optional.empty();
         }
+      }
+      // Behind it stands which files the disks are that the command has made (disks.sh).
+      for (String line : text.substring(last + LAST_LINE.length()).lines().toList()) {
+        disks.replaceAll(disk -> seen(disk, line.split(" ", 4)));
       }
       return Optional.of(record(values, disks));
     } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
@@ -90,27 +107,29 @@ final class RunRecordText {
   }
 
   private static RunRecord record(Map<String, String> values, List<Disk> disks) {
+    Peer itself = values.containsKey("watchdog") ? Peer.WDMD : Peer.NOTHING;
     return new RunRecord(
-        one(values, "boot"),
-        Long.parseLong(one(values, "suspended")),
-        Long.parseLong(one(values, "pidns")),
+        new Origin(one(values, "boot"), number(values, "suspended"), number(values, "pidns")),
         process(one(values, "supervisor")),
         one(values, "owner"),
         one(values, "lease-dir"),
-        Long.parseLong(one(values, "host-id")),
+        number(values, "host-id"),
         Integer.parseInt(one(values, "io-timeout")),
         time(one(values, "since")),
         RunRecord.Phase.valueOf(one(values, "phase")),
         Optional.ofNullable(values.get("command")).map(RunRecordText::process),
         one(values, "command-line"),
         disks,
-        values.containsKey("watchdog"),
-        values.containsKey("leases-by"));
+        values.containsKey("leases-by") ? Peer.DAEMON : itself);
   }
 
   private static String one(Map<String, String> values, String key) {
     return Optional.ofNullable(values.get(key))
         .orElseThrow(() -> new IllegalArgumentException(key + " is missing"));
+  }
+
+  private static long number(Map<String, String> values, String key) {
+    return Long.parseLong(one(values, key));
   }
 
   private static long time(String text) {
@@ -130,13 +149,9 @@ final class RunRecordText {
     return new ProcessId(pid, Long.parseLong(text.substring(space + 1)));
   }
 
-  /** Of a mode and a path. */
-  private static Disk disk(String[] parts) {
-    return new Disk(parts[1], DiskMode.valueOf(parts[0]), Optional.empty());
-  }
-
-  private static Disk withFile(Disk disk, String file) {
-    return new Disk(
-        disk.path(), disk.mode(), Optional.of(file).filter(known -> !known.equals(NO_FILE)));
+  private static Disk seen(Disk disk, String[] made) {
+    return made.length == 4 && made[3].equals(disk.path())
+        ? disk.madeAs(Long.parseLong(made[1]), Long.parseLong(made[2]))
+        : disk;
   }
 }

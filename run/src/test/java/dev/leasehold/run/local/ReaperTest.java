@@ -12,13 +12,13 @@ import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.run.local.RunRecord.Peer;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -33,6 +33,7 @@ class ReaperTest {
   private static final int IO_TIMEOUT = 3;
 
   @TempDir private Path directory;
+  private final Origin here = Origin.now();
   private LeaseDirectory leases;
   private Path journal;
   private LocalRuns runs;
@@ -66,11 +67,13 @@ class ReaperTest {
 
   /** A run of this machine that is dead, with nothing left of it but its files. */
   private RunRecord dead() {
+    return dead(here);
+  }
+
+  private RunRecord dead(Origin origin) {
     RunRecord some = RunRecordTextTest.RUN;
     return new RunRecord(
-        HostPorts.processes().bootId(),
-        ThisHost.suspendedSeconds(HostPorts.clock()),
-        ThisHost.pidNamespace(),
+        origin,
         new ProcessId(4_000_000, 1),
         some.owner(),
         LocalRuns.realPath(leases),
@@ -81,8 +84,7 @@ class ReaperTest {
         Optional.of(new ProcessId(4_000_001, 1)),
         "some command",
         some.disks(),
-        false,
-        false);
+        Peer.NOTHING);
   }
 
   /** Its record in the lockspace, renewed so many seconds ago. */
@@ -166,7 +168,7 @@ class ReaperTest {
   void aDeadRunOfTheDaemonsIsForgotten() throws Exception {
     String text = RunRecordText.encode(dead()).replace("end\n", "leases-by daemon\nend\n");
     RunRecord run = RunRecordText.decode(text).orElseThrow();
-    assertThat(run.byDaemon()).isTrue();
+    assertThat(run.peer()).isEqualTo(Peer.DAEMON);
     assertThat(RunRecordText.encode(run)).isEqualTo(text);
     noteDown(run);
     renewed(run.owner(), 5);
@@ -186,7 +188,7 @@ class ReaperTest {
 
   @Test
   void aCommandThatLivesOnKeepsItsLeases() throws Exception {
-    RunRecord run = dead().running(HostPorts.processes().self(), false, false);
+    RunRecord run = dead().running(HostPorts.processes().self(), Peer.NOTHING);
     noteDown(run);
     renewed(run.owner(), 5);
     assertThat(assertLeftAlone()).isEmpty();
@@ -211,7 +213,7 @@ class ReaperTest {
 
   @Test
   void anotherPidNamespaceCannotBeJudged() throws Exception {
-    noteDown(with(run -> change(run, run.bootId(), run.pidNamespace() + 1, 0)));
+    noteDown(dead(new Origin(here.bootId(), here.suspendedSeconds(), here.pidNamespace() + 1)));
     renewed(dead().owner(), 5);
     assertLeftAlone();
     assertNotForgotten();
@@ -219,7 +221,7 @@ class ReaperTest {
 
   @Test
   void anEarlierBootIsForgotten() throws Exception {
-    noteDown(with(run -> change(run, "another boot", run.pidNamespace(), 0)));
+    noteDown(dead(new Origin("another boot", here.suspendedSeconds(), here.pidNamespace())));
     renewed(dead().owner(), 5);
     assertForgotten();
   }
@@ -242,7 +244,7 @@ class ReaperTest {
     assertLeftAlone();
     assertNotForgotten();
     // But whoever lives keeps us off his disks.
-    RunRecord alive = dead().running(HostPorts.processes().self(), false, false);
+    RunRecord alive = dead().running(HostPorts.processes().self(), Peer.NOTHING);
     Files.writeString(journal.resolve("leasehold-run.1"), RunRecordText.encode(alive));
     assertThat(runs.all()).containsExactly(alive);
     assertThat(runs.in(leases)).isEmpty();
@@ -261,7 +263,7 @@ class ReaperTest {
 
   @Test
   void timeThatTheHostWasSuspendedCounts() throws Exception {
-    noteDown(with(run -> change(run, run.bootId(), run.pidNamespace(), -80)));
+    noteDown(dead(new Origin(here.bootId(), here.suspendedSeconds() - 80, here.pidNamespace())));
     renewed(dead().owner(), 2);
     assertThat(assertLeftAlone()).hasSize(1);
   }
@@ -275,29 +277,5 @@ class ReaperTest {
     assertThat(runs.in(leases)).containsExactly(dead());
     Files.writeString(file, last.substring(0, last.length() / 2));
     assertThat(runs.in(leases)).isEmpty();
-  }
-
-  private RunRecord with(UnaryOperator<RunRecord> change) {
-    return change.apply(dead());
-  }
-
-  private static RunRecord change(
-      RunRecord run, String bootId, long pidNamespace, long suspendedMore) {
-    return new RunRecord(
-        bootId,
-        run.suspendedSeconds() + suspendedMore,
-        pidNamespace,
-        run.supervisor(),
-        run.owner(),
-        run.leaseDirectory(),
-        run.hostId(),
-        run.ioTimeout(),
-        run.since(),
-        run.phase(),
-        run.command(),
-        run.commandLine(),
-        run.disks(),
-        run.watchdog(),
-        run.byDaemon());
   }
 }

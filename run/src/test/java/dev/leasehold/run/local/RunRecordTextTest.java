@@ -13,9 +13,7 @@ import org.junit.jupiter.api.Test;
 class RunRecordTextTest {
   static final RunRecord RUN =
       new RunRecord(
-          "boot-1",
-          3,
-          4026531836L,
+          new Origin("boot-1", 3, 4026531836L),
           new ProcessId(4242, 99),
           "kvm1.0123456789ab",
           "/srv/leases",
@@ -28,8 +26,7 @@ class RunRecordTextTest {
           List.of(
               new Disk("/a b", DiskMode.EXCLUSIVE, Optional.of("file 8:1 12")),
               new Disk("/c", DiskMode.SHARED, Optional.empty())),
-          true,
-          false);
+          RunRecord.Peer.WDMD);
 
   @Test
   void comesBackAsItWas() {

@@ -14,7 +14,7 @@ import java.util.OptionalInt;
 import java.util.Queue;
 import org.junit.jupiter.api.Test;
 
-class LeaseTakingTest {
+class EngineLeasesTest {
   private static final Refusal LATE = refusal(ErrorCode.AIO_TIMEOUT);
   private static final Refusal HELD = refusal(ErrorCode.ACQUIRE_IDLIVE);
   private static final LeaseHolder SHARER =
@@ -43,7 +43,7 @@ class LeaseTakingTest {
   /** Why the lease is refused if the attempts fail so, one after the other; empty if it is had. */
   private static Optional<Refusal> why(int ioTimeout, Refusal... failures) {
     Queue<Refusal> left = new ArrayDeque<>(List.of(failures));
-    return LeaseTaking.inTime(ioTimeout, () -> Optional.ofNullable(left.poll()));
+    return EngineLeases.inTime(ioTimeout, () -> Optional.ofNullable(left.poll()));
   }
 
   @Test
