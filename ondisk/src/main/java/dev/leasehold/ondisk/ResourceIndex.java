@@ -41,9 +41,9 @@ public final class ResourceIndex {
     this.capacity = wanted == 0 || Integer.compareUnsigned(wanted, limit) > 0 ? limit : wanted;
   }
 
-  /** The header. */
-  public RindexHeader header() {
-    return header;
+  /** Its bytes, which change with it. */
+  public MemorySegment area() {
+    return area;
   }
 
   /** The sizes of the index area, its private lease and its resources. */
@@ -118,8 +118,8 @@ public final class ResourceIndex {
    * Which entry a resource area belongs to.
    *
    * @param resOffset where the area is on the device, in bytes
-   * @throws LeaseException RINDEX_OFFSET if that is not a multiple of the align size, EINVAL if it
-   *     is outside the index's resources
+   * @throws LeaseException RINDEX_OFFSET if that is not a multiple of the align size, or outside
+   *     the index's resources
    */
   public int entryAt(long resOffset) throws LeaseException {
     if (resOffset % geometry.alignSize() != 0) {
@@ -129,7 +129,8 @@ public final class ResourceIndex {
     long distance = resOffset - header.rxOffset();
     long entry = distance / geometry.alignSize() - 2;
     if (distance < 0 || entry < 0 || entry >= capacity) {
-      throw ErrorCode.EINVAL.fault(
+      // Sanlock goes outside of the index then; for clients it is one kind of mistake.
+      throw ErrorCode.RINDEX_OFFSET.fault(
           "offset " + resOffset + " is not one of the index's " + capacity + " resources");
     }
     return (int) entry;

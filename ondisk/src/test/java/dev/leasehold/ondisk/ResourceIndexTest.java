@@ -130,7 +130,7 @@ class ResourceIndexTest {
     long align = G.alignSize();
     for (long outside :
         new long[] {0, RX, RX + align, index.resourceOffset(99) + align, Long.MIN_VALUE}) {
-      assertThat(Faults.of(() -> index.entryAt(outside))).isEqualTo(ErrorCode.EINVAL);
+      assertThat(Faults.of(() -> index.entryAt(outside))).isEqualTo(ErrorCode.RINDEX_OFFSET);
     }
     assertThat(index.entryAt(index.resourceOffset(99))).isEqualTo(99);
   }

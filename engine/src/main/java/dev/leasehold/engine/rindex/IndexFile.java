@@ -1,11 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.rindex;
 
+import dev.leasehold.engine.AreaCheck;
+import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.ValidityCheck;
+import dev.leasehold.ondisk.AreaImage;
+import dev.leasehold.ondisk.AreaImages;
+import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.ResourceIndex;
+import dev.leasehold.ondisk.RindexEntry;
 import dev.leasehold.ondisk.RindexHeader;
 import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
@@ -13,63 +21,145 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.time.Duration;
 
-/** An open index: transfers on its device, at offsets from the start of the device. */
-record IndexFile(BlockStore store, IndexPlace place, Duration timeout, ValidityCheck validity) {
+/**
+ * An open index, and what the operations read and write there (docs/spec/ondisk.md 7.4). Offsets
+ * count from the start of the device.
+ *
+ * @param formatTimeout for the write of a whole area
+ */
+record IndexFile(
+    BlockStore store,
+    IndexPlace place,
+    Duration timeout,
+    Duration formatTimeout,
+    ValidityCheck validity) {
 
   /** The largest sector: enough for a header, whatever the sector size. */
   private static final int PROBE = 4096;
 
-  /**
-   * An index area in memory.
-   *
-   * @param area its bytes, which change with the index
-   */
-  record Loaded(ResourceIndex index, MemorySegment area) {}
+  void format(Geometry geometry, int maxResources, AreaCheck check) throws LeaseException {
+    Name lockspace = place.lockspace();
+    if (lockspace.length() == Name.SIZE) {
+      throw ErrorCode.EINVAL.fault("the lockspace of an index has a name of at most 47 bytes");
+    }
+    // More than there can be is cut to the limit, and so are what C takes for negative numbers.
+    int wanted = maxResources < 0 ? Integer.MAX_VALUE : maxResources;
+    // The lease of the index has the area behind it.
+    check.check(store, place.offset(), 2L * geometry.alignSize());
+    RindexHeader header = RindexHeader.fresh(lockspace, geometry, wanted, place.offset());
+    writeArea(place.offset(), AreaImages.resourceIndex(header));
+    AreaImage lease = AreaImages.resource(lockspace, ResourceIndex.LEASE_NAME, geometry, 0);
+    writeArea(place.offset() + geometry.alignSize(), lease);
+  }
 
-  /**
-   * Reads the header and then the whole index area.
-   *
-   * @throws LeaseException RINDEX_… EINVAL, I/O
-   */
-  Loaded load() throws LeaseException {
-    Geometry geometry = readHeader().geometry();
-    MemorySegment area = MemorySegment.ofArray(read(place.offset(), geometry.alignSize(), timeout));
-    return new Loaded(new ResourceIndex(area, place.lockspace(), place.offset()), area);
+  long create(Name resource, long numHosts, AreaCheck check) throws LeaseException {
+    ResourceIndex index = load();
+    int entry = free(index);
+    long offset = index.resourceOffset(entry);
+    // A place that the index has as free may have a lease all the same.
+    check.check(store, offset, index.geometry().alignSize());
+    // The lease is there before the index leads to it.
+    writeArea(offset, AreaImages.resource(place.lockspace(), resource, index.geometry(), numHosts));
+    writeEntry(index, entry, RindexEntry.of(offset, resource));
+    return offset;
+  }
+
+  void delete(Name resource, AreaCheck check, Clock clock) throws LeaseException {
+    ResourceIndex index = load();
+    int entry = named(index, resource);
+    long offset = index.resourceOffset(entry);
+    check.check(store, offset, index.geometry().alignSize());
+    writeEntry(index, entry, RindexEntry.FREE);
+    long now = clock.monotonicSeconds();
+    writeArea(
+        offset, AreaImages.clearedResource(place.lockspace(), resource, index.geometry(), 0, now));
+  }
+
+  IndexEntry lookUp(Name resource, long offset) throws LeaseException {
+    ResourceIndex index = load();
+    if (offset == 0 && resource.isEmpty()) {
+      return new IndexEntry(Name.EMPTY, index.resourceOffset(free(index)));
+    }
+    int entry = offset == 0 ? named(index, resource) : index.entryAt(offset);
+    return new IndexEntry(index.entry(entry).name(), index.resourceOffset(entry));
+  }
+
+  void put(Name resource, long offset) throws LeaseException {
+    ResourceIndex index = load();
+    RindexEntry value = resource.isEmpty() ? RindexEntry.FREE : RindexEntry.of(offset, resource);
+    writeEntry(index, index.entryAt(offset), value);
+  }
+
+  void rebuild() throws LeaseException {
+    ResourceIndex index = load();
+    index.clear();
+    try {
+      for (int entry = 0; entry < index.capacity(); entry++) {
+        long offset = index.resourceOffset(entry);
+        LeaderRecord leader = LeaderRecord.decode(read(offset, index.geometry().sectorSize()), 0);
+        if (leader.magic() == LeaderRecord.PAXOS_MAGIC) {
+          index.put(entry, RindexEntry.of(offset, leader.resourceName()));
+        }
+      }
+    } catch (LeaseException e) {
+      if (e.code() != ErrorCode.EMSGSIZE) { // else the device ends there
+        throw e;
+      }
+    }
+    write(place.offset(), index.area());
+  }
+
+  private static int free(ResourceIndex index) throws LeaseException {
+    String full = "all " + index.capacity() + " entries of the index are taken";
+    return index.lowestFree().orElseThrow(() -> ErrorCode.ENOENT.fault(full));
+  }
+
+  private static int named(ResourceIndex index, Name resource) throws LeaseException {
+    String unknown = "the index has no resource " + resource;
+    return index.find(resource).orElseThrow(() -> ErrorCode.ENOENT.fault(unknown));
   }
 
   /** Reads and checks the header. */
   RindexHeader readHeader() throws LeaseException {
-    MemorySegment head = MemorySegment.ofArray(read(place.offset(), PROBE, timeout));
-    RindexHeader header = RindexHeader.decode(head, 0);
+    RindexHeader header = RindexHeader.decode(read(place.offset(), PROBE), 0);
     header.verify(place.lockspace(), place.offset());
     return header;
   }
 
-  /** Reads bytes of the device. */
-  byte[] read(long offset, int length, Duration limit) throws LeaseException {
-    try (Block block = device().read(offset, length, limit)) {
-      return block.bytes().toArray(ValueLayout.JAVA_BYTE);
+  /** Reads the header and then the whole index area. */
+  private ResourceIndex load() throws LeaseException {
+    MemorySegment area = read(place.offset(), readHeader().geometry().alignSize());
+    return new ResourceIndex(area, place.lockspace(), place.offset());
+  }
+
+  private MemorySegment read(long offset, int length) throws LeaseException {
+    try (Block block = device().read(offset, length, timeout)) {
+      return MemorySegment.ofArray(block.bytes().toArray(ValueLayout.JAVA_BYTE));
     }
   }
 
-  /** All of it: sizes count only for what lies in an area. */
-  private LeaseArea device() {
-    return new LeaseArea(store, 0, Geometry.SECTOR_512);
+  /** Changes an entry, and writes the one sector that holds it. */
+  private void writeEntry(ResourceIndex index, int entry, RindexEntry value) throws LeaseException {
+    index.put(entry, value);
+    long at = index.entrySectorOffset(entry);
+    write(place.offset() + at, index.area().asSlice(at, index.geometry().sectorSize()));
   }
 
-  /** Writes the one sector of the index that holds an entry. */
-  void writeEntry(Loaded loaded, int entry) throws LeaseException {
-    int sector = loaded.index.geometry().sectorSize();
-    long at = loaded.index.entrySectorOffset(entry);
-    write(place.offset() + at, loaded.area.asSlice(at, sector), timeout);
+  private void write(long offset, MemorySegment content) throws LeaseException {
+    int length = (int) content.byteSize();
+    device().write(offset, length, bytes -> bytes.copyFrom(content), timeout, timeout, validity);
+  }
+
+  private void writeArea(long offset, AreaImage area) throws LeaseException {
+    int length = area.geometry().alignSize();
+    device().write(offset, length, to -> area.writeTo(to, 0), timeout, formatTimeout, validity);
   }
 
   /**
-   * Writes bytes of the device, once every earlier write has settled and if our host lease is good
-   * (docs/spec/algorithms.md 8, item 27).
+   * All of it: sizes count only for what lies in an area. It is written to once every earlier write
+   * has settled and if our host lease is good (docs/spec/algorithms.md 8, item 27).
    */
-  void write(long offset, MemorySegment content, Duration limit) throws LeaseException {
-    int length = (int) content.byteSize();
-    device().write(offset, length, bytes -> bytes.copyFrom(content), timeout, limit, validity);
+  private LeaseArea device() {
+    return new LeaseArea(store, 0, Geometry.SECTOR_512);
   }
 }

@@ -3,13 +3,26 @@ package dev.leasehold.engine.rindex;
 
 import dev.leasehold.engine.AreaCheck;
 import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.engine.EnginePorts;
+import dev.leasehold.engine.resource.DiskLocation;
+import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.engine.spi.DeviceLeases;
 import dev.leasehold.engine.spi.LockspaceDirectory;
 import dev.leasehold.engine.spi.MemberLockspace;
+import dev.leasehold.engine.spi.StopSwitch;
+import dev.leasehold.lease.AcquireException;
+import dev.leasehold.lease.AcquireTerms;
+import dev.leasehold.lease.AcquireTerms.Term;
+import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.LeaseDevice;
+import dev.leasehold.lease.LeaseDisk;
+import dev.leasehold.lease.OwnerWait;
 import dev.leasehold.lease.Pause;
+import dev.leasehold.lease.PaxosLease;
+import dev.leasehold.lease.PendingRelease;
+import dev.leasehold.lease.ReleaseTerms;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.lease.ValidityCheck;
 import dev.leasehold.ondisk.DeviceLayout;
@@ -17,11 +30,14 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.ResourceIndex;
+import dev.leasehold.ondisk.RindexHeader;
 import dev.leasehold.storage.BlockStore;
 import java.time.Duration;
-import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Resource indexes on the ports of an engine: opens, guards and ends each operation. Thread-safe.
@@ -36,8 +52,9 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
   private final EngineConfig config;
   private final LockspaceDirectory directory;
   private final Notebook leases;
-  private final Object lock = new Object();
-  private final Map<Name, IndexOperation> running = new LinkedHashMap<>();
+
+  /** By the name of their lockspace. */
+  private final Map<Name, Operation> running = new ConcurrentHashMap<>();
 
   /** See {@link dev.leasehold.engine.resource.HolderCommands#record}. */
   @FunctionalInterface
@@ -61,20 +78,17 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
   @Override
   public void format(IndexPlace place, Geometry geometry, int maxResources, AreaCheck check)
       throws LeaseException {
-    IndexWork work = new IndexWork(config, ports.clock(), check);
-    run(place, Optional.empty(), true, file -> work.format(file, geometry, maxResources));
+    try (Operation operation = begin(place, Optional.empty())) {
+      operation.open(true).format(geometry, maxResources, check);
+    }
   }
 
   @Override
   public long create(IndexPlace place, Name resource, long numHosts, AreaCheck check)
       throws LeaseException {
-    IndexWork work = new IndexWork(config, ports.clock(), check);
-    long[] offset = new long[1];
-    runLeased(
-        place,
-        member(place, false),
-        file -> offset[0] = work.create(file, resource.withoutResidue(), numHosts));
-    return offset[0];
+    try (Operation operation = begin(place, member(place, false))) {
+      return operation.openLeased().create(resource.withoutResidue(), numHosts, check);
+    }
   }
 
   @Override
@@ -89,11 +103,9 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
     Timing timing = member.timing();
     long end = ports.clock().bootNanos() + timing.hostDead(0).plus(timing.renewalFail()).toNanos();
     for (int most = 4; ; most = Math.min(2 * most, LONGEST_PAUSE_MILLIS)) {
-      try {
-        runLeased(
-            place,
-            Optional.of(member),
-            file -> LeaseDevice.required(file.store(), file.timeout()).add(lease, file.validity()));
+      try (Operation operation = begin(place, Optional.of(member))) {
+        IndexFile file = operation.openLeased();
+        LeaseDevice.required(file.store(), file.timeout()).add(lease, file.validity());
         return;
       } catch (LeaseException e) {
         if (!e.code().isInUse()) {
@@ -118,65 +130,64 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
 
   @Override
   public void delete(IndexPlace place, Name resource, AreaCheck check) throws LeaseException {
-    IndexWork work = new IndexWork(config, ports.clock(), check);
-    runLeased(place, member(place, false), file -> work.delete(file, resource));
+    try (Operation operation = begin(place, member(place, false))) {
+      operation.openLeased().delete(resource, check, ports.clock());
+    }
   }
 
   @Override
   public void check(IndexPlace place, boolean alone) throws LeaseException {
-    run(place, member(place, alone), false, IndexFile::readHeader);
+    try (Operation operation = begin(place, member(place, alone))) {
+      RindexHeader _ = operation.open(false).readHeader();
+    }
   }
 
   @Override
-  public IndexEntry lookUp(IndexPlace place, Name resource, boolean alone) throws LeaseException {
-    return look(place, alone, file -> IndexWork.find(file.load().index(), resource));
-  }
-
-  @Override
-  public IndexEntry at(IndexPlace place, long offset, boolean alone) throws LeaseException {
-    return look(place, alone, file -> IndexWork.at(file.load().index(), offset));
-  }
-
-  @Override
-  public IndexEntry firstFree(IndexPlace place, boolean alone) throws LeaseException {
-    return look(place, alone, file -> IndexWork.firstFree(file.load().index()));
+  public IndexEntry lookUp(IndexPlace place, IndexEntry wanted, boolean alone)
+      throws LeaseException {
+    try (Operation operation = begin(place, member(place, alone))) {
+      return operation.open(false).lookUp(wanted.name(), wanted.offset());
+    }
   }
 
   @Override
   public void put(IndexPlace place, IndexEntry entry, boolean alone) throws LeaseException {
-    IndexEntry clean = new IndexEntry(entry.name().withoutResidue(), entry.offset());
-    run(place, member(place, alone), true, file -> IndexWork.put(file, clean));
+    try (Operation operation = begin(place, member(place, alone))) {
+      operation.open(true).put(entry.name().withoutResidue(), entry.offset());
+    }
   }
 
   @Override
   public void rebuild(IndexPlace place, boolean alone) throws LeaseException {
-    Optional<MemberLockspace> member = member(place, alone);
-    if (member.isPresent()) {
-      runLeased(place, member, IndexWork::rebuild);
-    } else {
-      run(place, member, true, IndexWork::rebuild);
+    try (Operation operation = begin(place, member(place, alone))) {
+      IndexFile file = alone ? operation.open(true) : operation.openLeased();
+      file.rebuild();
     }
   }
 
   @Override
   public boolean busy(Name lockspace) {
-    synchronized (lock) {
-      return running.containsKey(lockspace.withoutResidue());
-    }
+    return running.containsKey(lockspace.withoutResidue());
   }
 
-  /** Whether an operation works in this lockspace: its lease is not to be left meanwhile. */
+  /**
+   * Whether an operation works in this lockspace: its lease is not to be left meanwhile, and the
+   * watchdog stays armed.
+   */
   public boolean inUse(MemberLockspace lockspace) {
-    synchronized (lock) {
-      return running.values().stream().anyMatch(op -> op.worksIn(lockspace));
-    }
+    return operationIn(lockspace).filter(Operation::works).isPresent();
   }
 
   /** Whether a write of an operation in this lockspace has missed its deadline and may land. */
   public boolean writesInFlight(MemberLockspace lockspace) {
-    synchronized (lock) {
-      return running.values().stream().anyMatch(op -> op.writesInFlight(lockspace));
-    }
+    return operationIn(lockspace).filter(Operation::unsettled).isPresent();
+  }
+
+  /** In this very membership: there is one object for each join. */
+  private Optional<Operation> operationIn(MemberLockspace lockspace) {
+    return running.values().stream()
+        .filter(one -> one.member.equals(Optional.of(lockspace)))
+        .findAny();
   }
 
   @Override
@@ -188,128 +199,152 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
     }
   }
 
-  // ---- one operation ----
-
-  /** What an operation does with the open index. */
-  private interface Work {
-    void with(IndexFile file) throws LeaseException;
-  }
-
-  /** What a lookup finds in the open index. */
-  private interface Look {
-    IndexEntry in(IndexFile file) throws LeaseException;
-  }
-
-  private IndexEntry look(IndexPlace place, boolean alone, Look look) throws LeaseException {
-    IndexEntry[] found = new IndexEntry[1];
-    run(place, member(place, alone), false, file -> found[0] = look.in(file));
-    return found[0];
-  }
-
-  /** Runs an operation that has the private lease meanwhile. */
-  private void runLeased(IndexPlace place, Optional<MemberLockspace> member, Work work)
-      throws LeaseException {
-    MemberLockspace lockspace = member.orElseThrow(() -> notJoined(place));
-    IndexOperation operation = begin(place, member);
-    runBegun(
-        place,
-        operation,
-        member,
-        true,
-        file -> {
-          Geometry geometry = file.readHeader().geometry();
-          operation.onRecord(leases.add(IndexLease.where(place, geometry), lockspace));
-          try (IndexLease _ = IndexLease.take(file, geometry, lockspace, ports, operation)) {
-            try {
-              work.with(file);
-            } finally {
-              // A sector of the index that lands late would undo the entries of others.
-              operation.mustNotBeLate();
-            }
-          }
-        });
-  }
-
-  private void run(IndexPlace place, Optional<MemberLockspace> member, boolean writing, Work work)
-      throws LeaseException {
-    runBegun(place, begin(place, member), member, writing, work);
-  }
-
-  private void runBegun(
-      IndexPlace place,
-      IndexOperation operation,
-      Optional<MemberLockspace> member,
-      boolean writing,
-      Work work)
-      throws LeaseException {
-    try {
-      BlockStore store = ports.open(place.path(), writing, ioTimeout());
-      operation.opened(store);
-      Duration timeout = member.map(m -> m.timing().io()).orElse(ioTimeout());
-      ValidityCheck validity = member.<ValidityCheck>map(m -> m).orElse(ValidityCheck.NONE);
-      work.with(new IndexFile(store, place, timeout, validity));
-    } finally {
-      operation.answered();
-      finish(place, operation);
-    }
+  private Duration ioTimeout() {
+    return Duration.ofSeconds(config.ioTimeout());
   }
 
   private Optional<MemberLockspace> member(IndexPlace place, boolean alone) throws LeaseException {
     if (alone) {
       return Optional.empty();
     }
-    MemberLockspace member =
-        directory.joined(place.lockspace()).orElseThrow(() -> notJoined(place));
-    member.ensureValid();
-    return Optional.of(member);
+    Optional<MemberLockspace> member = directory.joined(place.lockspace());
+    if (member.isEmpty()) {
+      throw ErrorCode.ENOENT.fault("lockspace " + place.lockspace() + " is not joined");
+    }
+    member.get().ensureValid();
+    return member;
   }
 
-  private static LeaseException notJoined(IndexPlace place) {
-    return ErrorCode.ENOENT.fault("lockspace " + place.lockspace() + " is not joined");
-  }
-
-  private IndexOperation begin(IndexPlace place, Optional<MemberLockspace> member)
+  private Operation begin(IndexPlace place, Optional<MemberLockspace> member)
       throws LeaseException {
-    IndexOperation operation = new IndexOperation(member);
-    synchronized (lock) {
-      if (running.putIfAbsent(place.lockspace().withoutResidue(), operation) != null) {
-        throw ErrorCode.EBUSY.fault(
-            "another operation on a resource index of " + place.lockspace() + " is running");
-      }
+    Operation operation = new Operation(place, member);
+    if (running.putIfAbsent(place.lockspace().withoutResidue(), operation) != null) {
+      throw ErrorCode.EBUSY.fault(
+          "another operation on a resource index of " + place.lockspace() + " is running");
     }
     return operation;
   }
 
-  private void finish(IndexPlace place, IndexOperation operation) {
-    if (operation.clean()) {
-      end(place, operation);
-    } else {
-      ports.tasks().start("index of " + place.lockspace(), () -> settle(place, operation));
-    }
-  }
+  /**
+   * An operation from its start until nothing of it can reach the disk any more, which may be long
+   * after it is closed. One task at a time changes it; others look at it.
+   */
+  private final class Operation implements AutoCloseable {
+    private final IndexPlace place;
 
-  /** Goes on until nothing of the operation can reach the disk any more (3.5, 3.6). */
-  private void settle(IndexPlace place, IndexOperation operation) {
-    Duration pause = ioTimeout();
-    while (!operation.clean()) {
-      operation.store().ifPresent(store -> store.awaitWritesSettled(LONG));
-      operation.pending().filter(release -> !release.settled()).ifPresent(r -> r.attempt());
-      if (!operation.clean()) {
-        ports.tasks().sleep(pause);
-        pause = ioTimeout().multipliedBy(2);
+    /** Empty if it works without a lockspace. */
+    private final Optional<MemberLockspace> member;
+
+    private volatile Optional<BlockStore> store = Optional.empty();
+
+    /** The private lease, once it has that. */
+    private Optional<PaxosLease> guard = Optional.empty();
+
+    /** What of the private lease is still to be given back. */
+    private volatile Optional<PendingRelease> pending = Optional.empty();
+
+    private volatile Runnable offRecord = () -> {};
+    private volatile boolean answered;
+
+    /** What it has in flight must not land when another host has the private lease. */
+    private volatile boolean mustNotBeLate;
+
+    Operation(IndexPlace place, Optional<MemberLockspace> member) {
+      this.place = place;
+      this.member = member;
+    }
+
+    IndexFile open(boolean writing) throws LeaseException {
+      BlockStore opened = ports.open(place.path(), writing, ioTimeout());
+      store = Optional.of(opened);
+      Duration timeout = member.map(joined -> joined.timing().io()).orElse(ioTimeout());
+      Duration formatTimeout = Duration.ofSeconds(config.get(Setting.FORMAT_IO_TIMEOUT));
+      ValidityCheck validity = member.isPresent() ? member.get() : ValidityCheck.NONE;
+      return new IndexFile(opened, place, timeout, formatTimeout, validity);
+    }
+
+    /**
+     * Opens the index and takes its private lease, in the area behind it, without waiting for an
+     * owner that may be dead. That lease belongs to no holder: nobody is killed for it if the
+     * lockspace fails, the operation just ends with its next write.
+     *
+     * @throws LeaseException the faults of an acquisition; ENOSPC if our host lease has run out
+     */
+    IndexFile openLeased() throws LeaseException {
+      MemberLockspace lockspace = member.orElseThrow();
+      IndexFile file = open(true);
+      Geometry geometry = file.readHeader().geometry();
+      long offset = place.offset() + geometry.alignSize();
+      ResourceId id = new ResourceId(place.lockspace(), ResourceIndex.LEASE_NAME);
+      offRecord =
+          leases.add(ResourceLocation.of(id, new DiskLocation(place.path(), offset)), lockspace);
+      List<LeaseDisk> disks = List.of(new LeaseDisk(file.store(), offset));
+      PaxosLease lease = new PaxosLease(id.resource(), disks, geometry, lockspace.environment());
+      try {
+        lease.acquire(
+            AcquireTerms.of(HoldMode.EXCLUSIVE).with(Term.OWNER_NO_WAIT),
+            new StopSwitch(ports.clock(), ports.tasks()),
+            OwnerWait.Listener.SILENT);
+      } catch (AcquireException e) {
+        pending = e.retract();
+        throw e;
+      }
+      guard = Optional.of(lease);
+      lockspace.ensureValid();
+      return file;
+    }
+
+    /** Its caller has its answer; what does not succeed at once goes on in the background. */
+    @Override
+    public void close() {
+      try {
+        if (guard.isPresent()) {
+          // A sector of the index that lands late would undo the entries of others.
+          mustNotBeLate = unsettled();
+          pending = Optional.of(guard.get().release(ReleaseTerms.PLAIN));
+          pending.ifPresent(PendingRelease::attempt);
+        }
+      } finally {
+        answered = true;
+        if (clean()) {
+          end();
+        } else {
+          ports.tasks().start("index of " + place.lockspace(), this::settle);
+        }
       }
     }
-    end(place, operation);
-  }
 
-  private void end(IndexPlace place, IndexOperation operation) {
-    operation.end();
-    synchronized (lock) {
-      running.remove(place.lockspace().withoutResidue(), operation);
+    /** Goes on until nothing of it can reach the disk any more (3.5, 3.6). */
+    private void settle() {
+      Duration pause = ioTimeout();
+      while (!clean()) {
+        store.ifPresent(opened -> opened.awaitWritesSettled(LONG));
+        pending.filter(release -> !release.settled()).ifPresent(PendingRelease::attempt);
+        if (!clean()) {
+          ports.tasks().sleep(pause);
+          pause = ioTimeout().multipliedBy(2);
+        }
+      }
+      end();
     }
-  }
 
-  private Duration ioTimeout() {
-    return Duration.ofSeconds(config.ioTimeout());
+    private void end() {
+      offRecord.run();
+      store.ifPresent(BlockStore::close);
+      running.remove(place.lockspace().withoutResidue(), this);
+    }
+
+    boolean works() {
+      return !answered || (mustNotBeLate && unsettled());
+    }
+
+    boolean unsettled() {
+      return store.filter(opened -> opened.unsettledWrites() > 0).isPresent();
+    }
+
+    /** Whether nothing is left to be done after the answer. */
+    private boolean clean() {
+      return !unsettled() && pending.map(PendingRelease::settled).orElse(true);
+    }
   }
 }

@@ -21,13 +21,9 @@ public interface ResourceIndexes {
    * Writes an empty index and its private lease over whatever is there. Needs no lockspace.
    *
    * @param maxResources 0 for the default, at most what the geometry allows
+   * @param check must agree; what it throws is thrown
    * @throws LeaseException EINVAL (-22) the lockspace's name has 48 bytes
    */
-  default void format(IndexPlace place, Geometry geometry, int maxResources) throws LeaseException {
-    format(place, geometry, maxResources, AreaCheck.NONE);
-  }
-
-  /** As the other one, if the check agrees; what it throws is thrown. */
   void format(IndexPlace place, Geometry geometry, int maxResources, AreaCheck check)
       throws LeaseException;
 
@@ -54,25 +50,13 @@ public interface ResourceIndexes {
   void check(IndexPlace place, boolean alone) throws LeaseException;
 
   /**
-   * The first entry of that name.
+   * What is recorded at the offset of {@code wanted}; if that is 0, the first entry of its name; if
+   * that is empty too, the first free place. The name of a free place is empty.
    *
-   * @throws LeaseException ENOENT there is none
+   * @throws LeaseException RINDEX_OFFSET that is not a place of the index; ENOENT there is no such
+   *     name, or the index is full
    */
-  IndexEntry lookUp(IndexPlace place, Name resource, boolean alone) throws LeaseException;
-
-  /**
-   * What is recorded for a place; its name is empty if it is free.
-   *
-   * @throws LeaseException RINDEX_OFFSET if that is not a place of the index
-   */
-  IndexEntry at(IndexPlace place, long offset, boolean alone) throws LeaseException;
-
-  /**
-   * The first free place; its name is empty.
-   *
-   * @throws LeaseException ENOENT the index is full
-   */
-  IndexEntry firstFree(IndexPlace place, boolean alone) throws LeaseException;
+  IndexEntry lookUp(IndexPlace place, IndexEntry wanted, boolean alone) throws LeaseException;
 
   /**
    * Records a name for a place, whatever is recorded there. The lease itself is not touched.

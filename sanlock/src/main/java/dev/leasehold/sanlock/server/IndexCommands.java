@@ -59,22 +59,14 @@ public record IndexCommands(ResourceIndexes indexes, AreaCheck guard) {
         yield reply(header, 0, new IndexEntry(Name.EMPTY, 0));
       }
       case LOOKUP_RINDEX -> {
-        IndexEntry found = find(place, entry, alone);
+        IndexEntry found =
+            indexes.lookUp(place, new IndexEntry(entry.name(), entry.offset()), alone);
         boolean differs =
             entry.offset() != 0 && !entry.name().isEmpty() && !entry.name().sameName(found.name());
         yield reply(header, differs ? ErrorCode.RINDEX_DIFF.number() : 0, found);
       }
       default -> update(place, header, entry, alone);
     };
-  }
-
-  private IndexEntry find(IndexPlace place, WireEntry entry, boolean alone) throws LeaseException {
-    if (entry.offset() != 0) {
-      return indexes.at(place, entry.offset(), alone);
-    }
-    return entry.name().isEmpty()
-        ? indexes.firstFree(place, alone)
-        : indexes.lookUp(place, entry.name(), alone);
   }
 
   private WireMessage update(IndexPlace place, Header header, WireEntry wanted, boolean alone)
