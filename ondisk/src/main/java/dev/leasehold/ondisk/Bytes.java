@@ -4,6 +4,8 @@ package dev.leasehold.ondisk;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
+import java.util.Optional;
+import java.util.UUID;
 
 /** Little-endian access at any alignment (docs/spec/ondisk.md section 1). */
 final class Bytes {
@@ -38,6 +40,18 @@ final class Bytes {
 
   static void putU64(MemorySegment segment, long offset, long value) {
     segment.set(U64, offset, value);
+  }
+
+  /** Empty if it is zero. Its bytes are in the order that it is printed in, unlike all others. */
+  static Optional<UUID> uuid(MemorySegment segment, long offset) {
+    long most = Long.reverseBytes(u64(segment, offset));
+    long least = Long.reverseBytes(u64(segment, offset + 8));
+    return most == 0 && least == 0 ? Optional.empty() : Optional.of(new UUID(most, least));
+  }
+
+  static void putUuid(MemorySegment segment, long offset, UUID uuid) {
+    putU64(segment, offset, Long.reverseBytes(uuid.getMostSignificantBits()));
+    putU64(segment, offset + 8, Long.reverseBytes(uuid.getLeastSignificantBits()));
   }
 
   static void zero(MemorySegment segment, long offset, long length) {

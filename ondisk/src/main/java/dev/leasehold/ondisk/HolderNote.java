@@ -2,10 +2,17 @@
 package dev.leasehold.ondisk;
 
 import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
+import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 
@@ -53,6 +60,20 @@ public record HolderNote(
   /** The most bytes of UTF-8 that a host's name keeps. */
   public static final int MAX_HOST_NAME = 64;
 
+  /** "LEASENOT" as stored: no sanlock record starts with these four bytes. */
+  private static final long MAGIC = 0x544F4E455341454CL;
+
+  private static final short MAJOR = 1;
+  private static final short MINOR = 0;
+  private static final int FLAG_SHARED = 0x1;
+  private static final int FLAG_GUEST = 0x2;
+  private static final int AT_UUID = 64;
+  private static final int AT_TEXTS = 80;
+  private static final int AT_CHECKSUM = SIZE - 4;
+
+  /** Bytes that the three texts share, without their lengths. */
+  private static final int TEXT_SPACE = AT_CHECKSUM - AT_TEXTS - 3 * Short.BYTES;
+
   static final long LAST_SECOND = 253_402_300_799L;
 
   private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss");
@@ -65,24 +86,33 @@ public record HolderNote(
    * @throws IllegalArgumentException if host id, time or pid cannot be one
    */
   public HolderNote {
-    if (!isPlausible(hostId, acquiredAt, pid)) {
+    if (hostId < 1 || acquiredAt < 0 || acquiredAt > LAST_SECOND || pid < 0) {
       throw new IllegalArgumentException(
           "no note can have host id " + hostId + ", time " + acquiredAt + " and pid " + pid);
     }
     holderName = SafeText.cutEnd(SafeText.clean(holderName), MAX_HOLDER_NAME);
     hostName = SafeText.cutEnd(SafeText.clean(hostName), MAX_HOST_NAME);
-    int left = NoteCodec.TEXT_SPACE - SafeText.size(holderName) - SafeText.size(hostName);
+    int left = TEXT_SPACE - SafeText.size(holderName) - SafeText.size(hostName);
     diskPath = SafeText.cutStart(SafeText.clean(diskPath), left);
-  }
-
-  static boolean isPlausible(long hostId, long acquiredAt, long pid) {
-    return hostId >= 1 && acquiredAt >= 0 && acquiredAt <= LAST_SECOND && pid >= 0;
   }
 
   /** Writes the whole sector at {@code offset}, everything after the note zero. */
   public void encode(MemorySegment segment, long offset, int sectorSize) {
     Bytes.zero(segment, offset, sectorSize);
-    NoteCodec.encode(this, segment, offset);
+    ByteBuffer out = ByteBuffer.allocate(SIZE).order(ByteOrder.LITTLE_ENDIAN);
+    MemorySegment bytes = MemorySegment.ofArray(out.array());
+    out.putLong(MAGIC).putShort(MAJOR).putShort(MINOR);
+    out.putInt((shared ? FLAG_SHARED : 0) | (guest ? FLAG_GUEST : 0));
+    out.putLong(hostId).putLong(generation).putLong(lver);
+    out.putLong(acquiredAt).putLong(pid).putLong(pidStart);
+    guestUuid.ifPresent(uuid -> Bytes.putUuid(bytes, AT_UUID, uuid));
+    out.position(AT_TEXTS);
+    for (String text : List.of(holderName, hostName, diskPath)) {
+      byte[] encoded = text.getBytes(StandardCharsets.UTF_8);
+      out.putShort((short) encoded.length).put(encoded);
+    }
+    out.putInt(AT_CHECKSUM, Checksum.of(bytes, 0, AT_CHECKSUM));
+    MemorySegment.copy(bytes, 0, segment, offset, SIZE);
   }
 
   /**
@@ -90,7 +120,42 @@ public record HolderNote(
    * cannot be read wrote it. Never throws, whatever is there.
    */
   public static Optional<HolderNote> decode(MemorySegment segment, long offset) {
-    return NoteCodec.decode(segment, offset);
+    if (offset < 0
+        || segment.byteSize() - offset < SIZE
+        || Bytes.u64(segment, offset) != MAGIC
+        || Bytes.u16(segment, offset + Long.BYTES) != MAJOR
+        || Bytes.u32(segment, offset + AT_CHECKSUM) != Checksum.of(segment, offset, AT_CHECKSUM)) {
+      return Optional.empty();
+    }
+    byte[] bytes = segment.asSlice(offset, AT_CHECKSUM).toArray(ValueLayout.JAVA_BYTE);
+    ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
+    int flags = in.position(Long.BYTES + 2 * Short.BYTES).getInt();
+    try {
+      return Optional.of(
+          new HolderNote(
+              (flags & FLAG_SHARED) != 0,
+              (flags & FLAG_GUEST) != 0,
+              /* hostId= */ in.getLong(),
+              /* generation= */ in.getLong(),
+              /* lver= */ in.getLong(),
+              /* acquiredAt= */ in.getLong(),
+              /* pid= */ in.getLong(),
+              /* pidStart= */ in.getLong(),
+              /* holderName= */ nextText(in.position(AT_TEXTS)),
+              Bytes.uuid(segment, offset + AT_UUID),
+              /* hostName= */ nextText(in),
+              /* diskPath= */ nextText(in)));
+    } catch (CharacterCodingException | BufferUnderflowException | IllegalArgumentException e) {
+      // Anybody can write a note with a right checksum: numbers and texts are still not trusted.
+      return Optional.empty();
+    }
+  }
+
+  /** The next of the texts, each behind its length. */
+  private static String nextText(ByteBuffer in) throws CharacterCodingException {
+    byte[] text = new byte[Short.toUnsignedInt(in.getShort())];
+    in.get(text);
+    return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(text)).toString();
   }
 
   /** Whether this is the note of the exclusive owner that the leader names now. */

@@ -90,18 +90,60 @@ public record LeaderRecord(
 
   /** Reads the 200 bytes at {@code offset}; nothing is checked. */
   public static LeaderRecord decode(MemorySegment segment, long offset) {
-    return LeaderCodec.decode(segment, offset);
+    return new LeaderRecord(
+        (int) LeaderField.MAGIC.read(segment, offset),
+        (int) LeaderField.VERSION.read(segment, offset),
+        (int) LeaderField.FLAGS.read(segment, offset),
+        (int) LeaderField.SECTOR_SIZE.read(segment, offset),
+        LeaderField.NUM_HOSTS.read(segment, offset),
+        LeaderField.MAX_HOSTS.read(segment, offset),
+        LeaderField.OWNER_ID.read(segment, offset),
+        LeaderField.OWNER_GENERATION.read(segment, offset),
+        LeaderField.LVER.read(segment, offset),
+        Name.of(segment, offset + LeaderField.SPACE_NAME.offset),
+        Name.of(segment, offset + LeaderField.RESOURCE_NAME.offset),
+        LeaderField.TIMESTAMP.read(segment, offset),
+        LeaderField.UNUSED1.read(segment, offset),
+        (int) LeaderField.CHECKSUM.read(segment, offset),
+        (int) LeaderField.UNUSED2.read(segment, offset),
+        (int) LeaderField.IO_TIMEOUT.read(segment, offset),
+        LeaderField.WRITE_ID.read(segment, offset),
+        LeaderField.WRITE_GENERATION.read(segment, offset),
+        LeaderField.WRITE_TIMESTAMP.read(segment, offset));
   }
 
   /** Writes the 200 bytes at {@code offset}, the checksum as it is in this record. */
   public void encode(MemorySegment segment, long offset) {
-    LeaderCodec.encode(this, segment, offset);
+    LeaderField.MAGIC.write(segment, offset, magic);
+    LeaderField.VERSION.write(segment, offset, version);
+    LeaderField.FLAGS.write(segment, offset, flags);
+    LeaderField.SECTOR_SIZE.write(segment, offset, sectorSize);
+    LeaderField.NUM_HOSTS.write(segment, offset, numHosts);
+    LeaderField.MAX_HOSTS.write(segment, offset, maxHosts);
+    LeaderField.OWNER_ID.write(segment, offset, ownerId);
+    LeaderField.OWNER_GENERATION.write(segment, offset, ownerGeneration);
+    LeaderField.LVER.write(segment, offset, lver);
+    spaceName.encode(segment, offset + LeaderField.SPACE_NAME.offset);
+    resourceName.encode(segment, offset + LeaderField.RESOURCE_NAME.offset);
+    LeaderField.TIMESTAMP.write(segment, offset, timestamp);
+    LeaderField.UNUSED1.write(segment, offset, unused1);
+    LeaderField.CHECKSUM.write(segment, offset, checksum);
+    LeaderField.UNUSED2.write(segment, offset, unused2);
+    LeaderField.IO_TIMEOUT.write(segment, offset, ioTimeout);
+    LeaderField.WRITE_ID.write(segment, offset, writeId);
+    LeaderField.WRITE_GENERATION.write(segment, offset, writeGeneration);
+    LeaderField.WRITE_TIMESTAMP.write(segment, offset, writeTimestamp);
   }
 
   /** Writes the whole sector at {@code offset}, everything after the record zero. */
   public void encodeSector(MemorySegment segment, long offset, int sectorSize) {
     Bytes.zero(segment, offset, sectorSize);
     encode(segment, offset);
+  }
+
+  /** A field that is a number, unsigned. */
+  public long get(LeaderField field) {
+    return field.read(bytes(), 0);
   }
 
   /** This record to be changed field by field. Rules of who may change what are the caller's. */

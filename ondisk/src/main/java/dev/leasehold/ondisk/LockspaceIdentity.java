@@ -41,7 +41,7 @@ public record LockspaceIdentity(UUID id, long madeAt) {
     Bytes.zero(segment, offset, sectorSize);
     Bytes.putU64(segment, offset, MAGIC);
     Bytes.putU16(segment, offset + AT_VERSION, VERSION);
-    NoteCodec.putUuid(segment, offset + AT_ID, id);
+    Bytes.putUuid(segment, offset + AT_ID, id);
     Bytes.putU64(segment, offset + AT_MADE, madeAt);
     Bytes.putU32(segment, offset + AT_CHECKSUM, Checksum.of(segment, offset, AT_CHECKSUM));
   }
@@ -54,7 +54,7 @@ public record LockspaceIdentity(UUID id, long madeAt) {
       return Optional.empty();
     }
     long made = Bytes.u64(segment, offset + AT_MADE);
-    return NoteCodec.uuid(segment, offset + AT_ID)
+    return Bytes.uuid(segment, offset + AT_ID)
         .filter(_ -> made >= 0 && made <= HolderNote.LAST_SECOND)
         .map(id -> new LockspaceIdentity(id, made));
   }
