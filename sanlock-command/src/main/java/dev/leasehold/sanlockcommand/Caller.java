@@ -4,6 +4,7 @@ package dev.leasehold.sanlockcommand;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.sanlock.client.ClientTimeouts;
 import dev.leasehold.sanlock.client.SanlockClient;
+import dev.leasehold.sanlock.wire.Header;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireMessage;
 import dev.leasehold.sanlock.wire.WirePart;
@@ -15,7 +16,6 @@ import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 
 /**
  * Asks a daemon one thing, with the numbers that libsanlock would return. Waits as long as the
@@ -27,8 +27,6 @@ final class Caller {
       new ClientTimeouts(Duration.ofSeconds(30), FOREVER, FOREVER);
 
   private static final int ECONNREFUSED = -111;
-  private static final int ENOENT = -2;
-  private static final int BROKEN = -1;
 
   private final SanlockClient client;
   private final PrintStream out;
@@ -41,51 +39,45 @@ final class Caller {
     this.out = out;
   }
 
-  /**
-   * What came of it.
-   *
-   * @param number the result
-   * @param reply what the daemon sent, if it did
-   */
-  record Outcome(int number, Optional<WireMessage> reply) {
-    boolean failed() {
-      return number < 0 || reply.isEmpty();
-    }
-
-    /** What was sent of a kind. */
-    <T extends WirePart> List<T> all(Class<T> kind) {
-      return reply.map(message -> message.all(kind)).orElse(List.of());
-    }
-  }
-
   SanlockClient client() {
     return client;
   }
 
-  /** Sends a request on a connection of its own and reads the reply. */
-  Outcome ask(WireCommand command, int flags, int data, int data2, WirePart... parts) {
+  /** Sends a request that has no arguments in its header. */
+  WireMessage ask(WireCommand command, int flags, WirePart... parts) {
+    return ask(command, flags, 0, 0, parts);
+  }
+
+  /**
+   * Sends a request on a connection of its own and reads the reply. Where the daemon sends none,
+   * the reply has nothing but its result, not even a magic.
+   */
+  WireMessage ask(WireCommand command, int flags, int data, int data2, WirePart... parts) {
     try {
       if (!client.has(command)) {
         out.println(
             "this daemon does not have the command: sanlock has indexes of resources up to version"
                 + " 3.9, and commands about other hosts from version 5 on");
-        return new Outcome(ErrorCode.EOPNOTSUPP.number(), Optional.empty());
+        return unanswered(ErrorCode.EOPNOTSUPP.number());
       }
-      WireMessage reply = client.exchange(command, flags, data, data2, List.of(parts));
-      return new Outcome(reply.header().data(), Optional.of(reply));
+      return client.exchange(command, flags, data, data2, List.of(parts));
     } catch (IOException e) {
       // That one is not answered: the daemon closes the connection.
       boolean done = command == WireCommand.SHUTDOWN && e instanceof EOFException;
-      return new Outcome(done ? 0 : number(e), Optional.empty());
+      return unanswered(done ? 0 : number(e));
     }
+  }
+
+  private static WireMessage unanswered(int result) {
+    return WireMessage.of(new Header(0, 0, 0, 0, 0, 0, result, 0), List.of());
   }
 
   /** What libsanlock returns for it. */
   static int number(IOException failure) {
     return switch (failure) {
-      case NoSuchFileException _ -> ENOENT;
+      case NoSuchFileException _ -> ErrorCode.ENOENT.number();
       case ConnectException _ -> ECONNREFUSED;
-      default -> BROKEN;
+      default -> ErrorCode.EPERM.number();
     };
   }
 }

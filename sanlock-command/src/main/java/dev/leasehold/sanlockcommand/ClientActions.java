@@ -6,7 +6,9 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.wire.CNumbers;
 import dev.leasehold.sanlock.wire.Flags;
 import dev.leasehold.sanlock.wire.Header;
+import dev.leasehold.sanlock.wire.LockspaceText;
 import dev.leasehold.sanlock.wire.Octets;
+import dev.leasehold.sanlock.wire.ResourceText;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireHost;
 import dev.leasehold.sanlock.wire.WireHostEvent;
@@ -15,9 +17,6 @@ import dev.leasehold.sanlock.wire.WireMessage;
 import dev.leasehold.sanlock.wire.WirePart;
 import dev.leasehold.sanlock.wire.WireRecord;
 import dev.leasehold.sanlock.wire.WireResource;
-import dev.leasehold.sanlockcommand.Caller.Outcome;
-import java.util.Map;
-import java.util.Optional;
 
 /**
  * {@code sanlock client ACTION} (docs/spec/wire.md 7.2): each action prints what it does, asks, and
@@ -30,11 +29,8 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
   private static final int CONFIG_IO_TIMEOUT = 16;
   private static final int DEAD_EXT = 1;
 
-  static int run(Line line, Map<String, String> environment, SafeOutput out) {
-    return new ClientActions(line, out, new Caller(environment, out)).act() == 0 ? 0 : 1;
-  }
-
-  private int act() {
+  /** Returns the number that came of it. */
+  int act() {
     return switch (line.action()) {
       case "status" -> new StatusReport(line, out, caller).print();
       case "host_status" -> new HostReport(line, out, caller).hostStatus();
@@ -44,7 +40,7 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
       case "version" -> version();
       case "shutdown" -> shutdown();
       case "init", "write" -> init();
-      case "read" -> new ReadAction(line, out, caller).read();
+      case "read" -> read();
       case "align" -> {
         out.println("align");
         yield ask("align", WireCommand.ALIGN, 0, 0, 0, line.lockspace().disk());
@@ -67,26 +63,26 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
   /** Asks, and says what came of it. */
   private int ask(
       String what, WireCommand command, int flags, int data, int data2, WirePart... parts) {
-    return out.done(what, caller.ask(command, flags, data, data2, parts).number());
+    return out.done(what, caller.ask(command, flags, data, data2, parts).result());
   }
 
   private int logDump() {
-    Outcome outcome = caller.ask(WireCommand.LOG_DUMP, 0, 0, 0);
+    WireMessage reply = caller.ask(WireCommand.LOG_DUMP, 0);
     // As text: what the daemon of another maker logs may move the cursor.
-    outcome.all(Octets.class).forEach(text -> out.print(text + "\n"));
-    return outcome.number();
+    reply.all(Octets.class).forEach(text -> out.print(text + "\n"));
+    return reply.result();
   }
 
   private int version() {
-    Outcome outcome = caller.ask(WireCommand.VERSION, 0, 0, 0);
-    Optional<Header> header = outcome.reply().map(WireMessage::header);
-    if (header.isEmpty()) {
-      out.println("daemon version error " + outcome.number());
+    WireMessage reply = caller.ask(WireCommand.VERSION, 0);
+    Header header = reply.header();
+    if (!header.hasMagic()) {
+      out.println("daemon version error " + reply.result());
     }
     out.println("client version " + versionText(SanlockCommand.VERSION_NUMBER));
-    out.println("daemon version " + versionText(header.map(Header::data2).orElse(0)));
+    out.println("daemon version " + versionText(header.data2()));
     out.println("client socket protocol " + protocolText(Header.VERSION));
-    out.println("daemon socket protocol " + protocolText(header.map(Header::version).orElse(0)));
+    out.println("daemon socket protocol " + protocolText(header.version()));
     return 0;
   }
 
@@ -130,6 +126,59 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
         line.resources().getFirst().withFlags(sizes));
   }
 
+  private int read() {
+    int result =
+        line.hasLockspacePath()
+            ? readLockspace()
+            : line.resource().map(this::readResource).orElse(EINVAL);
+    if (result < 0) {
+      out.println("read error " + result);
+    }
+    return result;
+  }
+
+  private int readLockspace() {
+    WireLockspace asked = line.lockspace().withFlags(line.sizeBits());
+    WireMessage reply = caller.ask(WireCommand.READ_LOCKSPACE, 0, asked);
+    if (reply.result() >= 0) {
+      WireLockspace found = reply.first(WireLockspace.class);
+      out.println("s " + LockspaceText.plain(found));
+      if (line.debug()) {
+        out.println("io_timeout " + reply.header().data2());
+        printSizes(found.flags());
+      }
+    }
+    return reply.result();
+  }
+
+  private void printSizes(int flags) {
+    out.println("sector_size " + Flags.sectorSize(flags));
+    out.println("align_size " + Flags.alignSize(flags));
+  }
+
+  private int readResource(WireResource given) {
+    WireResource asked = given.withFlags(given.flags() | line.sizeBits());
+    WireCommand command =
+        line.flag('h') ? WireCommand.READ_RESOURCE_OWNERS : WireCommand.READ_RESOURCE;
+    WireMessage reply = caller.ask(command, 0, asked);
+    if (reply.result() < 0) {
+      return reply.result();
+    }
+    WireResource found = reply.first(WireResource.class);
+    out.println("r " + ResourceText.plain(found, asked.disks()));
+    if (line.debug()) {
+      printSizes(found.flags());
+    }
+    boolean shared = Flags.has(found.flags(), Flags.RES_SHARED);
+    for (WireHost host : reply.all(WireHost.class)) {
+      out.println(
+          shared || host.timestamp() == 0
+              ? CNumbers.print("h %s gen %s", host.hostId(), host.generation())
+              : HostReport.text(host));
+    }
+    return reply.result();
+  }
+
   private int initHost() {
     out.println("init_host");
     WireLockspace lockspace = line.lockspace();
@@ -138,7 +187,7 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
     }
     LeaderRecord host =
         LeaderRecord.ofHost(
-            lockspace.hostId(), line.longNumber('g', 0), Name.ofOwner(line.text('e').orElse("")));
+            lockspace.hostId(), line.longNumber('g'), Name.ofOwner(line.text('e').orElse("")));
     return ask(
         "init_host",
         WireCommand.INIT_LOCKSPACE_HOST,
@@ -155,10 +204,9 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
       out.println("set_host unknown operation");
       return EINVAL;
     }
-    WireHost host = new WireHost(line.longNumber('i', 0), line.longNumber('g', 0), 0, 0, 0);
+    WireHost host = new WireHost(line.longNumber('i'), line.longNumber('g'), 0, 0, 0);
     out.println(CNumbers.print("set_host %s %s ", host.hostId(), host.generation()) + operation);
-    WireLockspace lockspace = line.lockspace();
-    return ask("set_host", WireCommand.SET_HOST, 0, DEAD_EXT, 0, lockspace, host);
+    return ask("set_host", WireCommand.SET_HOST, 0, DEAD_EXT, 0, line.lockspace(), host);
   }
 
   private int addLockspace() {
@@ -179,7 +227,7 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
   private int setEvent() {
     WireHostEvent event =
         new WireHostEvent(
-            line.longNumber('i', 0), line.longNumber('g', 0), line.anyBase('e'), line.anyBase('d'));
+            line.longNumber('i'), line.longNumber('g'), line.anyBase('e'), line.anyBase('d'));
     out.println(
         CNumbers.print("set_event %s %s", event.hostId(), event.generation())
             + " event 0x%x data 0x%x".formatted(event.event(), event.data()));

@@ -31,7 +31,10 @@ final class DaemonAction {
           place -> {
             DaemonOptions options = new DaemonOptions();
             SanlockConf.read(place.apply(file), options);
-            take(line, options);
+            options.put(DaemonOption.FOREGROUND, line.debug() ? 1 : 0);
+            for (char letter : line.letters()) {
+              take(line, letter, options);
+            }
             return new Settings(
                 options, Environment.of(environment), EVERYTHING, List.of(SanlockDoor::new));
           },
@@ -39,13 +42,6 @@ final class DaemonAction {
     } catch (BadOption e) {
       out.println(e.words());
       return 1;
-    }
-  }
-
-  private static void take(Line line, DaemonOptions options) throws BadOption {
-    options.put(DaemonOption.FOREGROUND, line.debug() ? 1 : 0);
-    for (char letter : line.options().keySet()) {
-      take(line, letter, options);
     }
   }
 

@@ -1,11 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.sanlockcommand;
 
+import dev.leasehold.ondisk.Dblock;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.HostBitmap;
+import dev.leasehold.ondisk.HostSector;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.ModeBlock;
+import dev.leasehold.ondisk.RequestRecord;
+import dev.leasehold.ondisk.RindexEntry;
 import dev.leasehold.ondisk.RindexHeader;
+import dev.leasehold.sanlock.wire.CNumbers;
 import dev.leasehold.sanlock.wire.Escapes;
 import dev.leasehold.sanlock.wire.IndexText;
 import java.io.PrintStream;
@@ -16,6 +23,7 @@ import java.util.Optional;
 final class DirectLook {
   private static final long MIB = 1 << 20;
   private static final int AREAS = 1024;
+  private static final int SHARER_COLUMN = 106;
   private static final String NO_SIZES =
       "Cannot find sector_size and align_size, set with -A and -Z.";
 
@@ -24,6 +32,7 @@ final class DirectLook {
   private final String path;
   private final long offset;
   private final long size;
+  private final int detail;
 
   /**
    * @param target {@code PATH[:OFFSET[:SIZE]]}, colons of the path escaped
@@ -31,6 +40,7 @@ final class DirectLook {
   DirectLook(Line line, String target, PrintStream out) {
     this.line = line;
     this.out = out;
+    this.detail = line.number('f', 0);
     String[] parts = target.split("(?<!\\\\):", -1);
     this.path = Escapes.imported(parts[0]);
     this.offset = parts.length > 1 ? Math.max(0, IndexText.offset(parts[1])) : 0;
@@ -41,7 +51,7 @@ final class DirectLook {
     if (offset % MIB != 0) {
       out.println("WARNING: dump offset should be a multiple of " + MIB + " bytes.");
     }
-    try (DirectDisk disk = DirectDisk.openReadOnly(path, line)) {
+    try (DirectDisk disk = DirectDisk.open(path, line, false)) {
       Optional<Geometry> sizes = line.sizes().or(() -> recorded(disk));
       if (sizes.isEmpty()) {
         out.println(NO_SIZES);
@@ -50,11 +60,8 @@ final class DirectLook {
       dump(disk, sizes.get());
       return 0;
     } catch (LeaseException e) {
-      if (e.code() == ErrorCode.ENOENT || e.code() == ErrorCode.EPERM) {
-        out.println("Device " + path + " not found.");
-      } else {
-        out.println("Device " + path + ": " + e.detail());
-      }
+      boolean missing = e.code() == ErrorCode.ENOENT || e.code() == ErrorCode.EPERM;
+      out.println("Device " + path + (missing ? " not found." : ": " + e.detail()));
       return 1;
     }
   }
@@ -74,28 +81,128 @@ final class DirectLook {
     return Optional.empty();
   }
 
-  private static boolean isLease(LeaderRecord leader) {
+  static boolean isLease(LeaderRecord leader) {
     return leader.magic() == LeaderRecord.DELTA_MAGIC || leader.magic() == LeaderRecord.PAXOS_MAGIC;
   }
 
   private void dump(DirectDisk disk, Geometry sizes) {
-    DirectDump dump = new DirectDump(out, line.number('f', 0));
-    dump.heading();
-    // Less than an area is no limit.
+    String more = detail > 0 ? "/req/mode" : "";
+    out.println(
+        "%8s %36s %48s %10s %4s %4s lver%s"
+            .formatted("offset", "lockspace", "resource", "timestamp", "own", "gen", more));
+    // Less than an area is no limit: then it ends at the first one with nothing known in it.
     long length = size / sizes.alignSize() * sizes.alignSize();
-    long at = offset;
-    boolean more = true;
-    while (more) {
-      Optional<MemorySegment> area = disk.bytes(at, sizes.alignSize());
-      boolean known = area.isPresent() && dump.area(area.get(), sizes, at);
-      at += sizes.alignSize();
-      more = area.isPresent() && (length == 0 ? known : at - offset < length);
+    try {
+      for (long at = offset; length == 0 || at - offset < length; at += sizes.alignSize()) {
+        MemorySegment area = disk.read(at, sizes.alignSize());
+        switch (LeaderRecord.decode(area, 0).magic()) {
+          case LeaderRecord.DELTA_MAGIC -> lockspace(area, sizes, at);
+          case LeaderRecord.PAXOS_MAGIC -> resource(area, sizes, at);
+          case RindexHeader.MAGIC -> index(area, sizes, at);
+          default -> {
+            if (length == 0) {
+              return;
+            }
+          }
+        }
+      }
+    } catch (LeaseException e) {
+      // It ends where the device ends, or cannot be read.
     }
+  }
+
+  private void lockspace(MemorySegment area, Geometry geometry, long start) {
+    for (long host = 1; host <= geometry.maxHosts(); host++) {
+      long at = geometry.deltaOffset(host);
+      LeaderRecord record = LeaderRecord.decode(area, at);
+      if (record.ownerId() == 0 && record.ownerGeneration() == 0) {
+        continue;
+      }
+      StringBuilder text = new StringBuilder(head(record, start + at));
+      if (detail > 0) {
+        HostBitmap.decode(area, at).hostIds().forEach(id -> text.append(' ').append(id));
+      }
+      out.println(text);
+    }
+  }
+
+  private static String head(LeaderRecord record, long start) {
+    return "%s %36s %48s %s %s %s"
+        .formatted(
+            digits(start, 8),
+            record.spaceName(),
+            record.resourceName(),
+            digits(record.timestamp(), 10),
+            digits(record.ownerId(), 4),
+            digits(record.ownerGeneration(), 4));
+  }
+
+  private void resource(MemorySegment area, Geometry geometry, long start) {
+    LeaderRecord leader = LeaderRecord.decode(area, 0);
+    String lver = " " + Long.toUnsignedString(leader.lver());
+    out.println(head(leader, start) + lver + request(area, geometry));
+    long hosts = Math.clamp(leader.numHosts(), 0, geometry.maxHosts());
+    for (long host = 1; host <= hosts; host++) {
+      HostSector sector = HostSector.decode(area, geometry.hostSectorOffset(host));
+      if (detail > 1 && !sector.dblock().isUnused()) {
+        out.println(dblock(host, sector.dblock()));
+      }
+      if (sector.mode().isShared()) {
+        out.println(sharer(host, sector.mode()));
+      }
+    }
+  }
+
+  private String request(MemorySegment area, Geometry geometry) {
+    if (detail == 0) {
+      return "";
+    }
+    RequestRecord request = RequestRecord.decode(area, geometry.requestOffset());
+    return CNumbers.print("/%s/%s", request.lver(), Integer.toUnsignedLong(request.forceMode()));
+  }
+
+  private static String dblock(long host, Dblock block) {
+    String form =
+        "dblock[" + digits(host - 1, 4) + "] mbal %s bal %s inp %s inp2 %s inp3 %s lver %s sum ";
+    return CNumbers.print(
+            form, block.mbal(), block.bal(), block.inp(), block.inp2(), block.inp3(), block.lver())
+        + Integer.toHexString(block.checksum());
+  }
+
+  private static String sharer(long host, ModeBlock mode) {
+    return " ".repeat(SHARER_COLUMN) + digits(host, 4) + " " + digits(mode.generation(), 4) + " SH";
+  }
+
+  private void index(MemorySegment area, Geometry geometry, long start) {
+    RindexHeader header = RindexHeader.decode(area, 0);
+    String space = "%36s".formatted(header.lockspaceName());
+    long entries = Integer.toUnsignedLong(header.maxResources());
+    long sector = Integer.toUnsignedLong(header.sectorSize());
+    out.println(
+        "%s %s rindex_header 0x%x".formatted(digits(start, 8), space, header.flags())
+            + CNumbers.print(" %s %s %s", sector, entries, header.rxOffset()));
+    if (detail == 0) {
+      return;
+    }
+    // As far as the header says, and no further than the area goes.
+    long end = Math.min(geometry.alignSize(), geometry.sectorSize() + entries * RindexEntry.SIZE);
+    for (long at = geometry.sectorSize(); at + RindexEntry.SIZE <= end; at += RindexEntry.SIZE) {
+      RindexEntry entry = RindexEntry.decode(area, at);
+      if (!entry.isFree()) {
+        String place = Long.toUnsignedString(entry.resOffset());
+        out.println(digits(start + at, 8) + " " + space + " rentry " + entry.name() + " " + place);
+      }
+    }
+  }
+
+  private static String digits(long number, int width) {
+    String text = Long.toUnsignedString(number);
+    return "0".repeat(Math.max(0, width - text.length())) + text;
   }
 
   /** How far behind the offset the first area is that holds nothing known. */
   int nextFree() {
-    try (DirectDisk disk = DirectDisk.openReadOnly(path, line)) {
+    try (DirectDisk disk = DirectDisk.open(path, line, false)) {
       Optional<Geometry> sizes = line.sizes();
       if (sizes.isEmpty()) {
         out.println(NO_SIZES);

@@ -14,13 +14,10 @@ import dev.leasehold.sanlock.wire.WireMessage;
 import dev.leasehold.sanlock.wire.WireOptions;
 import dev.leasehold.sanlock.wire.WirePart;
 import dev.leasehold.sanlock.wire.WireResource;
-import dev.leasehold.sanlockcommand.Caller.Outcome;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.OptionalInt;
 import java.util.concurrent.locks.LockSupport;
 
 /** The actions for holders: {@code command}, {@code acquire}, {@code release} and others. */
@@ -52,20 +49,14 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
     };
   }
 
-  private List<WireResource> wanted() {
-    List<WireResource> resources = new ArrayList<>();
-    for (WireResource resource : line.resources()) {
-      int flags =
-          resource.flags()
-              | (line.flag('P') ? Flags.RES_PERSISTENT : 0)
-              | (line.flag('n') ? Flags.RES_NUM_HOSTS : 0);
-      resources.add(resource.withFlags(flags).withData32(line.number('n', 0)));
-    }
-    return resources;
-  }
-
   private WirePart[] acquisition() {
-    return WireOptions.NONE.after(wanted()).toArray(WirePart[]::new);
+    int more =
+        (line.flag('P') ? Flags.RES_PERSISTENT : 0) | (line.flag('n') ? Flags.RES_NUM_HOSTS : 0);
+    List<WireResource> wanted =
+        line.resources().stream()
+            .map(one -> one.withFlags(one.flags() | more).withData32(line.number('n', 0)))
+            .toList();
+    return WireOptions.NONE.after(wanted).toArray(WirePart[]::new);
   }
 
   private int orphanFlag() {
@@ -80,8 +71,8 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
 
   /** Asks about the target, and says what came of it. */
   private int ask(String what, WireCommand command, int flags, int data, WirePart... parts) {
-    Outcome outcome = caller.ask(command, flags | targetFlag(), data, target(), parts);
-    return out.done(what, outcome.number());
+    return out.done(
+        what, caller.ask(command, flags | targetFlag(), data, target(), parts).result());
   }
 
   private int convert() {
@@ -112,18 +103,17 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
 
   private int inquire() {
     out.println("inquire " + whose());
-    Outcome outcome = caller.ask(WireCommand.INQUIRE, targetFlag(), 0, target());
-    int count = outcome.reply().map(reply -> reply.header().data2()).orElse(0);
-    out.println("inquire done " + outcome.number() + " res_count " + count);
-    if (outcome.failed()) {
-      return outcome.number();
+    WireMessage reply = caller.ask(WireCommand.INQUIRE, targetFlag(), 0, target());
+    out.println("inquire done " + reply.result() + " res_count " + reply.header().data2());
+    if (reply.result() < 0) {
+      return reply.result();
     }
-    String state = outcome.all(Octets.class).getFirst().toString().replaceFirst("(?s)\0.*", "");
+    String state = reply.first(Octets.class).toString().replaceFirst("(?s)\0.*", "");
     out.println(state.isEmpty() ? "\"(null)\"" : "\"" + state + "\"");
     if (line.debug()) {
       parsed(state);
     }
-    return outcome.number();
+    return reply.result();
   }
 
   /** The original shows here that it can read what it prints. */
@@ -150,13 +140,9 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
         reads
             ? out
             : new SafeOutput(new PrintStream(new BufferedOutputStream(out), false, out.charset()));
-    OptionalInt failed = registerAndAcquire(lines);
-    if (failed.isEmpty()) {
-      out.flush();
-      execute(line.program());
-    }
+    int result = executeWithLeases(line.program(), lines);
     lines.flush();
-    return failed.orElse(0);
+    return result;
   }
 
   /**
@@ -169,12 +155,7 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
       out.println("spawn requires at least one -c command");
       return EINVAL;
     }
-    OptionalInt failed = registerAndAcquire(out);
-    if (failed.isEmpty()) {
-      out.flush();
-      execute(List.of("/bin/sh", "-c", script(line.programs())));
-    }
-    return failed.orElse(0);
+    return executeWithLeases(List.of("/bin/sh", "-c", script(line.programs())), out);
   }
 
   /** The leases are given back when the shell, and with it the connection, has ended. */
@@ -194,12 +175,12 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
   }
 
   /**
-   * The connection stays open in what is executed.
+   * Registers, acquires, and has the program take over this process and its connection.
    *
    * @param lines where it is said what is done
    * @return what the action ends with, if it cannot go on
    */
-  private OptionalInt registerAndAcquire(SafeOutput lines) {
+  private int executeWithLeases(List<String> program, SafeOutput lines) {
     lines.println("register");
     try {
       boolean tellOwner =
@@ -209,26 +190,29 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
       RegisteredProcess holder = caller.client().register();
       int descriptor = holder.keepOnExec();
       lines.println("register done " + descriptor);
-      int result = 0;
       if (!line.resources().isEmpty()) {
         lines.println("acquire fd " + descriptor);
         WireCommand command = tellOwner ? WireCommand.ACQUIRE2 : WireCommand.ACQUIRE;
         WireMessage reply =
             holder.exchange(command, orphanFlag(), line.resources().size(), List.of(acquisition()));
-        result = lines.done("acquire", reply.header().data());
+        lines.done("acquire", reply.result());
         for (WireHost host : reply.all(WireHost.class)) {
           Name hostName = Name.ofBytes(reply.first(Octets.class).bytes());
           lines.println("owner: " + HostReport.ownerText(host, hostName));
         }
+        if (reply.result() < 0) {
+          return reply.result();
+        }
       }
-      return result < 0 ? OptionalInt.of(result) : OptionalInt.empty();
     } catch (IOException e) {
       lines.println("register done " + Caller.number(e));
-      return OptionalInt.of(0);
+      return 0;
     }
+    out.flush();
+    execute(program);
+    return 0;
   }
 
-  /** The program takes over this process and its connection. */
   @SuppressWarnings("SystemOut") // as the original says it
   private static void execute(List<String> program) {
     if (program.isEmpty()) {

@@ -2,6 +2,7 @@
 package dev.leasehold.sanlockcommand;
 
 import dev.leasehold.engine.HostState;
+import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.wire.CNumbers;
 import dev.leasehold.sanlock.wire.Flags;
@@ -9,59 +10,58 @@ import dev.leasehold.sanlock.wire.LockspaceText;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireHost;
 import dev.leasehold.sanlock.wire.WireLockspace;
+import dev.leasehold.sanlock.wire.WireMessage;
 import dev.leasehold.sanlock.wire.WireState;
-import dev.leasehold.sanlockcommand.Caller.Outcome;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** {@code host_status}, {@code renewal} and {@code gets} (docs/spec/wire.md 7.4). */
 record HostReport(Line line, SafeOutput out, Caller caller) {
-  private static final int EAGAIN = -11;
   private static final int STATE_BITS = 0xF;
 
   int hostStatus() {
     if (line.has('s')) {
       return hosts(line.lockspace().name());
     }
-    Outcome all = caller.ask(WireCommand.STATUS, 0, WireState.LOCKSPACE, 0);
+    WireMessage all = caller.ask(WireCommand.STATUS, 0, WireState.LOCKSPACE, 0);
     for (WireState state : all.all(WireState.class)) {
       if (state.type() == WireState.LOCKSPACE) {
         out.println("lockspace " + state.name());
         int _ = hosts(state.name());
       }
     }
-    return all.number();
+    return all.result();
   }
 
-  private Outcome ask(WireCommand command, Name lockspace) {
-    return caller.ask(command, 0, 0, 0, WireLockspace.named(lockspace));
+  private WireMessage ask(WireCommand command, Name lockspace) {
+    return caller.ask(command, 0, WireLockspace.named(lockspace));
   }
 
   private int hosts(Name lockspace) {
-    Outcome outcome = ask(WireCommand.HOST_STATUS, lockspace);
-    for (WireState state : outcome.all(WireState.class)) {
+    WireMessage reply = ask(WireCommand.HOST_STATUS, lockspace);
+    for (WireState state : reply.all(WireState.class)) {
       out.println(state.data32() + " timestamp " + Long.toUnsignedString(state.data64()));
       if (line.debug()) {
         StatusReport.words(state, out);
       }
     }
-    return outcome.number();
+    return reply.result();
   }
 
   int renewals() {
-    Outcome outcome = ask(WireCommand.RENEWAL, line.lockspace().name());
-    outcome.all(WireState.class).forEach(state -> out.println(state.text()));
-    return outcome.number();
+    WireMessage reply = ask(WireCommand.RENEWAL, line.lockspace().name());
+    reply.all(WireState.class).forEach(state -> out.println(state.text()));
+    return reply.result();
   }
 
   int gets() {
-    Outcome outcome = caller.ask(WireCommand.GET_LOCKSPACES, 0, 0, 0);
-    if (outcome.failed()) {
-      out.println("gets error " + outcome.number());
+    WireMessage reply = caller.ask(WireCommand.GET_LOCKSPACES, 0);
+    if (reply.result() < 0) {
+      out.println("gets error " + reply.result());
     } else {
-      outcome.all(WireLockspace.class).forEach(this::lockspace);
+      reply.all(WireLockspace.class).forEach(this::lockspace);
     }
-    return outcome.number();
+    return reply.result();
   }
 
   private void lockspace(WireLockspace lockspace) {
@@ -77,13 +77,13 @@ record HostReport(Line line, SafeOutput out, Caller caller) {
   }
 
   private void hostLines(Name lockspace) {
-    Outcome outcome = ask(WireCommand.GET_HOSTS, lockspace);
-    if (outcome.number() == EAGAIN) {
+    WireMessage reply = ask(WireCommand.GET_HOSTS, lockspace);
+    if (reply.result() == ErrorCode.EAGAIN.number()) {
       out.println("hosts not ready");
-    } else if (outcome.failed()) {
-      out.println("hosts error " + outcome.number());
+    } else if (reply.result() < 0) {
+      out.println("hosts error " + reply.result());
     } else {
-      outcome.all(WireHost.class).forEach(host -> out.println(text(host) + " " + state(host)));
+      reply.all(WireHost.class).forEach(host -> out.println(text(host) + " " + state(host)));
     }
   }
 

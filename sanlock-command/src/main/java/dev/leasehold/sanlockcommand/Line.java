@@ -1,40 +1,55 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.sanlockcommand;
 
+import dev.leasehold.console.args.UsageException;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.sanlock.wire.CNumbers;
 import dev.leasehold.sanlock.wire.Flags;
 import dev.leasehold.sanlock.wire.IndexText;
 import dev.leasehold.sanlock.wire.LockspaceText;
+import dev.leasehold.sanlock.wire.ResourceText;
+import dev.leasehold.sanlock.wire.TextFault;
 import dev.leasehold.sanlock.wire.WireDisk;
 import dev.leasehold.sanlock.wire.WireEntry;
 import dev.leasehold.sanlock.wire.WireIndex;
 import dev.leasehold.sanlock.wire.WireLockspace;
 import dev.leasehold.sanlock.wire.WireResource;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
- * A parsed command line (docs/spec/wire.md 7.1). Made by {@link LineParser}.
- *
- * @param kind daemon, client or direct
- * @param action of client and direct
- * @param target what {@code dump} and {@code next_free} look at
- * @param options the last value of each letter
- * @param resources those of {@code -r} that could be read
- * @param programs what follows each {@code -c}: one for {@code command}, any number for {@code
- *     spawn}
+ * A command line of the original: a dash and one letter, and the value as the next word
+ * (docs/spec/wire.md 7.1). It does not change once it is read.
  */
-record Line(
-    Kind kind,
-    String action,
-    Optional<String> target,
-    Map<Character, String> options,
-    List<WireResource> resources,
-    List<List<String>> programs) {
+final class Line {
 
-  private static final int MIB = 1 << 20;
+  private static final Set<String> CLIENT_ACTIONS =
+      words(
+          """
+          status host_status renewal gets log_dump version shutdown
+          init write read align add_lockspace inq_lockspace rem_lockspace
+          command spawn acquire convert release inquire request examine
+          set_event set_config set_host init_host
+          format rebuild create delete lookup update\
+          """);
+  private static final Set<String> DIRECT_ACTIONS =
+      words(
+          """
+          init init_host write read_leader write_leader dump next_free
+          acquire_id release_id renew_id acquire release
+          format lookup update rebuild\
+          """);
+  private static final Set<String> WITH_TARGET = Set.of("dump", "next_free");
+  private static final String LETTERS = "QRHLSmMnsrpegiftdozZAwhulbaUGPOxeFcDiCN";
+  private static final int MAX_RESOURCES = 8;
+  private static final Pattern MEBIBYTES = Pattern.compile("((?:[^:]*:){3})([0-9]+M)");
 
   /** What a command line is for. */
   enum Kind {
@@ -43,10 +58,148 @@ record Line(
     DIRECT
   }
 
-  Line {
-    options = Map.copyOf(options);
-    resources = List.copyOf(resources);
-    programs = programs.stream().map(List::copyOf).toList();
+  private final Kind kind;
+  private final String action;
+  private final SortedMap<Character, String> options = new TreeMap<>();
+  private final List<WireResource> resources = new ArrayList<>();
+  private final List<List<String>> programs = new ArrayList<>();
+  private Optional<String> target = Optional.empty();
+  private int resourceArguments;
+
+  private static Set<String> words(String text) {
+    return Set.of(text.split("\\s"));
+  }
+
+  /**
+   * Reads the words behind {@code sanlock}.
+   *
+   * @param words at least one, and more than only {@code client} or {@code direct}
+   * @param out takes lines about what is skipped
+   */
+  Line(List<String> words, Consumer<String> out) throws UsageException {
+    String first = words.getFirst();
+    kind =
+        first.equals("daemon") ? Kind.DAEMON : first.equals("direct") ? Kind.DIRECT : Kind.CLIENT;
+    boolean direct = kind == Kind.DIRECT;
+    int at = direct || first.equals("client") ? 1 : 0;
+    action = words.get(at++);
+    if (kind != Kind.DAEMON && !(direct ? DIRECT_ACTIONS : CLIENT_ACTIONS).contains(action)) {
+      throw new UsageException(
+          (direct ? "direct" : "client") + " action \"" + action + "\" is unknown");
+    }
+    if (WITH_TARGET.contains(action) && at < words.size()) {
+      target = Optional.of(words.get(at++));
+    }
+    while (at < words.size()) {
+      at = takeOption(words, at, out);
+    }
+    if (alignSize() != 0 && sizes().isEmpty()) {
+      throw new UsageException(
+          ("Invalid sector_size/align_size combination (%s/%s)\nUse one of: 512/1M, 4096/1M,"
+                  + " 4096/2M, 4096/4M, 4096/8M.")
+              .formatted(sectorSize(), alignSize()));
+    }
+  }
+
+  /** Takes one option; returns where the next one is. */
+  private int takeOption(List<String> words, int at, Consumer<String> out) throws UsageException {
+    String word = words.get(at);
+    if (word.length() != 2 || word.charAt(0) != '-') {
+      throw new UsageException("unknown option " + word + "\nspace required before option value");
+    }
+    char letter = word.charAt(1);
+    if (letter == 'D') {
+      options.put(letter, "1");
+      return at + 1;
+    }
+    if (at + 1 >= words.size()) {
+      throw new UsageException("option '" + letter + "' requires arg");
+    }
+    if (letter == 'c') {
+      return takeProgram(words, at + 1);
+    }
+    if (LETTERS.indexOf(letter) < 0) {
+      throw new UsageException("unknown option: " + letter);
+    }
+    String value = words.get(at + 1);
+    if (letter == 'r') {
+      takeResource(value, out);
+    }
+    options.put(letter, value);
+    return at + 2;
+  }
+
+  /** The rest of the line is the program; {@code spawn} has several, and says how long each is. */
+  private int takeProgram(List<String> words, int at) throws UsageException {
+    if (!action.equals("spawn")) {
+      programs.add(words.subList(at, words.size()));
+      return words.size();
+    }
+    long count = CNumbers.atoll(words.get(at));
+    if (count < 1) {
+      throw new UsageException(
+          "spawn -c needs the number of words of the command, then the command");
+    }
+    if (count > words.size() - at - 1) {
+      throw new UsageException("spawn -c COUNT past the end of arguments");
+    }
+    int end = at + 1 + (int) count;
+    programs.add(words.subList(at + 1, end));
+    return end;
+  }
+
+  private void takeResource(String text, Consumer<String> out) {
+    resourceArguments++;
+    if (resourceArguments > MAX_RESOURCES) {
+      out.accept("resource args over max " + MAX_RESOURCES);
+      return;
+    }
+    try {
+      resources.add(ResourceText.parse(inBytes(text)));
+    } catch (TextFault e) {
+      out.accept("resource arg parse error " + e.code() + "\n");
+    }
+  }
+
+  /**
+   * A lockspace or resource whose offset may carry an {@code M}: that is found behind the third
+   * colon, escaped or not, as the original finds it (docs/spec/wire.md 7.1).
+   */
+  private static String inBytes(String text) {
+    Matcher found = MEBIBYTES.matcher(text);
+    return found.lookingAt()
+        ? found.group(1)
+            + Long.toUnsignedString(IndexText.offset(found.group(2)))
+            + text.substring(found.end())
+        : text;
+  }
+
+  Kind kind() {
+    return kind;
+  }
+
+  String action() {
+    return action;
+  }
+
+  /** What {@code dump} and {@code next_free} look at. */
+  Optional<String> target() {
+    return target;
+  }
+
+  /** Those of the options that are given, sorted. */
+  Set<Character> letters() {
+    return options.keySet();
+  }
+
+  /** Those of {@code -r} that could be read. */
+  List<WireResource> resources() {
+    return resources;
+  }
+
+  /** What follows each {@code -c}: one for {@code command}, any number for {@code spawn}. */
+  List<List<String>> programs() {
+    return programs;
   }
 
   /** The program of {@code command}; empty if there is none. */
@@ -63,17 +216,18 @@ record Line(
     return has('D');
   }
 
+  /** The last value of a letter. */
   Optional<String> text(char letter) {
     return Optional.ofNullable(options.get(letter));
   }
 
   /** As the C library's atoi: what is no number is 0. */
   int number(char letter, int otherwise) {
-    return (int) longNumber(letter, otherwise);
+    return has(letter) ? (int) longNumber(letter) : otherwise;
   }
 
-  long longNumber(char letter, long otherwise) {
-    return text(letter).map(CNumbers::atoll).orElse(otherwise);
+  long longNumber(char letter) {
+    return text(letter).map(CNumbers::atoll).orElse(0L);
   }
 
   /** In any base, as strtoull has it. */
@@ -92,13 +246,11 @@ record Line(
 
   /** The bytes of {@code -A}, 0 if it was not given or is none of those that there are. */
   int alignSize() {
-    return switch (text('A').orElse("")) {
-      case "1M" -> MIB;
-      case "2M" -> 2 * MIB;
-      case "4M" -> 4 * MIB;
-      case "8M" -> 8 * MIB;
-      default -> 0;
-    };
+    return text('A')
+        .filter(size -> size.matches("[1248]M"))
+        .map(IndexText::offset)
+        .orElse(0L)
+        .intValue();
   }
 
   /** The sizes, if both were given. */
@@ -108,11 +260,11 @@ record Line(
 
   /** The lockspace of {@code -s}, empty if there is none. */
   WireLockspace lockspace() {
-    return LockspaceText.parse(text('s').map(LineParser::inBytes).orElse(""));
+    return LockspaceText.parse(text('s').map(Line::inBytes).orElse(""));
   }
 
   boolean hasLockspacePath() {
-    return has('s') && !lockspace().disk().path().isEmpty();
+    return !lockspace().disk().path().isEmpty();
   }
 
   Optional<WireResource> resource() {

@@ -5,7 +5,6 @@ import dev.leasehold.console.args.UsageException;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 
 /**
  * {@code leasehold sanlock …}, also under the name {@code sanlock}: what its words are is decided
@@ -45,16 +44,18 @@ public final class SanlockCommand {
   }
 
   private static int act(List<String> words, Map<String, String> environment, PrintStream out) {
+    if (words.equals(List.of("client")) || words.equals(List.of("direct"))) {
+      out.print(Usage.TEXT);
+      return 1;
+    }
     try {
-      Optional<Line> line = LineParser.parse(words, out::println);
-      if (line.isEmpty()) {
-        out.print(Usage.TEXT);
-        return 1;
-      }
-      return switch (line.get().kind()) {
-        case DAEMON -> DaemonAction.run(line.get(), environment, out);
-        case CLIENT -> ClientActions.run(line.get(), environment, new SafeOutput(out));
-        case DIRECT -> DirectActions.run(line.get(), new SafeOutput(out));
+      Line line = new Line(words, out::println);
+      SafeOutput safe = new SafeOutput(out);
+      return switch (line.kind()) {
+        case DAEMON -> DaemonAction.run(line, environment, out);
+        case CLIENT ->
+            new ClientActions(line, safe, new Caller(environment, safe)).act() == 0 ? 0 : 1;
+        case DIRECT -> new DirectActions(line, safe).act() == 0 ? 0 : 1;
       };
     } catch (UsageException e) {
       out.println(e.words());

@@ -53,8 +53,8 @@ public final class ServiceOptions {
     List<String> words = new ArrayList<>(List.of("daemon"));
     words.addAll(Arrays.asList(text.split("\\s+")));
     try {
-      Line line = LineParser.parse(words, remarks::add).orElseThrow();
-      for (char letter : line.options().keySet().stream().sorted().toList()) {
+      Line line = new Line(words, remarks::add);
+      for (char letter : line.letters()) {
         String why = without(variable, line, letter);
         if (why.isEmpty()) {
           DaemonAction.take(line, letter, options);

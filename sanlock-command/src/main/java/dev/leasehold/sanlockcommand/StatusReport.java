@@ -5,9 +5,9 @@ import dev.leasehold.sanlock.wire.Escapes;
 import dev.leasehold.sanlock.wire.LockspaceText;
 import dev.leasehold.sanlock.wire.ResourceText;
 import dev.leasehold.sanlock.wire.WireCommand;
+import dev.leasehold.sanlock.wire.WireMessage;
 import dev.leasehold.sanlock.wire.WireResource;
 import dev.leasehold.sanlock.wire.WireState;
-import dev.leasehold.sanlockcommand.Caller.Outcome;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,14 +19,14 @@ record StatusReport(Line line, SafeOutput out, Caller caller) {
   private static final int MAX_PRINTED = 4400;
 
   int print() {
-    Outcome outcome = caller.ask(WireCommand.STATUS, 0, 0, 0);
-    List<WireState> states = outcome.all(WireState.class);
+    WireMessage reply = caller.ask(WireCommand.STATUS, 0);
+    List<WireState> states = reply.all(WireState.class);
     switch (line.text('o').orElse("")) {
       case "p" -> sorted(states, true);
       case "s" -> sorted(states, false);
       default -> states.forEach(this::print);
     }
-    return outcome.number();
+    return reply.result();
   }
 
   private void sorted(List<WireState> all, boolean byProcess) {

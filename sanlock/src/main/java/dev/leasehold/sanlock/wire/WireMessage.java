@@ -36,6 +36,11 @@ public record WireMessage(Header header, List<WirePart> parts) {
     return of(request.reply(result), List.of());
   }
 
+  /** What came of it, if it is a reply: negative for an error. */
+  public int result() {
+    return header.data();
+  }
+
   /** The bytes. */
   public byte[] encode() {
     Layout out = Layout.writing().put(header.encode());

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.sanlockcommand;
+
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.daemon.OwnName;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.lease.AcquireException;
+import dev.leasehold.lease.AcquireTerms;
+import dev.leasehold.lease.AreaObserver;
+import dev.leasehold.lease.DeltaLease;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.HostSighting;
+import dev.leasehold.lease.HostViews;
+import dev.leasehold.lease.LeaseArea;
+import dev.leasehold.lease.LeaseDisk;
+import dev.leasehold.lease.LeaseEnvironment;
+import dev.leasehold.lease.Member;
+import dev.leasehold.lease.OwnerWait;
+import dev.leasehold.lease.PaxosLease;
+import dev.leasehold.lease.PendingRelease;
+import dev.leasehold.lease.ReacquirePolicy;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.lease.ValidityCheck;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.sanlock.wire.WireDisk;
+import dev.leasehold.sanlock.wire.WireLockspace;
+import dev.leasehold.sanlock.wire.WireResource;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+
+/**
+ * The direct actions that take and give back leases, as the host that the command line names. No
+ * lockspace is joined: nobody renews a lease afterwards, and nobody is stopped when it runs out.
+ */
+record DirectLeases(Line line) {
+
+  /**
+   * {@code acquire_id} takes the host id: it waits 2N at least, and a name given by {@code -e} is
+   * vouched for. {@code renew_id} writes the record as a renewal would, also if it was released:
+   * whoever had it last. {@code release_id} frees it.
+   */
+  void changeHostId() throws LeaseException {
+    WireLockspace wire = line.lockspace();
+    if (!line.hasLockspacePath()) {
+      throw ErrorCode.ENODEV.fault("the lockspace has no path");
+    }
+    try (DirectDisk disk = DirectDisk.open(wire.disk().path().toString(), line, true)) {
+      if (wire.hostId() < 1) {
+        throw ErrorCode.EINVAL.fault("there is no host id 0");
+      }
+      long offset = wire.disk().offset();
+      LeaseArea area = new LeaseArea(disk.store(), offset, lockspaceSizes(disk.leader(offset)));
+      long at = (wire.hostId() - 1) * area.geometry().sectorSize();
+      LeaderRecord found = disk.leader(offset + at);
+      found.verifyDelta(wire.name());
+      if (line.action().equals("acquire_id")) {
+        Timing timing = timing(disk);
+        Name own = OwnName.of(line.text('e').filter(name -> !name.isEmpty()));
+        new DeltaLease(
+                area, wire.name(), wire.hostId(), own, timing, timing.io(), HostPorts.clock())
+            .acquire(ReacquirePolicy.VOUCHED, HostPorts.pause(), AreaObserver.NONE);
+        return;
+      }
+      if (found.ownerId() != wire.hostId()) {
+        throw ErrorCode.EINVAL.fault("the record was never owned by that host id");
+      }
+      long now = HostPorts.clock().monotonicSeconds();
+      LeaderRecord next =
+          line.action().equals("renew_id")
+              ? found.deltaRenewed(now, disk.ioTimeout(), found.event())
+              : found.deltaReleased();
+      Duration timeout = disk.timeout();
+      area.replaceSector(at, found, to -> next.encode(to, 0), timeout, timeout, ValidityCheck.NONE);
+    }
+  }
+
+  private static Geometry lockspaceSizes(LeaderRecord first) throws LeaseException {
+    Optional<Geometry> sizes = first.geometry().or(() -> DirectDisk.smallestArea(first));
+    return sizes.orElseThrow(() -> ErrorCode.EPERM.fault("there is no lockspace"));
+  }
+
+  private static Timing timing(DirectDisk disk) {
+    return new Timing(disk.ioTimeout(), Timing.DEFAULT.watchdogFire());
+  }
+
+  /**
+   * Takes a resource, exclusively whatever it says, as the original does. An owner cannot be known
+   * to be gone, so a lease that another host owns is refused with -241.
+   */
+  void acquire() throws LeaseException {
+    if (line.longNumber('i') < 1) {
+      // The original becomes owner 0 then, which no host can ever free.
+      throw ErrorCode.EINVAL.fault("there is no host id 0");
+    }
+    WireResource wire = resource();
+    List<DirectDisk> open = new ArrayList<>();
+    try {
+      List<LeaseDisk> disks = new ArrayList<>();
+      for (WireDisk disk : wire.disks()) {
+        open.add(DirectDisk.open(disk.path().toString(), line, true));
+        disks.add(new LeaseDisk(open.getLast().store(), disk.offset()));
+      }
+      LeaderRecord leader = open.getFirst().leader(disks.getFirst().offset());
+      if (!DirectLook.isLease(leader)) {
+        throw ErrorCode.EPERM.fault("there is no lease");
+      }
+      Geometry sizes = leader.geometry().orElse(Geometry.SECTOR_512);
+      LeaseEnvironment environment =
+          new LeaseEnvironment(
+              wire.lockspace(),
+              new Member(line.longNumber('i'), line.longNumber('g')),
+              timing(open.getFirst()),
+              new NoLockspace(),
+              ValidityCheck.NONE,
+              HostPorts.clock(),
+              new Random(),
+              _ -> {});
+      new PaxosLease(wire.name(), disks, sizes, environment)
+          .acquire(
+              AcquireTerms.of(HoldMode.EXCLUSIVE), HostPorts.pause(), OwnerWait.Listener.SILENT);
+    } catch (AcquireException e) {
+      e.retract().ifPresent(PendingRelease::attempt);
+      throw e;
+    } finally {
+      open.forEach(DirectDisk::close);
+    }
+  }
+
+  /**
+   * What the original does: the checks of the leader record, and never a write. It acts as host 0
+   * (docs/spec/ondisk.md 11.12), so a lease that a host wrote last is left alone with success, and
+   * one that none wrote is none of host 0's.
+   */
+  void release() throws LeaseException {
+    ResourceLocation where = DirectActions.location(resource());
+    if (DirectActions.engine().leases().readResource(where).writeId() == 0) {
+      throw ErrorCode.RELEASE_OWNER.fault("nobody ever had it");
+    }
+  }
+
+  private WireResource resource() throws LeaseException {
+    WireResource wire = line.resource().orElseThrow(() -> ErrorCode.EINVAL.fault("no resource"));
+    if (wire.disks().isEmpty()) {
+      throw ErrorCode.EPERM.fault("the resource has no path");
+    }
+    return wire;
+  }
+
+  /** Nobody's signs of life are known. */
+  private static final class NoLockspace implements HostViews {
+    @Override
+    public int maxHosts() {
+      return Geometry.SECTOR_512.maxHosts();
+    }
+
+    @Override
+    public Optional<HostSighting> sighting(long hostId) {
+      return Optional.empty();
+    }
+
+    @Override
+    public LeaderRecord readDelta(long hostId) throws LeaseException {
+      throw new LeaseException(ErrorCode.ACQUIRE_LOCKSPACE, "no lockspace is joined");
+    }
+  }
+}
