@@ -27,10 +27,21 @@ record DeviceCheck(Surroundings host, LeaseholdConfig config, String device, Fin
   /** Says whether the rest can be looked at. */
   boolean look() {
     try {
-      Optional<DeviceLayout> layout = new LeaseDevices(host.storage(), device).layout();
+      LeaseDevices leases = new LeaseDevices(host.storage(), device);
+      Optional<DeviceLayout> layout = leases.layout();
       if (layout.isEmpty()) {
         found.warning(Topic.DIRECTORY, DeviceStorage.unformatted(device), NO_GUEST);
         return false;
+      }
+      long needed = DeviceLayout.slotOffset(layout.get().slots() - 1) + DeviceLayout.AREA;
+      if (leases.size() < needed) {
+        found.warning(
+            Topic.DIRECTORY,
+            "the lease device %s has shrunk: it was formatted for %s MiB"
+                .formatted(device, needed >> 20),
+            "guests whose leases were cut off cannot be started; make a new lease device, and"
+                + " change over to it");
+        return true;
       }
       found.ok(
           Topic.DIRECTORY,

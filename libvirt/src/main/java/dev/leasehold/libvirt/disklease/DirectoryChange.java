@@ -2,26 +2,18 @@
 package dev.leasehold.libvirt.disklease;
 
 import dev.leasehold.lease.Clock;
-import dev.leasehold.lease.DeltaRecords;
-import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.linux.ConfiguredMounts;
 import dev.leasehold.ondisk.ErrorCode;
-import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.ondisk.LockspaceIdentity;
-import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
 
@@ -36,13 +28,6 @@ public record DirectoryChange(
     Storage storage, Timing timing, Clock clock, Predicate<Duration> sleep) {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final Duration LOOK = Duration.ofSeconds(1);
-
-  /**
-   * A lockspace as it was at one moment.
-   *
-   * @param members the other hosts that had not left it, by host id
-   */
-  private record Look(Optional<LockspaceIdentity> identity, Map<Long, LeaderRecord> members) {}
 
   /**
    * Checks that no other host is left in the directory that this one has joined last. That takes as
@@ -114,17 +99,15 @@ public record DirectoryChange(
                   next.forget()));
     }
     try (BlockStore here = storage.openReadOnly(next.lockspacePath(), TIMEOUT)) {
-      Look copy = look(former, here);
-      if (former.isOf(copy.identity())
-          && !copy.members().isEmpty()
+      List<LeaderRecord> others = others(former, here);
+      if (former.isOf(Look.at(next.path(), here, TIMEOUT).identity())
+          && !others.isEmpty()
           && living(former, here, Timing.longestPause(timing.ioTimeout())).isEmpty()) {
         throw LeaseFailure.unavailable(
             "the lockspace in %s is a copy of the one in %s, made while "
                     .formatted(next.path(), former.path())
                 + String.join(
-                    ", ",
-                    HostNames.ofHosts(
-                        copy.members().values().stream().map(LeaderRecord::resourceName)))
+                    ", ", HostNames.ofHosts(others.stream().map(LeaderRecord::resourceName)))
                 + " used that, and may still do so: each host could start the other's guests. End"
                 + " all guests that have leases there, on all hosts, then on each: "
                 + next.forget());
@@ -137,10 +120,10 @@ public record DirectoryChange(
   /** Another mount of the same storage has the record, too. */
   private boolean isSeenIn(KnownDirectory next, LeaderRecord living) {
     try (BlockStore here = storage.openReadOnly(next.lockspacePath(), TIMEOUT)) {
-      return Optional.ofNullable(look(next, here).members().get(living.ownerId()))
+      return others(next, here).stream()
+          .filter(record -> record.ownerId() == living.ownerId())
           .filter(record -> record.ownerGeneration() == living.ownerGeneration())
-          .filter(record -> record.timestamp() >= living.timestamp())
-          .isPresent();
+          .anyMatch(record -> record.timestamp() >= living.timestamp());
     } catch (StorageException | LeaseException e) {
       return false;
     }
@@ -150,7 +133,7 @@ public record DirectoryChange(
   private Optional<LeaderRecord> living(KnownDirectory former, BlockStore store, Duration limit)
       throws LeaseFailure, LeaseException {
     long end = clock.bootNanos() + limit.toNanos();
-    Map<Long, LeaderRecord> before = look(former, store).members();
+    List<LeaderRecord> before = others(former, store);
     Optional<LeaderRecord> living = Optional.empty();
     while (living.isEmpty() && !before.isEmpty() && clock.bootNanos() < end) {
       if (!sleep.test(LOOK)) {
@@ -159,39 +142,21 @@ public record DirectoryChange(
                 + former.path()
                 + ": the look was broken off");
       }
-      Map<Long, LeaderRecord> last = before;
-      before = look(former, store).members();
+      List<LeaderRecord> last = before;
+      before = others(former, store);
       living =
-          before.values().stream()
-              .filter(
-                  record ->
-                      record.hasFlag(LeaderRecord.NO_TIMEOUT)
-                          || !record.equals(last.get(record.ownerId())))
+          before.stream()
+              .filter(record -> record.hasFlag(LeaderRecord.NO_TIMEOUT) || !last.contains(record))
               .findFirst();
     }
     return living;
   }
 
-  private static Look look(KnownDirectory former, BlockStore store) throws LeaseException {
-    Geometry geometry = DeltaRecords.probe(store, 0, 0, TIMEOUT);
-    Map<Long, LeaderRecord> members = new HashMap<>();
-    try (Block area = new LeaseArea(store, 0, geometry).read(0, geometry.alignSize(), TIMEOUT)) {
-      members(area, geometry).stream()
-          .filter(record -> !former.isOwn(record))
-          .forEach(record -> members.put(record.ownerId(), record));
-      return new Look(LockspaceIdentity.decode(area.bytes(), geometry.identityOffset()), members);
-    }
-  }
-
-  /** The records of the hosts that have not left a lockspace. */
-  static List<LeaderRecord> members(Block area, Geometry geometry) {
-    List<LeaderRecord> members = new ArrayList<>();
-    for (long id = 1; id <= geometry.maxHosts(); id++) {
-      LeaderRecord record = LeaderRecord.decode(area.bytes(), geometry.deltaOffset(id));
-      if (record.ownerId() == id && !record.isFree()) {
-        members.add(record);
-      }
-    }
-    return members;
+  /** The other hosts that have not left a lockspace. */
+  private static List<LeaderRecord> others(KnownDirectory known, BlockStore store)
+      throws LeaseException {
+    return Look.at(known.path(), store, TIMEOUT).members().stream()
+        .filter(record -> !known.isOwn(record))
+        .toList();
   }
 }

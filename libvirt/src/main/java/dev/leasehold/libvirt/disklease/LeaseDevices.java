@@ -215,7 +215,12 @@ public record LeaseDevices(Storage storage, String path) {
     }
   }
 
-  private long size() throws LeaseFailure {
+  /**
+   * In bytes.
+   *
+   * @throws LeaseFailure if that cannot be told
+   */
+  public long size() throws LeaseFailure {
     try (FileChannel channel = FileChannel.open(Path.of(path))) {
       return channel.size();
     } catch (IOException e) {

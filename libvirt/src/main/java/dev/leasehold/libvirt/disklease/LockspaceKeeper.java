@@ -509,7 +509,9 @@ final class LockspaceKeeper implements AutoCloseable {
     }
     changed.raise();
     // That its leases are lost was told already; it joins when the guests that had them are gone.
-    if (news && !closed && !isLost()) {
+    if (news && beingRemoved) {
+      log.info(what.words()); // somebody wants it so: no alarm
+    } else if (news && !closed && !isLost()) {
       log.cannotJoin(name, what.words());
     }
   }

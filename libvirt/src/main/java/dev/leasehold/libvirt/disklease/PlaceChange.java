@@ -2,7 +2,6 @@
 package dev.leasehold.libvirt.disklease;
 
 import dev.leasehold.lease.Clock;
-import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.cleanup.LeasePeek;
@@ -18,7 +17,6 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Reason;
@@ -50,18 +48,19 @@ public record PlaceChange(
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final Duration LOOK = Duration.ofSeconds(1);
 
-  /**
-   * A lockspace as it was at one moment.
-   *
-   * @param members the records of hosts that had not left it
-   */
-  private record Look(
-      Place place,
-      Geometry geometry,
-      Optional<LockspaceIdentity> identity,
-      List<LeaderRecord> members) {
-    boolean isOpen() {
-      return identity.map(it -> Place.further(place.path(), it.id())).equals(Optional.of(place));
+  /** Something that is done while no other place is being removed or moved. */
+  private interface Step {
+    void run() throws LeaseFailure, IOException, StorageException, LeaseException;
+  }
+
+  /** Two at once could remove a lease that has just taken the name of a signpost. */
+  private void inTurn(Step step)
+      throws LeaseFailure, IOException, StorageException, LeaseException {
+    Path turn = PlaceList.takeTurn(config.diskLeaseDir());
+    try {
+      step.run();
+    } finally {
+      Files.deleteIfExists(turn);
     }
   }
 
@@ -120,7 +119,7 @@ public record PlaceChange(
               image -> NewFile.of(image, config.fileMode(), config.uid(), config.gid()));
     }
     if (found.filter(it -> !it.isOpen() && list.used().contains(it.place())).isPresent()) {
-      reopen(found.get());
+      inTurn(() -> reopen(found.get()));
     }
     return usable(path, list);
   }
@@ -151,15 +150,10 @@ public record PlaceChange(
   /** Its removal was broken off before any signpost was removed. */
   private void reopen(Look found)
       throws LeaseFailure, IOException, StorageException, LeaseException {
-    Path turn = PlaceList.takeTurn(config.diskLeaseDir());
-    try {
-      PlaceList list = PlaceList.read(config.diskLeaseDir());
-      requireNoMove(list);
-      if (list.used().contains(found.place())) {
-        identify(found, found.place().identity());
-      }
-    } finally {
-      Files.deleteIfExists(turn);
+    PlaceList list = PlaceList.read(config.diskLeaseDir());
+    requireNoMove(list);
+    if (list.used().contains(found.place())) {
+      identify(found, found.place().identity());
     }
   }
 
@@ -273,29 +267,27 @@ public record PlaceChange(
   public void move(String from, String to) throws LeaseFailure {
     try {
       UUID cluster = first().identity().orElseThrow().id();
-      Path turn = PlaceList.takeTurn(config.diskLeaseDir());
-      try {
-        PlaceList list = PlaceList.read(config.diskLeaseDir());
-        Optional<Place> old = at(from, list.used());
-        Optional<Place> next = at(to, list.used());
-        if (old.isPresent() && next.isEmpty()) {
-          requireNoMove(list);
-          begin(old.get(), to, cluster, list);
-        } else if (next.isEmpty()) {
-          throw unknown(from);
-        } else if (old.isPresent()
-            && !successor(old.get(), list).map(PlaceList.Entry::place).equals(next)) {
-          throw LeaseFailure.unavailable(to + " is a place already; take an empty directory");
-        }
-        remove(from, false, cluster);
-      } finally {
-        Files.deleteIfExists(turn);
-      }
+      inTurn(() -> move(from, to, cluster));
     } catch (IOException | StorageException | LeaseException e) {
       throw LeaseFailure.unavailable(
           "the move of %s is not finished: %s; put that right, and do it again"
               .formatted(from, Reason.of(e)));
     }
+  }
+
+  private void move(String from, String to, UUID cluster)
+      throws LeaseFailure, IOException, StorageException, LeaseException {
+    PlaceList list = PlaceList.read(config.diskLeaseDir());
+    Optional<Place> old = at(from, list.used());
+    Optional<Place> next = at(to, list.used());
+    if (next.isEmpty()) {
+      requireNoMove(list);
+      begin(old.orElseThrow(() -> unknown(from)), to, cluster, list);
+    } else if (old.isPresent()
+        && !successor(old.get(), list).map(PlaceList.Entry::place).equals(next)) {
+      throw LeaseFailure.unavailable(to + " is a place already; take an empty directory");
+    }
+    remove(from, false, cluster);
   }
 
   /** The old place is closed first: so a host that does not learn of the move grants nothing. */
@@ -379,13 +371,7 @@ public record PlaceChange(
   public void remove(String path, boolean gone) throws LeaseFailure {
     try {
       UUID cluster = first().identity().orElseThrow().id();
-      // Two at once could remove a lease that has just taken the name of a signpost.
-      Path turn = PlaceList.takeTurn(config.diskLeaseDir());
-      try {
-        remove(path, gone, cluster);
-      } finally {
-        Files.deleteIfExists(turn);
-      }
+      inTurn(() -> remove(path, gone, cluster));
     } catch (IOException | StorageException | LeaseException e) {
       throw LeaseFailure.unavailable(
           "the removal of %s is not finished: %s; put that right and do it again, or say --gone if that storage is gone for good"
@@ -599,15 +585,7 @@ public record PlaceChange(
   /** Empty if there is no lockspace. */
   private Optional<Look> look(String path) throws StorageException, LeaseException {
     try (BlockStore store = storage.openReadOnly(Place.first(path).lockspacePath(), TIMEOUT)) {
-      Geometry geometry = DeltaRecords.probe(store, 0, 0, TIMEOUT);
-      try (Block area = new LeaseArea(store, 0, geometry).read(0, geometry.alignSize(), TIMEOUT)) {
-        return Optional.of(
-            new Look(
-                new Place(path, LeaderRecord.decode(area.bytes(), 0).spaceName().toString()),
-                geometry,
-                LockspaceIdentity.decode(area.bytes(), geometry.identityOffset()),
-                DirectoryChange.members(area, geometry)));
-      }
+      return Optional.of(Look.at(path, store, TIMEOUT));
     } catch (StorageException e) {
       if (e.toLeaseException().code() == ErrorCode.ENOENT) {
         return Optional.empty();
