@@ -9,6 +9,7 @@ import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.disklease.PlaceList;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 
@@ -62,7 +63,13 @@ public final class Doctor {
       Predicate<Place> answers,
       Findings found) {
     try {
-      List<Place> places = PlaceList.read(first).used();
+      PlaceList list = PlaceList.read(first);
+      List<Place> places = new ArrayList<>(list.used());
+      if (list.move().isPresent()) {
+        PlaceList.Move move = list.move().get();
+        found.warning(Topic.DIRECTORY, move.inWords(places), "");
+        places.removeIf(place -> place.lockspace().equals(move.from()));
+      }
       if (!places.isEmpty() && config.restarts().isOn()) {
         found.warning(Topic.CONFIGURATION, LeaseholdConfig.NO_RESTARTS, "");
       }

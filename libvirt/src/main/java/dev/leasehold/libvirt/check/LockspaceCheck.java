@@ -147,7 +147,7 @@ record LockspaceCheck(Surroundings host, LeaseholdConfig config, Place place, Fi
         if (!place.isFirst() && identity.filter(it -> it.id().equals(place.identity())).isEmpty()) {
           found.warning(
               Topic.LOCKSPACE,
-              "it is being removed or moved, so no guest with a lease there can be started",
+              "it is being removed, so no guest with a lease there can be started",
               "finish that with \"leasehold places remove\", or keep it with \"leasehold places"
                   + " add\"");
           return;

@@ -337,7 +337,8 @@ public final class DiskLeases implements AutoCloseable {
       Wanted.Disk wanted,
       List<Need> before,
       List<Need> gone,
-      GuestStatus status) {
+      GuestStatus status)
+      throws LeaseFailure {
     if (status.isOnlyBelow(wanted.path())) {
       // What was to be committed into it is there. Now it goes with the disk above it.
       List<ResourceId> freed = gone.stream().map(Need::id).toList();
@@ -350,12 +351,7 @@ public final class DiskLeases implements AutoCloseable {
       // Not noted yet. If it is a snapshot's, what the guest has given up is below it from now on.
       return Stream.concat(before.stream(), gone.stream().map(Need::shared)).distinct().toList();
     }
-    try {
-      return located(holder, wanted, Optional.of(status));
-    } catch (LeaseFailure e) {
-      log.warn(wanted.described() + ": " + e.words());
-      return before;
-    }
+    return located(holder, wanted, Optional.of(status));
   }
 
   /** What keeps this host out of the lease directory, if an attempt to join it has failed. */

@@ -65,6 +65,9 @@ final class GuestHolder {
   private Optional<SavedMemory> saved = Optional.empty();
   private FileTime followed = FileTime.fromMillis(0);
 
+  /** What went wrong at the last look at what it needs. */
+  private List<LeaseFailure> unmet = List.of();
+
   private record Entry(Wanted wanted, List<Need> needs) {
     /** What is asked for again; a use that needs the lease alone may still be there. */
     private Entry again(Entry asked) {
@@ -453,7 +456,7 @@ final class GuestHolder {
       return; // the next look will do
     }
     try {
-      if (!noted.equals(followed) && !wants.isEmpty()) {
+      if ((!noted.equals(followed) || isToTryAgain()) && !wants.isEmpty()) {
         Map<ResourceId, HoldMode> held = held();
         held.keySet().retainAll(needed().keySet());
         replan(held, replan.get(), List.of());
@@ -532,19 +535,41 @@ final class GuestHolder {
      * @param gone what something needed that the guest has just given up
      * @return nothing if it is wanted no more
      */
-    List<Need> needs(Wanted wanted, List<Need> before, List<Need> gone);
+    List<Need> needs(Wanted wanted, List<Need> before, List<Need> gone) throws LeaseFailure;
   }
 
   private void replan(Map<ResourceId, HoldMode> held, Replan replan, List<Need> gone) {
     Map<Wanted.Key, Entry> before = Map.copyOf(wants);
-    wants.replaceAll(
-        (_, entry) -> new Entry(entry.wanted(), replan.needs(entry.wanted(), entry.needs(), gone)));
-    wants.values().removeIf(entry -> entry.needs().isEmpty());
-    if (!gone.isEmpty() || !before.equals(wants)) {
+    List<LeaseFailure> failures = new ArrayList<>();
+    for (Entry entry : before.values()) {
+      try {
+        List<Need> needs = replan.needs(entry.wanted(), entry.needs(), gone);
+        wants.compute(
+            entry.wanted().key(),
+            (_, _) -> needs.isEmpty() ? null : new Entry(entry.wanted(), needs));
+      } catch (LeaseFailure e) {
+        failures.add(failed(entry, e));
+      }
+    }
+    if (!gone.isEmpty() || !before.equals(wants) || isToTryAgain()) {
       remember();
       giveBackUnneeded(held, needed());
-      takeMissing(held);
+      takeMissing(held, failures);
     }
+    unmet = failures;
+  }
+
+  /** A place may have been away, or been moved. Storage that hangs would hold up other guests. */
+  private boolean isToTryAgain() {
+    return unmet.stream().anyMatch(failure -> failure.kind() == LeaseFailure.Kind.UNAVAILABLE);
+  }
+
+  /** The guest runs on all the same, so it is only said, and once. */
+  private LeaseFailure failed(Entry entry, LeaseFailure e) {
+    if (unmet.stream().noneMatch(known -> known.words().equals(e.words()))) {
+      log.warn(guest + ": " + entry.wanted().described() + ": " + e.words());
+    }
+    return e;
   }
 
   /** Also what another wanted thing no longer needs: a block job may have shortened its chain. */
@@ -569,11 +594,8 @@ final class GuestHolder {
     return needed;
   }
 
-  /**
-   * A chain may have grown, or an image below a disk may be the disk by now: the guest runs on all
-   * the same, so failing here is only said, and nobody is waited for.
-   */
-  private void takeMissing(Map<ResourceId, HoldMode> held) {
+  /** A chain may have grown, or an image below a disk may be the disk by now. Waits for nobody. */
+  private void takeMissing(Map<ResourceId, HoldMode> held, List<LeaseFailure> failures) {
     for (Entry entry : wants.values()) {
       for (Need need : entry.needs()) {
         HoldMode has = held.get(need.id());
@@ -581,7 +603,7 @@ final class GuestHolder {
           try {
             take(List.of(need), held, AcquireOptions.DEFAULT.withoutWaiting());
           } catch (LeaseFailure e) {
-            log.warn(guest + ": " + entry.wanted().described() + ": " + e.words());
+            failures.add(failed(entry, e));
           }
         }
       }

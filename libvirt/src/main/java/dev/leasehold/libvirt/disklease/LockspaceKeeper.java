@@ -331,7 +331,8 @@ final class LockspaceKeeper implements AutoCloseable {
    * more: then it is looked for anew, its storage can be unmounted, and what is wrong can be said.
    */
   private void tend(LockspaceView view) {
-    if (view.missing() || !view.identity().map(this::isOpen).orElse(true)) {
+    beingRemoved = !view.identity().map(this::isOpen).orElse(true);
+    if (view.missing() || beingRemoved) {
       Optional<LeaseException> _ = leave();
       return;
     }

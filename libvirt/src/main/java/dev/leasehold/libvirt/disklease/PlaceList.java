@@ -197,9 +197,14 @@ public record PlaceList(List<Entry> entries) {
     return directory(first).resolve("gone" + place.lockspace());
   }
 
-  /** Those that leases may lie in. */
+  /** Those that leases may lie in; one that they are being moved to is the last. */
   public List<Place> used() {
-    return entries.stream().filter(entry -> !entry.removed()).map(Entry::place).toList();
+    Optional<String> last = move().map(Move::to);
+    return entries.stream()
+        .filter(entry -> !entry.removed())
+        .map(Entry::place)
+        .sorted(Comparator.comparing(place -> last.equals(Optional.of(place.lockspace()))))
+        .toList();
   }
 
   /** The one that is under way: it is over when either place is removed. */

@@ -394,6 +394,9 @@ final class Places implements AutoCloseable {
   private LockspaceKeeper place(Need need, Consent toMove) throws LeaseFailure {
     LockspaceKeeper found;
     try {
+      if (moving.isPresent() && first.isWell()) {
+        readList(); // it may be over
+      }
       Optional<LockspaceKeeper> known = first.isAway() ? having(need) : Optional.empty();
       found = known.isPresent() ? known.get() : decided(need, toMove);
     } catch (LeaseFailure e) {

@@ -336,9 +336,9 @@ class PlacesTest {
       assertThat(heldIn(a)).containsExactly(third);
       assertThat(heldIn(b)).containsExactly(third);
       assertThat(Path.of(second)).isEmptyDirectory();
+      assertThat(refusal(b, "twin")).contains("is in use by guest web");
       change().move(second, third);
       until(() -> a.leases.troubles().isEmpty() && b.leases.troubles().isEmpty());
-      assertThat(refusal(b, "twin")).contains("is in use by guest web");
       assertThat(db.acquire(common).orElseThrow().message()).doesNotContain("moved");
       assertThat(web.release(disk)).isEmpty();
       assertThat(db.acquire(disk)).isEmpty();
@@ -354,6 +354,9 @@ class PlacesTest {
     awaitPlaces(b, 2);
     try (LibvirtClient web = guest(a, "web");
         LibvirtClient db = guest(b, "db")) {
+      String base = Files.createFile(far.resolve("base.raw")).toString();
+      assertThat(web.acquire(base)).isEmpty();
+      assertThat(web.release(base)).isEmpty();
       assertThat(web.acquire(disk)).isEmpty();
       assertThat(db.acquire(Files.createFile(far.resolve("db.raw")).toString())).isEmpty();
       Path memory = near.resolve("b/state/places/list");
@@ -365,13 +368,24 @@ class PlacesTest {
       assertThat(heldIn(a)).containsExactly(second);
       assertThatThrownBy(() -> change().add(second)).hasMessageContaining("is being moved");
       assertThatThrownBy(() -> change().add(third)).hasMessageContaining("is being moved");
+      // libvirt tells what is below a disk only after it is plugged in.
+      String top = Files.createFile(near.resolve("top.raw")).toString();
+      assertThat(web.acquire(top)).isEmpty();
+      a.notes("web", "state='running' reason='booted'", disk, top + " " + base);
+      until(() -> a.log.stream().anyMatch(line -> line.contains(top) && line.contains("moved")));
 
       change().remove(third, false);
       assertThat(change().add(second)).isFalse();
       until(() -> a.leases.troubles().isEmpty());
+      until(
+          () ->
+              a.manager.leases().snapshot().leases().stream()
+                      .filter(it -> !it.holders().isEmpty())
+                      .count()
+                  == 3);
       assertThat(web.release(disk)).isEmpty();
       assertThat(web.acquire(disk)).isEmpty();
-      assertThat(heldIn(a)).containsExactly(second);
+      assertThat(heldIn(a)).containsExactlyInAnyOrder(first.toString(), second);
     }
   }
 
