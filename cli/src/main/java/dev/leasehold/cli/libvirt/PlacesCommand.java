@@ -53,7 +53,8 @@ public final class PlacesCommand implements Command {
                 + " if it is all zero; one that holds anything else is refused.",
             "move: a new directory or volume, the second operand, replaces a further place. Guests"
                 + " run on and take their leases along; meanwhile none with a lease there is"
-                + " started.",
+                + " started or resumed. Let migrations, saves and snapshots end first: they pause"
+                + " a guest.",
             "remove: no guest may have a lease there. Its disks get new leases at their next"
                 + " start.")
         .with(
@@ -123,7 +124,12 @@ public final class PlacesCommand implements Command {
   private static void list(LeaseholdConfig config, Terminal terminal) {
     LeaseDirectory first = new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
     terminal.print(first.shown() + "\n");
-    LocalHost.ask(first).further().forEach(place -> terminal.print(place.shown() + "\n"));
+    LocalHost host = LocalHost.ask(first);
+    host.further().forEach(place -> terminal.print(place.shown() + "\n"));
+    host.further().stream()
+        .flatMap(place -> host.move(place).stream())
+        .findAny()
+        .ifPresent(terminal::say);
   }
 
   private static void add(

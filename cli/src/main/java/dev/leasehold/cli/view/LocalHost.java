@@ -4,6 +4,7 @@ package dev.leasehold.cli.view;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
@@ -27,6 +28,7 @@ import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.libvirt.cleanup.RunningGuest;
+import dev.leasehold.libvirt.disklease.PlaceList;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
@@ -71,6 +73,15 @@ public record LocalHost(
   /** The other places of the cluster, if the directory is its first. */
   public List<LeaseDirectory> further() {
     return LeaseDirectories.further(directory, storage == Answering.SOON);
+  }
+
+  /** That this further place is being moved, or another one to it, in words. */
+  public Optional<String> move(LeaseDirectory place) {
+    PlaceList.Remembered known = LeaseDirectories.places(directory, storage == Answering.SOON);
+    return known
+        .move()
+        .filter(move -> move.concerns(place.lockspace()))
+        .map(move -> Printable.line(move.inWords(known.places())));
   }
 
   /** Whether it is known that nobody is to ask the storage of the directory. */

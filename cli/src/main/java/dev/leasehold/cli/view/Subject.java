@@ -127,10 +127,14 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     for (LeaseDirectory place : Stream.concat(Stream.of(directory), further.stream()).toList()) {
       Subject there = new Subject(place, operand, lease, disk);
       try (View view = View.ofPlace(place, terminal)) {
-        if (view.lease(lease).filter(line -> !line.signpost()).isPresent()) {
+        Optional<LeaseLine> line = view.lease(lease).filter(it -> !it.signpost());
+        // During a move it may be free in the old place, and held in the new one, which comes last.
+        if (line.isPresent()
+            && (host.move(place).isEmpty()
+                || view.holders(line.get()).stream().anyMatch(Holding::holds))) {
           return List.of(there);
         }
-        if (!ofGuest(view).isEmpty()) {
+        if (line.isPresent() ? found.isEmpty() : !ofGuest(view).isEmpty()) {
           found.add(there);
         }
       } catch (Failure e) {

@@ -114,18 +114,24 @@ public final class LeaseDirectories {
    * @param answers whether its storage may be asked; else this host's memory tells
    */
   public static List<LeaseDirectory> further(LeaseDirectory first, boolean answers) {
-    if (first.isDefault() || !first.place().isFirst()) {
-      return List.of();
-    }
+    return places(first, answers).places().stream().map(first::at).toList();
+  }
+
+  /** The same, with the move that may be under way. */
+  public static PlaceList.Remembered places(LeaseDirectory first, boolean answers) {
     PlaceList.Remembered known = PlaceList.remembered(StateDirectory.path());
-    List<Place> places = known.first().equals(first.path()) ? known.places() : List.of();
     try {
-      PlaceList list = answers ? PlaceList.read(first.path()) : new PlaceList(List.of());
-      places = list.entries().isEmpty() ? places : list.used();
+      PlaceList list =
+          answers && !first.isDefault() && first.place().isFirst()
+              ? PlaceList.read(first.path())
+              : new PlaceList(List.of());
+      if (!list.entries().isEmpty()) {
+        return new PlaceList.Remembered(first.path(), list.used(), list.move());
+      }
     } catch (IOException e) {
       // The daemon says what is wrong with it, and so does a lease that lies elsewhere.
     }
-    return places.stream().map(first::at).toList();
+    return known.first().equals(first.path()) ? known : PlaceList.Remembered.NONE;
   }
 
   /** The same for commands that look at hosts: runs of this machine alone are none. */

@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -76,7 +77,9 @@ class TwoStoragesTest {
   }
 
   private void play() {
-    String place = far + "/leases";
+    String place = far + "/new";
+    String old = far + "/leases";
+    lab.on("a", "mkdir", place).succeeded();
     String near = lab.disk("near.raw");
     String moves = farDisk("moves.raw");
     lab.define("a", "near", near);
@@ -85,11 +88,19 @@ class TwoStoragesTest {
     lab.start("a", "near").succeeded();
     lab.start("a", "moves").succeeded();
 
-    lab.leasehold("a", "places", "add", "--accept", "shared", place).succeeded();
-    assertThat(lab.leasehold("b", "places").output()).endsWith("\n" + place + "\n");
-    HOSTS.forEach(host -> awaitLog(host, "has joined " + place));
+    lab.leasehold("a", "places", "add", "--accept", "shared", old).succeeded();
+    assertThat(lab.leasehold("b", "places").output()).endsWith("\n" + old + "\n");
+    HOSTS.forEach(host -> awaitLog(host, "has joined " + old));
     lab.start("a", "both").succeeded();
     lab.run("migrate", "a", "moves").succeeded();
+
+    var move =
+        CompletableFuture.supplyAsync(
+            () -> lab.leasehold("a", "places", "move", "--accept", "shared", old, place));
+    awaitLog("b", "has its leases in " + place);
+    assertThat(lab.leasehold("a", "who", "--no-wait", moves).output()).contains("on host labb");
+    move.join().succeeded();
+    HOSTS.forEach(host -> awaitLog(host, old + " is no place of the cluster any more"));
 
     String status = lab.leasehold("b", "status", "--no-wait").output();
     assertThat(status.substring(status.indexOf("further place")))

@@ -393,6 +393,12 @@ public record PlaceChange(
     }
     if (used.isPresent()) {
       Optional<PlaceList.Entry> next = successor(used.get(), list);
+      if (next.isPresent()) {
+        Look there = required(next.get().place());
+        if (!there.isOpen()) { // somebody has begun to give the move up
+          identify(there, there.place().identity());
+        }
+      }
       if (gone) {
         requireGone(used.get());
         if (isThere(used.get())) {

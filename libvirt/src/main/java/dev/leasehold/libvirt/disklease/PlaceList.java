@@ -64,6 +64,11 @@ public record PlaceList(List<Entry> entries) {
    * @param agreed whether all hosts go by that, so that guests may give up the old leases
    */
   public record Move(String from, String to, boolean agreed) {
+    /** Whether it is one of the two. */
+    public boolean concerns(String lockspace) {
+      return from.equals(lockspace) || to.equals(lockspace);
+    }
+
     /** For people: that it is under way, and how it is ended. */
     public String inWords(List<Place> places) {
       return ("%1$s is being moved to %2$s, and until then no guest with a lease there can be"
@@ -279,7 +284,10 @@ public record PlaceList(List<Entry> entries) {
    * @param first the path of the place that had it; empty if the host has seen none
    * @param move that was under way; whether it was agreed is not kept
    */
-  public record Remembered(String first, List<Place> places, Optional<Move> move) {}
+  public record Remembered(String first, List<Place> places, Optional<Move> move) {
+    /** Of a host that knows one place. */
+    public static final Remembered NONE = new Remembered("", List.of(), Optional.empty());
+  }
 
   private static Path memory(Path state) {
     return state.resolve("places").resolve("list");
@@ -308,8 +316,7 @@ public record PlaceList(List<Entry> entries) {
               .map(words -> new Move(words[1], words[2], false))
               .findFirst());
     } catch (IOException e) {
-      // None was seen, or who writes it says what is wrong.
-      return new Remembered("", List.of(), Optional.empty());
+      return Remembered.NONE; // none was seen, or who writes it says what is wrong
     }
   }
 

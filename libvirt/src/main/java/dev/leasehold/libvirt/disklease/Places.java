@@ -84,10 +84,6 @@ final class Places implements AutoCloseable {
     static Optional<Moving> of(Optional<PlaceList.Move> move, List<Place> places) {
       return move.map(found -> new Moving(found, found.inWords(places)));
     }
-
-    boolean concerns(String lockspace) {
-      return move.from().equals(lockspace) || move.to().equals(lockspace);
-    }
   }
 
   Places(
@@ -308,7 +304,7 @@ final class Places implements AutoCloseable {
 
   /** Checks that a place is not being moved, and is not the one that another is moved to. */
   void requireSteady(String lockspace) throws LeaseFailure {
-    Optional<Moving> now = moving.filter(it -> it.concerns(lockspace));
+    Optional<Moving> now = moving.filter(it -> it.move().concerns(lockspace));
     if (now.isPresent()) {
       throw LeaseFailure.unavailable(now.get().words());
     }

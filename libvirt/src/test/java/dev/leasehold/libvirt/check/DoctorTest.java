@@ -308,6 +308,8 @@ class DoctorTest {
             new LinuxClock(),
             _ -> {});
     byte[] device = Files.readAllBytes(leases);
+    Files.write(leases, Arrays.copyOf(device, 4 << 20));
+    assertFound(examine(""), Level.WARNING, Topic.DIRECTORY, "it was formatted for 5 MiB");
     System.arraycopy(lockspace("kvm1", 1), 1024, device, 1024, 512);
     Arrays.fill(device, 0, 512, (byte) 0); // somebody has made a partition table
     Files.write(leases, device);
