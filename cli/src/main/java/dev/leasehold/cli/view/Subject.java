@@ -131,7 +131,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         // During a move it may be free in the old place, and held in the new one, which comes last.
         if (line.isPresent()
             && (host.move(place).isEmpty()
-                || view.holders(line.get()).stream().anyMatch(Holding::holds))) {
+                || line.get().holders().stream().map(view::holding).anyMatch(Holding::holds))) {
           return List.of(there);
         }
         if (line.isPresent() ? found.isEmpty() : !ofGuest(view).isEmpty()) {

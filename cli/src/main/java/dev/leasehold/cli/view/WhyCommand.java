@@ -69,6 +69,9 @@ public final class WhyCommand implements Command {
     List<StatusVerdict> all = new ArrayList<>();
     for (Subject subject : asked.inPlaces(first, terminal, unread::add)) {
       LocalHost host = subject.equals(asked) ? first : LocalHost.ask(subject.directory());
+      first
+          .move(subject.directory())
+          .ifPresent(words -> all.add(StatusVerdict.critical(words, "")));
       try {
         all.add(
             host.storageHangs()
