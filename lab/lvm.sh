@@ -4,35 +4,23 @@
 # daemons; without words leasehold:sanlock and sanlock:leasehold. The first host makes the volumes, has them, and dies.
 # Exit code 0: each step went as it must; 1: one did not; 2: the scene could not be played.
 # VOLUMES=20 makes fewer than 1000. LAB and PACKAGE as for run.sh. Needs root, 4 GB of memory, and 1 MB more for each volume.
-set -u
-here=$(cd "$(dirname "$0")" && pwd)
-export LAB=${LAB:-$here/target}
-L=$here/lab.sh n=${VOLUMES:-1000}
-io=5 dead=$((8 * io + 60)) # so long after its last renewal a host counts as dead; it renews every 2 * io seconds
+n=${VOLUMES:-1000}
+io=5 fire=60 names='a b' patience=$((200 + n / 5))
+. "$(dirname "$0")/scene.sh"
 
-fail() { echo "$*" >&2; exit 2; }
-on() { "$L" sh "$1" "$2" "${3:-$((200 + n / 5))}"; }
-must() { local said; said=$(on "$@" 2>&1) || { echo "$1: $2"; tail -n 5 <<< "$said"; return 1; }; }
-step() { # TEXT COMMAND...
-  local from=$SECONDS said h
-  said=$("${@:2}") && { printf '%5d s  %s%s\n' $((SECONDS - from)) "$1" "$said"; return; }
-  printf '%5d s  FAILED: %s\n%s\nThe journals are in %s.\n' $((SECONDS - from)) "$1" "$said" "$LAB"
-  for h in a b; do "$L" sh $h 'journalctl -m --no-pager; lvmlockctl --dump' 20 > "$LAB/$h.log"; done
-  exit 1
-}
 has() { must "$1" "n=\$(dmsetup ls | grep -c ^vg-v); echo \$n are active; [ \$n = $2 ]"; } # HOST NUMBER
 activate() { must "$1" "vgchange -a$2 vg" && has "$1" "$3"; }                            # HOST MODE NUMBER
-refused() { # HOST NUMBER COMMAND: it fails for so many volumes, and for no other reason than a lease
+locked() { # HOST NUMBER COMMAND: it fails for so many volumes, and for no other reason than a lease
   must "$1" "! $3 2> /tmp/said && cat /tmp/said && [ \$(grep -c 'LV locked by other host' /tmp/said) = $2 ]"
 }
 kept_out() { # lvmlockd asks for 5 s before it gives up a shared lease: so not for each
-  refused b "$n" 'vgchange -aey vg' && refused b 2 "lvchange -asy vg/v1 vg/v$n" && has b 0
+  locked b "$n" 'vgchange -aey vg' && locked b 2 "lvchange -asy vg/v1 vg/v$n" && has b 0
 }
 make_volumes() {
   must a "seq -f 'lvcreate -qq -an -Zn -Wn -l 1 -n v%g vg' $n | lvm" $((200 + 2 * n)) && must b "[ \$(lvs --noheadings vg | wc -l) = $n ]"
 }
 extend() {
-  refused b 1 'lvextend -l +1 vg/v1' && must a 'lvextend -l +1 vg/v1 && echo written | dd of=/dev/vg/v1 bs=4M seek=1 conv=nocreat,fsync'
+  locked b 1 'lvextend -l +1 vg/v1' && must a 'lvextend -l +1 vg/v1 && echo written | dd of=/dev/vg/v1 bs=4M seek=1 conv=nocreat,fsync'
 }
 restarts() { # HOST
   must "$1" 'up() { until systemctl -q is-active leasehold; do sleep 1; done; }
@@ -41,12 +29,12 @@ restarts() { # HOST
       ! journalctl -u leasehold | grep -e reset_coming -e 'took its place'"
 }
 outlasts() { # TIME: a host that had not renewed since then would have lost its leases, or be reset
-  while [ $SECONDS -lt $(($1 + dead + 2 * io)) ]; do refused b 1 'lvchange -aey vg/v1' || return; sleep 5; done
+  while [ $SECONDS -lt $(($1 + dead + 2 * io)) ]; do locked b 1 'lvchange -aey vg/v1' || return; sleep 5; done
 }
-neither() { refused a "$n" 'vgchange -aey vg' && refused b "$n" 'vgchange -aey vg'; }
-upgrade() { activate b n 0 && must a "lvchange -aey vg/v{1..$((n / 2))}" && refused b 1 'lvchange -asy vg/v1'; }
+neither() { locked a "$n" 'vgchange -aey vg' && locked b "$n" 'vgchange -aey vg'; }
+upgrade() { activate b n 0 && must a "lvchange -aey vg/v{1..$((n / 2))}" && locked b 1 'lvchange -asy vg/v1'; }
 dies() {
-  [ "$("$L" boots a | wc -l)" = 1 ] || { echo "a was reset"; return 1; }
+  not_reset a || return
   local cut=$SECONDS v got=(); "$L" stop a
   until [ -n "${got[1]-}" ] && [ -n "${got[n]-}" ]; do
     [ $((SECONDS - cut)) -lt $((2 * dead)) ] || { echo "b does not get them"; return 1; }
@@ -57,13 +45,12 @@ dies() {
 }
 inherits() { activate b ey "$n" && must b 'dd if=/dev/vg/v1 bs=4M skip=1 | grep -aq ^written'; }
 ends() {
-  activate b n 0 && must b 'lvremove -y vg/v1 && vgchange --lockstop vg && ! sanlock client gets | grep lvm_vg' &&
-    { [ "$("$L" boots b | wc -l)" = 1 ] || ! echo "b was reset"; }
+  activate b n 0 && must b 'lvremove -y vg/v1 && vgchange --lockstop vg && ! sanlock client gets | grep lvm_vg' && not_reset b
 }
 
 play() { # DAEMON-OF-A DAEMON-OF-B
   local h; echo "host a with $1, host b with $2, $n volumes"
-  "$L" down; "$L" up; "$L" in truncate -s $((1024 + 6 * n))M "$LAB/run/shared.img"
+  up $((1024 + 6 * n))M
   "$L" start a 11 1G ubd1c=/lab/shared.img; "$L" start b 12 1G ubd1c=/lab/shared.img
   must a "/lab/lvm-host.sh $1 1 $io" &
   must b "/lab/lvm-host.sh $2 2 $io" && wait $! || fail "the hosts did not come up"
@@ -94,7 +81,4 @@ play() { # DAEMON-OF-A DAEMON-OF-B
 pairs=${*:-leasehold:sanlock sanlock:leasehold}
 for pair in $pairs; do [[ $pair =~ ^(leasehold|sanlock):(leasehold|sanlock)$ ]] || fail "no such pair: $pair"; done
 [ "$n" -ge 2 ] || fail "it takes two volumes at least"
-[ "$(id -u)" = 0 ] || fail "the lab needs root"
-"$here/build.sh" ${PACKAGE:+"$PACKAGE"} >&2 || fail "the lab cannot be built"
-trap '"$L" down' EXIT
 for pair in $pairs; do play "${pair%:*}" "${pair#*:}"; done

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# What the scenes with the hosts kvm1 and kvm2 share; they read it in with ".".
+# What the scenes with two hosts share, which are kvm1 and kvm2 unless they have other names; they read it in with ".".
 # Exit code 0: each step went as it must; 1: one did not; 2: the scene could not be played.
 # LAB and PACKAGE as for run.sh. Needs root and 4 GB of memory.
 set -u
@@ -9,7 +9,7 @@ export LAB=${LAB:-$here/target}
 L=$here/lab.sh
 
 fail() { echo "$*" >&2; exit 2; }
-on() { "$L" sh "$1" "$2" "${3:-600}"; }
+on() { "$L" sh "$1" "$2" "${3:-${patience:-600}}"; }
 must() { local said; said=$(on "$@" 2>&1) || { echo "$1: $2"; tail -n 20 <<< "$said"; return 1; }; }
 says() { must "$1" "{ $2; } > /tmp/said 2>&1; cat /tmp/said; grep -q -- '$3' /tmp/said"; } # HOST COMMAND WORDS
 both() { must kvm1 "$1" & must kvm2 "$1" && wait $!; }
@@ -17,14 +17,14 @@ step() { # TEXT COMMAND...
   local from=$SECONDS said h
   said=$("${@:2}") && { printf '%5d s  %s%s\n' $((SECONDS - from)) "$1" "$said"; return; }
   printf '%5d s  FAILED: %s\n%s\nThe journals are in %s.\n' $((SECONDS - from)) "$1" "$said" "$LAB"
-  for h in kvm1 kvm2; do "$L" sh $h 'journalctl -m --no-pager' 20 > "$LAB/$h.log"; done
+  for h in ${names:-kvm1 kvm2}; do "$L" sh "$h" 'journalctl -m --no-pager; lvmlockctl --dump' 20 > "$LAB/$h.log"; done
   exit 1
 }
-up() {
+up() { # [SIZE] of the disk that both have
   [ "$(id -u)" = 0 ] || fail "the lab needs root"
   "$here/build.sh" ${PACKAGE:+"$PACKAGE"} >&2 || fail "the lab cannot be built"
   trap '"$L" down' EXIT
-  "$L" down; "$L" up; "$L" in truncate -s 256M "$LAB/run/shared.img"
+  "$L" down; "$L" up; "$L" in truncate -s "${1:-256M}" "$LAB/run/shared.img"
 }
 boot() { "$L" start "$1" "1${1#kvm}" 1500M ubd1c=/lab/shared.img; } # both have that disk
 not_reset() { [ "$("$L" boots "$1" | wc -l)" = 1 ] || ! echo "$1 was reset"; }
