@@ -3,7 +3,7 @@ package dev.leasehold.engine.resource;
 
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderSnapshot;
-import dev.leasehold.engine.resource.LeaseAcquirer.Failure;
+import dev.leasehold.engine.resource.LeaseAcquirer.Failed;
 import dev.leasehold.engine.resource.ResourceTable.Place;
 import dev.leasehold.engine.spi.MemberLockspace;
 import dev.leasehold.lease.Clock;
@@ -135,7 +135,7 @@ record AcquireCommand(
       private final LeaseRequest lease;
       private final Place place;
       private volatile boolean acquired;
-      private volatile Optional<Failure> failure = Optional.empty();
+      private volatile Optional<Failed> failure = Optional.empty();
 
       Part(int index, LeaseRequest lease, Place place) {
         this.index = index;
@@ -253,7 +253,7 @@ record AcquireCommand(
     }
 
     private void acquire(Part part, Resource resource) {
-      Optional<Failure> failure =
+      Optional<Failed> failure =
           new LeaseAcquirer(
                   context, files, holders, releaser, resource, part.lease, request.options(), wait)
               .acquire();
@@ -298,7 +298,7 @@ record AcquireCommand(
           refused.code(), addReason ? words + "; " + refused.detail() : words, culprit);
     }
 
-    private Refusal notAcquired(Part part, Failure failed) {
+    private Refusal notAcquired(Part part, Failed failed) {
       ErrorCode code = failed.why().code();
       String addition =
           code == ErrorCode.ACQUIRE_OWNED_RETRY

@@ -349,11 +349,10 @@ public final class HolderCommands implements Leases {
 
   @Override
   public int releaseOrphans(Name lockspace, Optional<Name> resource) {
-    Predicate<ResourceId> meant =
-        id ->
-            id.lockspace().sameName(lockspace)
-                && resource.map(id.resource()::sameName).orElse(true);
-    List<Resource> orphans = context.table().takeOrphans(orphan -> meant.test(orphan.id()));
+    Predicate<Resource> there = orphan -> orphan.id().lockspace().sameName(lockspace);
+    Predicate<Resource> named =
+        orphan -> resource.isEmpty() || orphan.id().resource().sameName(resource.get());
+    List<Resource> orphans = context.table().takeOrphans(there.and(named));
     orphans.forEach(releaser::later);
     return orphans.size();
   }

@@ -46,14 +46,14 @@ record LeaseAcquirer(
    *
    * @param calledOff only because the wait was called off
    */
-  record Failure(LeaseException why, Optional<LeaseHolder> culprit, boolean calledOff) {
-    Failure(LeaseException why) {
+  record Failed(LeaseException why, Optional<LeaseHolder> culprit, boolean calledOff) {
+    Failed(LeaseException why) {
       this(why, Optional.empty(), false);
     }
   }
 
   /** Empty if the leader record (or the mode block) names us; the resource knows what is held. */
-  Optional<Failure> acquire() {
+  Optional<Failed> acquire() {
     try {
       acquireUntilSettled();
       return Optional.empty();
@@ -61,13 +61,13 @@ record LeaseAcquirer(
       return Optional.of(refused(e));
     } catch (LeaseException e) {
       giveUp(null);
-      return Optional.of(new Failure(e));
+      return Optional.of(new Failed(e));
     } catch (RuntimeException | Error e) {
       // A fault of our own must not leave the resource in limbo.
       giveUp(null);
       String words = "internal error while acquiring resource " + resource.id() + ": " + e;
       context.note(words);
-      return Optional.of(new Failure(ErrorCode.ERROR.fault(words, e)));
+      return Optional.of(new Failed(ErrorCode.ERROR.fault(words, e)));
     }
   }
 
@@ -195,28 +195,28 @@ record LeaseAcquirer(
   }
 
   /** A fault while the words are looked for costs the words, never the refusal. */
-  private Failure refused(AcquireException e) {
+  private Failed refused(AcquireException e) {
     try {
       return explained(e, !options.has(Choice.UNEXPLAINED));
     } catch (RuntimeException | Error fault) {
       context.note("who holds resource " + resource.id() + " cannot be told: " + fault);
-      return new Failure(e);
+      return new Failed(e);
     } finally {
       giveUp(e.retract().orElse(null));
     }
   }
 
   /** Why the lease was refused, and because of whom if that is asked; its disks are still open. */
-  private Failure explained(AcquireException e, boolean naming) {
+  private Failed explained(AcquireException e, boolean naming) {
     Optional<CommandWaits.Reason> calledOff =
         e.code() == ErrorCode.EPERM ? waits.reason() : Optional.empty();
     if (calledOff.isPresent()) {
       LeaseException why = new LeaseException(calledOff.get().code, calledOff.get().words, e);
       Optional<LeaderRecord> awaited = waits.lastLeader(resource).filter(_ -> naming);
-      return new Failure(why, awaited.flatMap(leader -> holders.owner(resource, leader)), true);
+      return new Failed(why, awaited.flatMap(leader -> holders.owner(resource, leader)), true);
     }
     if (!naming) {
-      return new Failure(e);
+      return new Failed(e);
     }
     Optional<LeaseHolder> culprit =
         switch (e.code()) {
@@ -230,7 +230,7 @@ record LeaseAcquirer(
           case EAGAIN -> holders.sharer(resource);
           default -> Optional.empty();
         };
-    return new Failure(e, culprit, false);
+    return new Failed(e, culprit, false);
   }
 
   /**

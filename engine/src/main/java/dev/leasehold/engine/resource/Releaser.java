@@ -14,7 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
  * Gives leases up on the disk (docs/spec/algorithms.md 3.5, 3.6). Every resource handed in is
@@ -68,13 +68,14 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
    * @return the fault of the last one, in their order, that was not released cleanly
    */
   Optional<LeaseException> nowAll(List<Resource> resources, Optional<Name> rename) {
-    Map<Resource, LeaseException> faults = new ConcurrentHashMap<>();
+    Map<Integer, LeaseException> faults = new ConcurrentSkipListMap<>();
     List<Runnable> jobs = new ArrayList<>();
     for (Resource resource : resources) {
-      jobs.add(() -> now(resource, rename).ifPresent(fault -> faults.put(resource, fault)));
+      int index = jobs.size();
+      jobs.add(() -> now(resource, rename).ifPresent(fault -> faults.put(index, fault)));
     }
     context.tasks().runAll("release", jobs);
-    return resources.reversed().stream().filter(faults::containsKey).findFirst().map(faults::get);
+    return faults.values().stream().reduce((earlier, later) -> later);
   }
 
   /** Releases a lease in the background; never blocks. */
