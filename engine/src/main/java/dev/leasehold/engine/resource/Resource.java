@@ -363,7 +363,8 @@ final class Resource {
       hold = found;
       mode = found.mode();
       since = before.since().orElse(Instant.EPOCH);
-      lvb = before.lvb().orElse(null);
+      // What cannot be read is to show now, and not in the middle of a release.
+      lvb = before.lvb().map(noted -> LockValue.of(noted.bytes(), noted.changed())).orElse(null);
       changed.add(id());
       boolean unused = tokens.isEmpty() && !before.granted();
       state =
