@@ -100,7 +100,7 @@ public record HolderNote(
   public void encode(MemorySegment segment, long offset, int sectorSize) {
     Bytes.zero(segment, offset, sectorSize);
     ByteBuffer out = ByteBuffer.allocate(SIZE).order(ByteOrder.LITTLE_ENDIAN);
-    MemorySegment bytes = MemorySegment.ofArray(out.array());
+    MemorySegment bytes = MemorySegment.ofBuffer(out);
     out.putLong(MAGIC).putShort(MAJOR).putShort(MINOR);
     out.putInt((shared ? FLAG_SHARED : 0) | (guest ? FLAG_GUEST : 0));
     out.putLong(hostId).putLong(generation).putLong(lver);

@@ -90,7 +90,7 @@ class ServingDaemonTest {
     String words = answers.get(Math.min(questions, answers.size() - 1));
     questions++;
     WireLockspace space = new WireLockspace(Name.of(LeaseDirectory.LOCKSPACE), 5, 0, disk());
-    return WireMessage.of(
+    return new WireMessage(
         request.reply(0),
         List.of(
             WireState.of(WireState.DAEMON, 0, 0, Name.of("kvm1"), "use_watchdog=1 monotime=1000"),

@@ -69,7 +69,7 @@ final class Caller {
   }
 
   private static WireMessage unanswered(int result) {
-    return WireMessage.of(new Header(0, 0, 0, 0, 0, 0, result, 0), List.of());
+    return new WireMessage(new Header(0, 0, 0, 0, 0, 0, result, 0), List.of());
   }
 
   /** What libsanlock returns for it. */

@@ -6,7 +6,6 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.wire.CNumbers;
 import dev.leasehold.sanlock.wire.Flags;
 import dev.leasehold.sanlock.wire.Header;
-import dev.leasehold.sanlock.wire.LockspaceText;
 import dev.leasehold.sanlock.wire.Octets;
 import dev.leasehold.sanlock.wire.ResourceText;
 import dev.leasehold.sanlock.wire.WireCommand;
@@ -142,7 +141,7 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
     WireMessage reply = caller.ask(WireCommand.READ_LOCKSPACE, 0, asked);
     if (reply.result() >= 0) {
       WireLockspace found = reply.first(WireLockspace.class);
-      out.println("s " + LockspaceText.plain(found));
+      out.println("s " + found.text(false));
       if (line.debug()) {
         out.println("io_timeout " + reply.header().data2());
         printSizes(found.flags());

@@ -14,7 +14,6 @@ import dev.leasehold.ondisk.RindexEntry;
 import dev.leasehold.ondisk.RindexHeader;
 import dev.leasehold.sanlock.wire.CNumbers;
 import dev.leasehold.sanlock.wire.Escapes;
-import dev.leasehold.sanlock.wire.IndexText;
 import java.io.PrintStream;
 import java.lang.foreign.MemorySegment;
 import java.util.Optional;
@@ -43,8 +42,8 @@ final class DirectLook {
     this.detail = line.number('f', 0);
     String[] parts = target.split("(?<!\\\\):", -1);
     this.path = Escapes.imported(parts[0]);
-    this.offset = parts.length > 1 ? Math.max(0, IndexText.offset(parts[1])) : 0;
-    this.size = parts.length > 2 ? Math.max(0, IndexText.offset(parts[2])) : 0;
+    this.offset = parts.length > 1 ? Math.max(0, CNumbers.bytes(parts[1])) : 0;
+    this.size = parts.length > 2 ? Math.max(0, CNumbers.bytes(parts[2])) : 0;
   }
 
   int dump() {

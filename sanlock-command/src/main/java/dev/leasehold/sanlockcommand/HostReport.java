@@ -6,7 +6,6 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.wire.CNumbers;
 import dev.leasehold.sanlock.wire.Flags;
-import dev.leasehold.sanlock.wire.LockspaceText;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireHost;
 import dev.leasehold.sanlock.wire.WireLockspace;
@@ -70,7 +69,7 @@ record HostReport(Line line, SafeOutput out, Caller caller) {
             ? "ADD "
             : Flags.has(lockspace.flags(), Flags.LS_REM) ? "REM " : "";
     String expiry = Flags.has(lockspace.flags(), Flags.LS_NO_TIMEOUT) ? "NO_TIMEOUT " : "";
-    out.println("s " + LockspaceText.plain(lockspace) + " " + change + expiry);
+    out.println("s " + lockspace.text(false) + " " + change + expiry);
     if (line.flag('h')) {
       hostLines(lockspace.name());
     }

@@ -5,8 +5,6 @@ import dev.leasehold.console.args.UsageException;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.sanlock.wire.CNumbers;
 import dev.leasehold.sanlock.wire.Flags;
-import dev.leasehold.sanlock.wire.IndexText;
-import dev.leasehold.sanlock.wire.LockspaceText;
 import dev.leasehold.sanlock.wire.ResourceText;
 import dev.leasehold.sanlock.wire.TextFault;
 import dev.leasehold.sanlock.wire.WireDisk;
@@ -169,7 +167,7 @@ final class Line {
     Matcher found = MEBIBYTES.matcher(text);
     return found.lookingAt()
         ? found.group(1)
-            + Long.toUnsignedString(IndexText.offset(found.group(2)))
+            + Long.toUnsignedString(CNumbers.bytes(found.group(2)))
             + text.substring(found.end())
         : text;
   }
@@ -248,7 +246,7 @@ final class Line {
   int alignSize() {
     return text('A')
         .filter(size -> size.matches("[1248]M"))
-        .map(IndexText::offset)
+        .map(CNumbers::bytes)
         .orElse(0L)
         .intValue();
   }
@@ -260,7 +258,7 @@ final class Line {
 
   /** The lockspace of {@code -s}, empty if there is none. */
   WireLockspace lockspace() {
-    return LockspaceText.parse(text('s').map(Line::inBytes).orElse(""));
+    return WireLockspace.parse(text('s').map(Line::inBytes).orElse(""));
   }
 
   boolean hasLockspacePath() {
@@ -280,12 +278,12 @@ final class Line {
 
   /** The index of {@code -x}. */
   WireIndex index() {
-    return IndexText.parseIndex(text('x').orElse(""));
+    return WireIndex.parse(text('x').orElse(""));
   }
 
   /** The entry of {@code -e}. */
   WireEntry entry() {
-    return text('e').map(IndexText::parseEntry).orElse(WireEntry.NONE);
+    return text('e').map(WireEntry::parse).orElse(WireEntry.NONE);
   }
 
   /** The bits of {@code -Z} and {@code -A}. */

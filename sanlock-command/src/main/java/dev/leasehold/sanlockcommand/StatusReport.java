@@ -2,7 +2,6 @@
 package dev.leasehold.sanlockcommand;
 
 import dev.leasehold.sanlock.wire.Escapes;
-import dev.leasehold.sanlock.wire.LockspaceText;
 import dev.leasehold.sanlock.wire.ResourceText;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireMessage;
@@ -67,9 +66,7 @@ record StatusReport(Line line, SafeOutput out, Caller caller) {
       case WireState.DAEMON -> out.println("daemon " + state.name());
       case WireState.CLIENT -> out.println("p " + state.data32() + " " + state.name());
       case WireState.LOCKSPACE ->
-          state
-              .lockspace()
-              .ifPresent(ls -> out.println("s " + LockspaceText.print(ls) + suffix(state)));
+          state.lockspace().ifPresent(ls -> out.println("s " + ls.text(true) + suffix(state)));
       case WireState.RESOURCE ->
           state.resource().ifPresent(resource -> out.println(text(state, resource)));
       default -> {}

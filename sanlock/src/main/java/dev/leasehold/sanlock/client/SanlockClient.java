@@ -3,7 +3,7 @@ package dev.leasehold.sanlock.client;
 
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.sanlock.wire.CommandProbe;
+import dev.leasehold.sanlock.wire.Header;
 import dev.leasehold.sanlock.wire.ReplyReader;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireHost;
@@ -15,7 +15,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
 
 /**
@@ -56,17 +55,24 @@ public final class SanlockClient {
   }
 
   /**
-   * Whether the daemon answers a command at all.
+   * Whether the daemon answers a command at all. Sanlock's never answers one that it does not have,
+   * and takes the body for further commands (docs/spec/wire.md 1.5); commands 35 to 40 and 41 to 44
+   * are not in all of its versions. Our own daemon has all of them.
    *
    * @throws IOException if it does not answer anything
    */
   public boolean has(WireCommand command) throws IOException {
-    if (!CommandProbe.isNeeded(command)) {
+    if (command.number() <= WireCommand.RENEWAL.number()) {
       return true;
     }
     try (Connection connection = connect()) {
-      connection.send(CommandProbe.question());
-      return CommandProbe.hasCommand(command, connection);
+      // A command that does not exist, and in the same piece one that every daemon answers.
+      Header version = Header.of(WireCommand.VERSION.number());
+      connection.send(new WireMessage(Header.of(Header.NO_COMMAND), List.of(version)).encode());
+      Header first = Header.read(connection);
+      boolean isFive = first.data2() >>> 24 >= 5;
+      boolean isIndex = command.number() <= WireCommand.REBUILD_RINDEX.number();
+      return first.command() == Header.NO_COMMAND || isFive != isIndex;
     }
   }
 
@@ -95,17 +101,15 @@ public final class SanlockClient {
     return SanlockException.check(command, exchange(command, flags, data, data2, parts));
   }
 
-  /** Asks for something that has a name alone, or none. */
-  private <T extends WirePart> List<T> list(
-      WireCommand command, int data, Optional<Name> lockspace, Class<T> kind)
+  /** Asks for what there is of a kind in a lockspace. */
+  private <T extends WirePart> List<T> list(WireCommand command, Name lockspace, Class<T> kind)
       throws IOException, SanlockException {
-    List<WireLockspace> named = lockspace.map(WireLockspace::named).stream().toList();
-    return ask(command, 0, data, 0, named).all(kind);
+    return ask(command, 0, 0, 0, List.of(WireLockspace.named(lockspace))).all(kind);
   }
 
   /** The lockspaces that the daemon has joined, joins or leaves. */
   public List<WireLockspace> lockspaces() throws IOException, SanlockException {
-    return list(WireCommand.GET_LOCKSPACES, 0, Optional.empty(), WireLockspace.class);
+    return ask(WireCommand.GET_LOCKSPACES, 0, 0, 0, List.of()).all(WireLockspace.class);
   }
 
   /**
@@ -114,7 +118,7 @@ public final class SanlockClient {
    * @throws SanlockException ENOENT not joined; EAGAIN not looked at yet
    */
   public List<WireHost> hosts(Name lockspace) throws IOException, SanlockException {
-    return list(WireCommand.GET_HOSTS, 0, Optional.of(lockspace), WireHost.class);
+    return list(WireCommand.GET_HOSTS, lockspace, WireHost.class);
   }
 
   /**
@@ -123,7 +127,7 @@ public final class SanlockClient {
    * @param last type of the last records that are wanted; 0 for all
    */
   public List<WireState> status(int last) throws IOException, SanlockException {
-    return list(WireCommand.STATUS, last, Optional.empty(), WireState.class);
+    return ask(WireCommand.STATUS, 0, last, 0, List.of()).all(WireState.class);
   }
 
   /**
@@ -133,7 +137,7 @@ public final class SanlockClient {
    */
   public Map<Integer, WireState> hostStatus(Name lockspace) throws IOException, SanlockException {
     Map<Integer, WireState> hosts = new TreeMap<>();
-    list(WireCommand.HOST_STATUS, 0, Optional.of(lockspace), WireState.class)
+    list(WireCommand.HOST_STATUS, lockspace, WireState.class)
         .forEach(host -> hosts.put(host.data32(), host));
     return hosts;
   }
@@ -144,7 +148,7 @@ public final class SanlockClient {
    * @throws SanlockException ENOSPC unknown lockspace
    */
   public List<WireState> renewals(Name lockspace) throws IOException, SanlockException {
-    return list(WireCommand.RENEWAL, 0, Optional.of(lockspace), WireState.class);
+    return list(WireCommand.RENEWAL, lockspace, WireState.class);
   }
 
   /**

@@ -19,8 +19,8 @@ public final class SanlockException extends Exception {
 
   /** A reply that is none of an error. */
   static WireMessage check(WireCommand command, WireMessage reply) throws SanlockException {
-    if (reply.header().data() < 0) {
-      throw new SanlockException(command, reply.header().data());
+    if (reply.result() < 0) {
+      throw new SanlockException(command, reply.result());
     }
     return reply;
   }

@@ -95,8 +95,7 @@ record AreaGuard(LeaseManager manager) implements AreaCheck {
   private void checkLockspace(LeaseArea area) throws LeaseException {
     List<Long> inUse = hostIdsInUse(area);
     if (!inUse.isEmpty()) {
-      throw new LeaseException(
-          ErrorCode.EBUSY,
+      throw ErrorCode.EBUSY.fault(
           ("%s has a lockspace that hosts have joined and not left (host ids %s); leave it there"
                   + " first. If you are sure that none of them runs, write it with \"sanlock direct"
                   + " init\"")
@@ -151,8 +150,7 @@ record AreaGuard(LeaseManager manager) implements AreaCheck {
     Name space = found.leader().spaceName();
     for (LeaseOwners.Owner owner : found.owners()) {
       if (mayLive(space, owner)) {
-        throw new LeaseException(
-            ErrorCode.EBUSY,
+        throw ErrorCode.EBUSY.fault(
             ("%s has lease %s:%s, held by host %s, which is not known to be dead; end its"
                     + " holder there. If you are sure that nobody uses it, join its lockspace here"
                     + " first, or write it with \"sanlock direct init\"")

@@ -8,15 +8,14 @@ import dev.leasehold.sanlock.wire.WireMessage;
 import dev.leasehold.sanlock.wire.WirePart;
 import dev.leasehold.sanlock.wire.WireResource;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * A request that is being carried out.
  *
  * @param client whose connection it came in on
- * @param tied whose leases it is about, if the command is about somebody's
+ * @param target whose leases it is about; for a command that is about nobody's, the client
  */
-record Call(Client client, Optional<Client> tied, WireMessage request) {
+record Call(Client client, Client target, WireMessage request) {
 
   Header header() {
     return request.header();
@@ -25,10 +24,6 @@ record Call(Client client, Optional<Client> tied, WireMessage request) {
   /** Whether the request has a flag. */
   boolean has(int flag) {
     return Flags.has(header().flags(), flag);
-  }
-
-  Client target() {
-    return tied.orElseThrow();
   }
 
   WireLockspace lockspace() {
@@ -40,11 +35,11 @@ record Call(Client client, Optional<Client> tied, WireMessage request) {
   }
 
   /** It was done. */
-  Answer done() {
+  Answer.Reply done() {
     return result(0);
   }
 
-  Answer result(int result) {
+  Answer.Reply result(int result) {
     return new Answer.Reply(WireMessage.result(header(), result));
   }
 
@@ -54,6 +49,11 @@ record Call(Client client, Optional<Client> tied, WireMessage request) {
    * @param data2 in the header
    */
   Answer with(int data2, List<? extends WirePart> parts) {
-    return new Answer.Reply(WireMessage.sized(header().reply(0).withData2(data2), parts));
+    return reply(0, data2, parts);
+  }
+
+  /** A reply that has a body, whatever its result. */
+  Answer reply(int result, int data2, List<? extends WirePart> parts) {
+    return new Answer.Reply(WireMessage.sized(header().reply(result).withData2(data2), parts));
   }
 }

@@ -16,13 +16,18 @@ import dev.leasehold.sanlock.wire.Flags;
 import dev.leasehold.sanlock.wire.Header;
 import dev.leasehold.sanlock.wire.MalformedRequest;
 import dev.leasehold.sanlock.wire.WireCommand;
+import dev.leasehold.sanlock.wire.WireEntry;
+import dev.leasehold.sanlock.wire.WireHost;
+import dev.leasehold.sanlock.wire.WireLockspace;
 import dev.leasehold.sanlock.wire.WireMessage;
+import dev.leasehold.sanlock.wire.WirePart;
 import dev.leasehold.sanlock.wire.WireResource;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 
@@ -61,17 +66,13 @@ final class Commands {
     LAST
   }
 
-  /**
-   * One command.
-   *
-   * @param ownerName what the connection is called from then on, if that changes
-   * @param work carries it out
-   */
-  record Rule(WireCommand command, Kind kind, Optional<Name> ownerName, Handler work) {
-    boolean isLast() {
-      return kind == Kind.LAST;
-    }
+  /** Carries out one command; the code of what it throws becomes the result. */
+  @FunctionalInterface
+  private interface Handler {
+    Answer answer(Call call) throws LeaseException;
   }
+
+  private record Rule(Kind kind, Handler work) {}
 
   Commands(ServerContext context) {
     this.context = context;
@@ -104,8 +105,8 @@ final class Commands {
     put(Kind.NUMBERED, WireCommand.ALIGN, disks::align);
     put(Kind.NUMBERED, WireCommand.WRITE_LOCKSPACE, disks::writeLockspace);
     put(Kind.NUMBERED, WireCommand.WRITE_RESOURCE, disks::writeResource);
-    put(Kind.NUMBERED, WireCommand.READ_LOCKSPACE, disks::readLockspace);
-    put(Kind.NUMBERED, WireCommand.READ_LOCKSPACE_HOST, disks::readLockspaceHost);
+    put(Kind.NUMBERED, WireCommand.READ_LOCKSPACE, call -> disks.readLockspace(call, false));
+    put(Kind.NUMBERED, WireCommand.READ_LOCKSPACE_HOST, call -> disks.readLockspace(call, true));
     put(Kind.NUMBERED, WireCommand.INIT_LOCKSPACE_HOST, disks::initHost);
     put(Kind.NUMBERED, WireCommand.READ_RESOURCE, disks::readResource);
     put(Kind.NUMBERED, WireCommand.READ_RESOURCE_OWNERS, disks::readOwners);
@@ -116,9 +117,9 @@ final class Commands {
     put(Kind.LAST, WireCommand.LOG_DUMP, status::log);
     put(Kind.LAST, WireCommand.REG_EVENT, context.events()::register);
     put(Kind.LAST, WireCommand.END_EVENT, context.events()::end);
-    ShutdownCommands shutdown = new ShutdownCommands(context);
-    put(Kind.LAST, WireCommand.SHUTDOWN, shutdown::shutdown);
-    put(Kind.NUMBERED, WireCommand.SHUTDOWN_WAIT, shutdown::andWait);
+    put(Kind.LAST, WireCommand.SHUTDOWN, session::shutdown);
+    put(Kind.NUMBERED, WireCommand.SHUTDOWN_WAIT, session::shutdownAndWait);
+
     IndexCommands indexes = new IndexCommands(context.indexes(), context.guard());
     for (WireCommand one : EnumSet.range(WireCommand.FORMAT_RINDEX, WireCommand.REBUILD_RINDEX)) {
       put(Kind.NUMBERED, one, call -> new Answer.Reply(indexes.answer(one, call.request())));
@@ -126,42 +127,49 @@ final class Commands {
   }
 
   private void put(Kind kind, WireCommand command, Handler work) {
-    Optional<String> name =
-        switch (kind) {
-          case SESSION, TIED -> Optional.empty();
-          case NUMBERED -> Optional.of("cmd" + command.number());
-          case NAMED, LAST -> Optional.of(command.name().toLowerCase(Locale.ROOT));
-        };
-    rules.put(command, new Rule(command, kind, name.map(Name::of), work));
+    rules.put(command, new Rule(kind, work));
   }
 
-  /** How a command is carried out. */
-  Rule rule(WireCommand command) {
-    return Optional.ofNullable(rules.get(command)).orElseThrow();
+  private Rule rule(WireCommand command) {
+    return Objects.requireNonNull(rules.get(command));
+  }
+
+  /** Whether the connection is closed after the reply, unless it is registered. */
+  boolean isLast(WireCommand command) {
+    return rule(command).kind() == Kind.LAST;
+  }
+
+  /** What the connection is called from this command on, if that changes. */
+  Optional<String> ownerName(WireCommand command) {
+    return switch (rule(command).kind()) {
+      case SESSION, TIED -> Optional.empty();
+      case NUMBERED -> Optional.of("cmd" + command.number());
+      case NAMED, LAST -> Optional.of(command.name().toLowerCase(Locale.ROOT));
+    };
   }
 
   /** Carries out a request. */
-  Answer answer(Rule rule, Client client, WireMessage request) {
+  Answer answer(WireCommand command, Client client, WireMessage request) {
     try {
-      requireMay(client, rule.command());
-      int unknown = rule.command().unknownFlags(request.header().flags());
-      Answers.requireKnown(unknown, "command", rule.command());
-      return rule.kind() == Kind.TIED
-          ? tied(rule, client, request)
-          : rule.work().answer(new Call(client, Optional.empty(), request));
+      requireMay(client, command);
+      LeaseTerms.requireKnown(command.unknownFlags(request.header().flags()), "command", command);
+      Call call = new Call(client, target(command, client, request.header()), request);
+      // Anybody may look, so that must not keep out the commands of the holder itself.
+      return rule(command).kind() == Kind.TIED && command != WireCommand.INQUIRE
+          ? claimed(command, call)
+          : rule(command).work().answer(call);
     } catch (LeaseException e) {
-      return failed(rule.command(), client, request, e);
+      return failed(command, client, request, e);
     } catch (RuntimeException e) {
-      context.say(ERROR, client, rule.command() + " failed by a fault in the daemon: " + e);
-      return Answers.failed(rule.command(), request, ErrorCode.EINVAL);
+      context.say(ERROR, client, command + " failed by a fault in the daemon: " + e);
+      return errorReply(command, request, ErrorCode.EINVAL);
     }
   }
 
   private void requireMay(Client client, WireCommand command) throws LeaseException {
     if (!LOOKS.contains(command) && !context.daemon().isOperator(client.peer())) {
       String user = Account.name(client.peer().uid());
-      throw new LeaseException(
-          ErrorCode.EPERM,
+      throw ErrorCode.EPERM.fault(
           ("user %s may only look; to let that user change everything and hold leases, add the line"
                   + " \"operator = %s\" to /etc/sanlock/sanlock.conf and restart the daemon")
               .formatted(user, user));
@@ -183,23 +191,38 @@ final class Commands {
     System.Logger.Level level = denied ? WARNING : INFO;
     context.say(usual || !client.isNewRefusal(words) ? DEBUG : level, client, words);
     return switch (command) {
-      case REGISTER, SHUTDOWN -> new Answer.Silence(); // their clients read no answer
-      default -> Answers.failed(command, request, e.code());
+      case REGISTER, SHUTDOWN -> Answer.Reply.SILENCE; // their clients read no answer
+      default -> errorReply(command, request, e.code());
     };
   }
 
-  private Answer tied(Rule rule, Client client, WireMessage request) throws LeaseException {
-    Client target = idle(client, request.header());
-    Call call = new Call(client, Optional.of(target), request);
-    if (rule.command() == WireCommand.INQUIRE) {
-      // Anybody may look, so that must not keep out the commands of the holder itself.
-      return rule.work().answer(call);
-    }
-    if (!target.claim(rule.command().number())) {
+  /** Some replies have their body on errors too: it echoes the request (wire.md 4.17, 4.26). */
+  private static Answer errorReply(WireCommand command, WireMessage request, ErrorCode code) {
+    List<WireResource> resources = request.all(WireResource.class);
+    WireResource resource =
+        resources.isEmpty()
+            ? WireResource.of(Name.EMPTY, Name.EMPTY, List.of())
+            : resources.getFirst();
+    List<? extends WirePart> echo =
+        switch (command) {
+          case READ_LOCKSPACE -> request.parts();
+          case READ_LOCKSPACE_HOST -> List.of(request.first(WireLockspace.class), WireHost.NONE);
+          case READ_RESOURCE, READ_RESOURCE_OWNERS -> List.of(resource.withoutDisks());
+          case CREATE_RESOURCE, DELETE_RESOURCE, LOOKUP_RINDEX, UPDATE_RINDEX ->
+              List.of(WireEntry.NONE);
+          default -> List.of();
+        };
+    return new Answer.Reply(WireMessage.sized(request.header().reply(code.number()), echo));
+  }
+
+  /** No other command runs for its target meanwhile. */
+  private Answer claimed(WireCommand command, Call call) throws LeaseException {
+    Client target = call.target();
+    if (!target.claim(command.number())) {
       throw busy(target);
     }
     try {
-      return target.equals(client) ? owed(rule, call) : rule.work().answer(call);
+      return target.equals(call.client()) ? owed(command, call) : rule(command).work().answer(call);
     } finally {
       if (target.release()) {
         context.clients().remove(target);
@@ -211,22 +234,22 @@ final class Commands {
    * If this daemon is killed, the next one owes the answer to whoever waits for it here: what the
    * holder had before tells it whether the command took effect.
    */
-  private Answer owed(Rule rule, Call call) throws LeaseException {
+  private Answer owed(WireCommand command, Call call) throws LeaseException {
     HolderId holder = call.target().holder();
-    context.leases().remember(holder, rule.command().number() + " " + memo(rule, call));
+    context.leases().remember(holder, command.number() + " " + memo(command, call));
     try {
-      return rule.work().answer(call);
+      return rule(command).work().answer(call);
     } finally {
       context.leases().remember(holder, "");
     }
   }
 
   /** Nothing if the holder is ending, and the command fails. */
-  private String memo(Rule rule, Call call) {
+  private String memo(WireCommand command, Call call) {
     HolderId holder = call.target().holder();
     try {
       List<ResourceId> named =
-          rule.command() == WireCommand.RELEASE && call.has(Flags.RELEASE_ALL)
+          command == WireCommand.RELEASE && call.has(Flags.RELEASE_ALL)
               ? context.leases().inquire(holder).stream().map(one -> one.where().id()).toList()
               : call.request().all(WireResource.class).stream().map(LeaseTerms::id).toList();
       return LeaseCommands.memo(named, id -> context.leases().modeOf(holder, id));
@@ -235,52 +258,49 @@ final class Commands {
     }
   }
 
-  /** Whom the command is for, if no other one is running. */
-  private Client idle(Client client, Header header) throws LeaseException {
-    Client target = target(client, header);
+  /** Whom a command is for, if no other one is running for him. */
+  private Client target(WireCommand command, Client client, Header header) throws LeaseException {
+    if (rule(command).kind() != Kind.TIED) {
+      return client;
+    }
+    Client target = named(client, header);
     if (!target.idle()) {
       throw busy(target);
     }
     return target;
   }
 
-  private Client target(Client client, Header header) throws LeaseException {
+  private Client named(Client client, Header header) throws LeaseException {
     int named = header.data2();
     boolean own = named == Header.OWN_REGISTRATION;
-    if (own || Flags.has(header.flags(), Flags.FOR_CLIENT_ID)) {
-      return (own ? Optional.of(client) : context.clients().inSlot(named))
-          .filter(Client::registered)
-          .orElseThrow(
-              () ->
-                  new LeaseException(
-                      ErrorCode.EBUSY,
-                      (own ? "this connection" : "connection " + named) + " is not registered"));
+    if (!own && !Flags.has(header.flags(), Flags.FOR_CLIENT_ID)) {
+      Optional<Client> process = context.clients().registered(named);
+      return process.orElseThrow(
+          () -> ErrorCode.ESRCH.fault("process " + named + " is not registered"));
     }
-    return context
-        .clients()
-        .registered(named)
-        .orElseThrow(
-            () -> new LeaseException(ErrorCode.ESRCH, "process " + named + " is not registered"));
+    Optional<Client> connection = own ? Optional.of(client) : context.clients().inSlot(named);
+    if (connection.isEmpty() || !connection.get().registered()) {
+      throw ErrorCode.EBUSY.fault(
+          (own ? "this connection" : "connection " + named) + " is not registered");
+    }
+    return connection.get();
   }
 
   private static LeaseException busy(Client target) {
-    return new LeaseException(
-        ErrorCode.EBUSY,
+    return ErrorCode.EBUSY.fault(
         "another command is running for process " + target.pid() + ", or it is being forgotten");
   }
 
   /** Answers a request whose body makes no sense: the door's own checks come first (1.6). */
-  Answer refusal(Rule rule, Client client, Header header, MalformedRequest malformed) {
-    WireMessage request = WireMessage.of(header, malformed.resource().stream().toList());
+  Answer refusal(WireCommand command, Client client, Header header, MalformedRequest malformed) {
+    WireMessage request = new WireMessage(header, malformed.resource().stream().toList());
     try {
-      requireMay(client, rule.command());
-      if (rule.kind() == Kind.TIED) {
-        Client _ = idle(client, header);
-      }
+      requireMay(client, command);
+      Client _ = target(command, client, header);
     } catch (LeaseException e) {
-      return failed(rule.command(), client, WireMessage.of(header, List.of()), e);
+      return failed(command, client, new WireMessage(header, List.of()), e);
     }
-    context.say(INFO, client, rule.command() + ": " + malformed.getMessage());
-    return Answers.failed(rule.command(), request, malformed.code());
+    context.say(INFO, client, command + ": " + malformed.detail());
+    return errorReply(command, request, malformed.code());
   }
 }

@@ -7,18 +7,17 @@ import static java.lang.System.Logger.Level.INFO;
 import static java.lang.System.Logger.Level.WARNING;
 
 import dev.leasehold.ondisk.ErrorCode;
-import dev.leasehold.sanlock.wire.CommandProbe;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.wire.Flags;
 import dev.leasehold.sanlock.wire.Header;
 import dev.leasehold.sanlock.wire.MalformedRequest;
 import dev.leasehold.sanlock.wire.RequestReader;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireMessage;
-import dev.leasehold.sanlock.wire.WireState;
+import dev.leasehold.sanlock.wire.WirePart;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
-import java.util.List;
 import java.util.Optional;
 
 /**
@@ -93,13 +92,9 @@ final class Conversation implements Runnable {
   /** A newer client waits for an answer as long as it takes; the original gives it none (1.5). */
   private Next unknownCommand(Header header, MessageSource source) throws IOException {
     drain(source, header.statedBody());
-    boolean asksWhatThereIs = header.command() == CommandProbe.NO_COMMAND;
-    context.say(
-        asksWhatThereIs ? DEBUG : INFO,
-        client,
-        "command "
-            + Integer.toUnsignedString(header.command())
-            + " is not known here; a newer client?");
+    boolean asksWhatThereIs = header.command() == Header.NO_COMMAND;
+    String words = "command " + Integer.toUnsignedString(header.command()) + " is not known here";
+    context.say(asksWhatThereIs ? DEBUG : INFO, client, words + "; a newer client?");
     client.send(WireMessage.result(header, ErrorCode.EOPNOTSUPP.number()).encode());
     return Next.LISTEN;
   }
@@ -108,15 +103,13 @@ final class Conversation implements Runnable {
   private Next badHeader(Header header, MessageSource source) throws IOException {
     badHeaders++;
     if (badHeaders > context.limits().badHeaders() && !client.registered()) {
-      context.say(
-          WARNING,
-          client,
-          ("closed: what it sends is not the sanlock protocol (last header: magic %s, version %s,"
-                  + " command %s)")
+      String last =
+          "magic %x, version %x, command %s"
               .formatted(
-                  Integer.toHexString(header.magic()),
-                  Integer.toHexString(header.version()),
-                  Integer.toUnsignedString(header.command())));
+                  header.magic(), header.version(), Integer.toUnsignedString(header.command()));
+      String words =
+          "closed: what it sends is not the sanlock protocol (last header: " + last + ")";
+      context.say(WARNING, client, words);
       return Next.END;
     }
     if (header.hasMagic()) {
@@ -131,71 +124,65 @@ final class Conversation implements Runnable {
 
   private Next answered(WireCommand command, Header header, MessageSource source)
       throws IOException {
-    Commands.Rule rule = commands.rule(command);
-    rule.ownerName().ifPresent(client::ownerName);
+    commands.ownerName(command).map(Name::of).ifPresent(client::ownerName);
     WireMessage request;
     try {
       request = RequestReader.read(command, header, source);
     } catch (MalformedRequest e) {
       drain(source, e.unread());
-      return sent(commands.refusal(rule, client, header, e), rule);
+      return sent(commands.refusal(command, client, header, e), command);
     } catch (EOFException e) {
       // The client has said that no more comes, but it may still listen (1.5).
       client.send(WireMessage.result(header, ErrorCode.ENOTCONN.number()).encode());
       return Next.END;
     }
     // All long answers are last ones.
-    if (!rule.isLast() || context.daemon().isOperator(client.peer())) {
-      return sent(commands.answer(rule, client, request), rule);
+    if (!commands.isLast(command) || context.daemon().isOperator(client.peer())) {
+      return sent(commands.answer(command, client, request), command);
     }
     context.longAnswers().acquireUninterruptibly();
     try {
-      return sent(commands.answer(rule, client, request), rule);
+      return sent(commands.answer(command, client, request), command);
     } finally {
       context.longAnswers().release();
     }
   }
 
-  private Next sent(Answer answer, Commands.Rule rule) throws IOException {
+  private Next sent(Answer answer, WireCommand command) throws IOException {
     switch (answer) {
-      case Answer.Silence() -> {}
-      case Answer.Reply(WireMessage message) -> client.send(message.encode());
-      case Answer.Stream(Header header, List<WireState> states) -> {
-        client.send(header.encode());
-        for (WireState state : states) {
-          client.send(state.encode());
-        }
+      case Answer.Reply reply -> {
+        send(reply);
+        return commands.isLast(command) ? farewell() : Next.LISTEN;
       }
-      case Answer.Last(Optional<WireMessage> message, Runnable then) -> {
+      case Answer.Last(Answer.Reply reply, Runnable then) -> {
         try {
-          if (message.isPresent()) {
-            client.send(message.get().encode());
-          }
+          send(reply);
         } finally {
           then.run();
         }
         return farewell();
       }
-      case Answer.Subscribed(WireMessage message, EventConnections.Place place) -> {
-        return subscribed(message, place);
+      case Answer.Subscribed(Answer.Reply reply, EventConnections.Place place) -> {
+        try {
+          send(reply);
+        } catch (IOException e) {
+          context.events().abandon(place);
+          throw e;
+        }
+        return context.events().serve(client, place) ? Next.LISTEN : Next.END;
       }
     }
-    return rule.isLast() ? farewell() : Next.LISTEN;
+  }
+
+  private void send(Answer.Reply reply) throws IOException {
+    for (WirePart piece : reply.pieces()) {
+      client.send(piece.encode());
+    }
   }
 
   /** The leases of a registered connection go with it, so the daemon never closes one (1.3). */
   private Next farewell() {
     return client.registered() ? Next.LISTEN : Next.END;
-  }
-
-  private Next subscribed(WireMessage message, EventConnections.Place place) throws IOException {
-    try {
-      client.send(message.encode());
-    } catch (IOException e) {
-      context.events().abandon(place);
-      throw e;
-    }
-    return context.events().serve(client, place) ? Next.LISTEN : Next.END;
   }
 
   /** The end of a registered connection is the end of its holder (algorithms.md 5.3). */

@@ -10,7 +10,6 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.wire.EventMessage;
 import dev.leasehold.sanlock.wire.WireHostEvent;
-import dev.leasehold.sanlock.wire.WireMessage;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -45,15 +44,10 @@ final class EventConnections {
       this.subscription = subscription;
     }
 
-    /** Gives the place up. Idempotent. */
-    void close() {
-      subscription.close();
-    }
-
     /** Looks, without waiting, whether the client wants no more events, and gives it up then. */
     synchronized void look() {
       if (!client.registered() && wantsNoMore()) {
-        close();
+        subscription.close();
       }
     }
 
@@ -77,7 +71,7 @@ final class EventConnections {
     Name lockspace = call.lockspace().name();
     Place place = new Place(call.client(), lockspace, subscribe(lockspace));
     places.add(place);
-    return new Answer.Subscribed(WireMessage.result(call.header(), 0), place);
+    return new Answer.Subscribed(call.done(), place);
   }
 
   private EventSubscription subscribe(Name lockspace) throws LeaseException {
@@ -100,10 +94,10 @@ final class EventConnections {
   Answer end(Call call) throws LeaseException {
     Name lockspace = call.lockspace().name();
     if (lockspace.isEmpty()) {
-      throw new LeaseException(ErrorCode.EINVAL, "events belong to a lockspace: give its name");
+      throw ErrorCode.EINVAL.fault("events belong to a lockspace: give its name");
     }
     if (manager.lockspaces().find(lockspace).isEmpty()) {
-      throw new LeaseException(ErrorCode.ENOENT, "lockspace " + lockspace + " is not joined");
+      throw ErrorCode.ENOENT.fault("lockspace " + lockspace + " is not joined");
     }
     lookAt(lockspace);
     return call.done();
@@ -143,7 +137,7 @@ final class EventConnections {
 
   /** Gives a place up whose client could not even be told that it has it. */
   void abandon(Place place) {
-    place.close();
+    place.subscription.close();
     places.remove(place);
   }
 

@@ -34,7 +34,7 @@ public record IndexCommands(ResourceIndexes indexes, AreaCheck guard) {
   public WireMessage answer(WireCommand command, WireMessage request) throws LeaseException {
     Header header = request.header();
     WireIndex index = request.first(WireIndex.class);
-    String path = Answers.pathSomewhere(index.disk());
+    String path = LeaseTerms.pathSomewhere(index.disk());
     IndexPlace place = new IndexPlace(index.lockspace(), path, index.disk().offset());
     boolean alone = Flags.has(header.flags(), Flags.INDEX_NO_LOCKSPACE);
     if (command == WireCommand.FORMAT_RINDEX) {
@@ -52,18 +52,19 @@ public record IndexCommands(ResourceIndexes indexes, AreaCheck guard) {
       case CREATE_RESOURCE -> {
         long numHosts = Integer.toUnsignedLong(header.data2());
         long offset = indexes.create(place, entry.name(), numHosts, guard);
-        yield reply(header, 0, new IndexEntry(Name.EMPTY, offset));
+        yield reply(header, 0, Name.EMPTY, offset);
       }
       case DELETE_RESOURCE -> {
         indexes.delete(place, entry.name(), guard);
-        yield reply(header, 0, new IndexEntry(Name.EMPTY, 0));
+        yield reply(header, 0, Name.EMPTY, 0);
       }
       case LOOKUP_RINDEX -> {
         IndexEntry found =
             indexes.lookUp(place, new IndexEntry(entry.name(), entry.offset()), alone);
         boolean differs =
             entry.offset() != 0 && !entry.name().isEmpty() && !entry.name().sameName(found.name());
-        yield reply(header, differs ? ErrorCode.RINDEX_DIFF.number() : 0, found);
+        yield reply(
+            header, differs ? ErrorCode.RINDEX_DIFF.number() : 0, found.name(), found.offset());
       }
       default -> update(place, header, entry, alone);
     };
@@ -76,16 +77,15 @@ public record IndexCommands(ResourceIndexes indexes, AreaCheck guard) {
     if ((!add && !Flags.has(header.flags(), Flags.INDEX_REM)) || !complete) {
       // What is wrong with the index itself is said first.
       indexes.check(place, alone);
-      throw new LeaseException(
-          ErrorCode.EINVAL, "an update adds a name at an offset, or removes what is at an offset");
+      throw ErrorCode.EINVAL.fault(
+          "an update adds a name at an offset, or removes what is at an offset");
     }
     Name name = add ? wanted.name() : Name.EMPTY;
     indexes.put(place, new IndexEntry(name, wanted.offset()), alone);
-    return reply(header, 0, new IndexEntry(name, add ? wanted.offset() : 0));
+    return reply(header, 0, name, add ? wanted.offset() : 0);
   }
 
-  private static WireMessage reply(Header request, int result, IndexEntry entry) {
-    WireEntry wire = WireEntry.of(entry.name(), entry.offset());
-    return WireMessage.sized(request.reply(result), List.of(wire));
+  private static WireMessage reply(Header request, int result, Name name, long offset) {
+    return WireMessage.sized(request.reply(result), List.of(WireEntry.of(name, offset)));
   }
 }

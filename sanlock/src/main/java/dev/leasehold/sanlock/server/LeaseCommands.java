@@ -21,13 +21,11 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.wire.Flags;
-import dev.leasehold.sanlock.wire.Header;
 import dev.leasehold.sanlock.wire.Octets;
 import dev.leasehold.sanlock.wire.RequestReader;
 import dev.leasehold.sanlock.wire.ResourceText;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireHost;
-import dev.leasehold.sanlock.wire.WireMessage;
 import dev.leasehold.sanlock.wire.WireOptions;
 import dev.leasehold.sanlock.wire.WirePart;
 import dev.leasehold.sanlock.wire.WireProgram;
@@ -63,8 +61,7 @@ record LeaseCommands(ServerContext context) {
   /** ACQUIRE2: one lease, and who has it if it is refused (docs/spec/sanlock-5.md 5.2). */
   Answer acquireOrTellOwner(Call call) throws LeaseException {
     if (call.header().data() != 1) {
-      throw new LeaseException(
-          ErrorCode.EINVAL, call.header().data() + " resources, this command acquires one");
+      throw ErrorCode.EINVAL.fault(call.header().data() + " resources, this command acquires one");
     }
     Optional<Refusal> refusal = acquired(call);
     if (refusal.isEmpty()) {
@@ -72,9 +69,8 @@ record LeaseCommands(ServerContext context) {
     }
     context.say(INFO, call.client(), "ACQUIRE2: " + refusal.get().message());
     List<? extends WirePart> owner = otherHost(refusal.get());
-    Header reply = call.header().reply(refusal.get().code().number());
     int data2 = owner.isEmpty() ? 0 : call.header().data2();
-    return new Answer.Reply(WireMessage.sized(reply.withData2(data2), owner));
+    return call.reply(refusal.get().code().number(), data2, owner);
   }
 
   /** The first other host that has the lease, as its record tells now, and its name. */
@@ -102,13 +98,9 @@ record LeaseCommands(ServerContext context) {
       throws LeaseException {
     Optional<HostView> host =
         context.lockspaces().hosts(lockspace, OptionalLong.of(owner.hostId())).stream().findFirst();
+    int state = host.map(seen -> seen.state().number()).orElse(0);
     return List.of(
-        new WireHost(
-            owner.hostId(),
-            owner.generation(),
-            owner.timestamp(),
-            0,
-            host.map(seen -> seen.state().number()).orElse(0)),
+        new WireHost(owner.hostId(), owner.generation(), owner.timestamp(), 0, state),
         Octets.of(host.map(HostView::ownerName).orElse(Name.EMPTY).bytes()));
   }
 
@@ -151,8 +143,8 @@ record LeaseCommands(ServerContext context) {
 
   private void forget(Call call, HolderId holder, List<ResourceId> ids) throws LeaseException {
     if (call.has(Flags.RELEASE_ORPHAN) || call.has(Flags.RELEASE_RENAME)) {
-      throw new LeaseException(
-          ErrorCode.EINVAL, "a lease is given another name, or an orphan released, on its disk");
+      throw ErrorCode.EINVAL.fault(
+          "a lease is given another name, or an orphan released, on its disk");
     }
     List<ResourceId> all =
         context.leases().inquire(holder).stream().map(lease -> lease.where().id()).toList();
@@ -166,8 +158,7 @@ record LeaseCommands(ServerContext context) {
     }
     if (leases.stream().anyMatch(LeaseCommands::hasSpace)) {
       // Nobody could read the string back. One meaningless byte follows, as from sanlock (4.7).
-      Header failed = call.header().reply(ErrorCode.ELIBSCN.number()).withData2(leases.size());
-      return new Answer.Reply(WireMessage.sized(failed, List.of(Octets.of(new byte[1]))));
+      return call.reply(ErrorCode.ELIBSCN.number(), leases.size(), List.of(Octets.of(new byte[1])));
     }
     return call.with(leases.size(), List.of(Octets.of(state(leases) + "\0")));
   }
@@ -242,21 +233,21 @@ record LeaseCommands(ServerContext context) {
     Client target = call.target();
     if (!target.equals(call.client())) {
       // The original hangs here; nobody else can mean it.
-      throw new LeaseException(ErrorCode.EINVAL, "a kill program can only be set for oneself");
+      throw ErrorCode.EINVAL.fault("a kill program can only be set for oneself");
     }
     WireProgram wanted = call.request().first(WireProgram.class);
-    String program =
-        wanted
-            .path()
-            .text()
-            .orElseThrow(
-                () -> new LeaseException(ErrorCode.EINVAL, "the program's path is not in UTF-8"));
+    if (wanted.path().text().isEmpty()) {
+      throw ErrorCode.EINVAL.fault("the program's path is not in UTF-8");
+    }
+    String program = wanted.path().toString();
     // Bytes beyond ASCII end the arguments; so they only need to stay what they are (4.3).
     String text = new String(wanted.arguments().bytes(), StandardCharsets.ISO_8859_1);
     boolean appendPid = target.appendPid(call.has(Flags.KILLPATH_PID));
     List<String> runner = context.daemon().runner(call.client().peer(), program);
     context.leases().setKillPath(target.holder(), new KillPath(program, text, appendPid, runner));
-    tryOut(call.client(), runner, program);
+    if (!program.isEmpty()) {
+      Thread.startVirtualThread(() -> tryOut(call.client(), runner, program));
+    }
     return call.done();
   }
 
@@ -265,20 +256,11 @@ record LeaseCommands(ServerContext context) {
    * client of the original may set what is installed later.
    */
   private void tryOut(Client client, List<String> runner, String program) {
-    if (program.isEmpty()) {
-      return;
+    if (!context.daemon().canRun(runner, program)) {
+      String fault = "its kill program " + program + " cannot be run as the user who set it";
+      String outcome = "when its leases are lost it will be killed without being asked to stop";
+      context.say(WARNING, client, fault + ": " + outcome);
     }
-    Thread.startVirtualThread(
-        () -> {
-          if (!context.daemon().canRun(runner, program)) {
-            context.say(
-                WARNING,
-                client,
-                ("its kill program %s cannot be run as the user who set it: when its leases are"
-                        + " lost it will be killed without being asked to stop")
-                    .formatted(program));
-          }
-        });
   }
 
   Answer request(Call call) throws LeaseException {
@@ -289,8 +271,8 @@ record LeaseCommands(ServerContext context) {
           case 1 -> ForceMode.FORCE;
           case 2 -> ForceMode.GRACEFUL;
           default ->
-              throw new LeaseException(
-                  ErrorCode.EINVAL, "force mode " + call.header().data() + ", expected 0, 1 or 2");
+              throw ErrorCode.EINVAL.fault(
+                  "force mode " + call.header().data() + ", expected 0, 1 or 2");
         };
     boolean next = resource.lver() == 0 && call.has(Flags.REQUEST_NEXT_LVER);
     OptionalLong lver = next ? OptionalLong.empty() : OptionalLong.of(resource.lver());

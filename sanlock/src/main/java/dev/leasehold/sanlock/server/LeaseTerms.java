@@ -14,15 +14,23 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.sanlock.wire.Flags;
-import dev.leasehold.sanlock.wire.PathField;
+import dev.leasehold.sanlock.wire.Octets;
 import dev.leasehold.sanlock.wire.WireDisk;
+import dev.leasehold.sanlock.wire.WireLockspace;
 import dev.leasehold.sanlock.wire.WireResource;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** What the structures of a request mean to the engine (docs/spec/wire.md 4.4). */
+/**
+ * What the structures of a request mean to the engine, and which are refused (docs/spec/wire.md
+ * 4.4).
+ */
 final class LeaseTerms {
+  /** Before a relative path; the dot marks where that begins, so that it can be shown as given. */
+  private static final String HERE = Path.of(".").toAbsolutePath() + "/";
+
   private LeaseTerms() {}
 
   static ResourceId id(WireResource resource) {
@@ -42,23 +50,20 @@ final class LeaseTerms {
   static ResourceLocation location(WireResource resource) throws LeaseException {
     List<DiskLocation> disks = new ArrayList<>();
     for (WireDisk disk : resource.disks()) {
-      disks.add(new DiskLocation(Answers.pathSomewhere(disk), disk.offset()));
+      disks.add(new DiskLocation(pathSomewhere(disk), disk.offset()));
     }
     return new ResourceLocation(id(resource), disks);
   }
 
   /** A lease as it is shown, without its version. */
   static WireResource wire(ResourceLocation where, HoldMode mode, int sectorSize) {
-    List<WireDisk> disks =
-        where.disks().stream()
-            .map(disk -> new WireDisk(given(disk.path()), disk.offset(), sectorSize, 0))
-            .toList();
+    List<WireDisk> disks = new ArrayList<>();
+    for (DiskLocation disk : where.disks()) {
+      Octets path = WireDisk.of(given(disk.path()), 0).path();
+      disks.add(new WireDisk(path, disk.offset(), sectorSize, 0));
+    }
     int flags = mode == HoldMode.SHARED ? Flags.RES_SHARED : 0;
     return WireResource.of(where.id().lockspace(), where.id().resource(), disks).withFlags(flags);
-  }
-
-  private static PathField given(String path) {
-    return PathField.of(Answers.given(path));
   }
 
   static AcquireRequest request(List<WireResource> resources, int flags, HolderLabel label)
@@ -80,7 +85,7 @@ final class LeaseTerms {
   }
 
   private static LeaseRequest lease(WireResource resource) throws LeaseException {
-    Answers.requireKnownFlags(resource);
+    requireKnownFlags(resource);
     int flags = resource.flags();
     LeaseRequest request = LeaseRequest.of(location(resource), mode(resource));
     if (Flags.has(flags, Flags.RES_LVER) && resource.lver() != 0) {
@@ -111,8 +116,7 @@ final class LeaseTerms {
     }
     Optional<Geometry> geometry = Geometry.of(Flags.sectorSize(flags), Flags.alignSize(flags));
     if (geometry.isEmpty()) {
-      throw new LeaseException(
-          ErrorCode.EPERM,
+      throw ErrorCode.EPERM.fault(
           "there are no lease areas with sectors of %s bytes aligned to %s"
               .formatted(Flags.sectorSize(flags), Flags.alignSize(flags)));
     }
@@ -123,5 +127,68 @@ final class LeaseTerms {
   static boolean haveSizes(int flags, Geometry geometry) {
     return (Flags.sectorSize(flags) == 0 || Flags.sectorSize(flags) == geometry.sectorSize())
         && (Flags.alignSize(flags) == 0 || Flags.alignSize(flags) == geometry.alignSize());
+  }
+
+  /**
+   * Refuses flags that we do not know where ignoring them could cost a lease: a newer client means
+   * something by them.
+   *
+   * @param unknown the bits that are not known; 0 passes
+   * @param kind what they are flags of
+   * @param name which one that is
+   * @throws LeaseException EINVAL
+   */
+  static void requireKnown(int unknown, String kind, Object name) throws LeaseException {
+    if (unknown != 0) {
+      throw ErrorCode.EINVAL.fault(
+          "flags 0x%s of %s %s are not supported, so nothing was done; ask without them"
+              .formatted(Integer.toHexString(unknown), kind, name));
+    }
+  }
+
+  /** The same for a lockspace that is to be made or joined. */
+  static void requireKnownFlags(WireLockspace lockspace) throws LeaseException {
+    requireKnown(lockspace.flags() & ~Flags.LS_BITS, "lockspace", lockspace.name());
+  }
+
+  /** The same for a resource that is to be made or acquired. */
+  static void requireKnownFlags(WireResource resource) throws LeaseException {
+    requireKnown(resource.flags() & ~Flags.RES_BITS, "resource", resource.name());
+  }
+
+  /** Refuses an io timeout that no record has room for. */
+  static void requireIoTimeout(int seconds, int least) throws LeaseException {
+    if (seconds < least || seconds > 255) {
+      throw ErrorCode.EINVAL.fault(
+          "an io timeout of " + seconds + " s, expected " + least + " to 255");
+    }
+  }
+
+  /**
+   * A path as the file system knows it; as in the original, a relative one begins where the daemon
+   * is.
+   *
+   * @throws LeaseException EINVAL if it has no end or is not UTF-8
+   */
+  static String path(WireDisk disk) throws LeaseException {
+    Optional<String> path = disk.usablePath();
+    if (path.isEmpty()) {
+      throw ErrorCode.EINVAL.fault("a path of more than 1023 bytes, or not in UTF-8");
+    }
+    return path.get().isEmpty() || path.get().startsWith("/") ? path.get() : HERE + path.get();
+  }
+
+  /** A path as the client has given it, which compares the two. */
+  static String given(String path) {
+    return path.startsWith(HERE) ? path.substring(HERE.length()) : path;
+  }
+
+  /** As {@link #path}, where an empty one is an error of its own. */
+  static String pathSomewhere(WireDisk disk) throws LeaseException {
+    String path = path(disk);
+    if (path.isEmpty()) {
+      throw ErrorCode.ENOENT.fault("an empty path leads nowhere");
+    }
+    return path;
   }
 }

@@ -7,6 +7,7 @@ import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.LockspaceUse;
 import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.linux.ConfiguredMounts;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
@@ -46,17 +47,16 @@ record LockspaceCommands(ServerContext context) {
 
   Answer add(Call call) throws LeaseException {
     WireLockspace lockspace = call.lockspace();
-    Answers.requireKnownFlags(lockspace);
+    LeaseTerms.requireKnownFlags(lockspace);
     LockspaceSpec spec = spec(lockspace);
     requireMounted(spec);
     if (Flags.has(lockspace.flags(), Flags.LS_NO_TIMEOUT) && !neverExpires(spec)) {
-      throw new LeaseException(
-          ErrorCode.EINVAL,
+      throw ErrorCode.EINVAL.fault(
           "the leases of lockspace "
               + lockspace.name()
               + " expire by time, so it is not joined as one whose leases never do");
     }
-    Answers.requireIoTimeout(call.header().data(), 0);
+    LeaseTerms.requireIoTimeout(call.header().data(), 0);
     JoinOptions options = JoinOptions.DEFAULT.withIoTimeout(call.header().data());
     if (call.has(Flags.ASYNC)) {
       context.lockspaces().startAddLockspace(spec, options);
@@ -74,8 +74,7 @@ record LockspaceCommands(ServerContext context) {
     Optional<ConfiguredMounts.Missing> missing =
         new ConfiguredMounts(Path.of("/")).missingAbove(spec.path());
     if (missing.isPresent()) {
-      throw new LeaseException(
-          ErrorCode.ENODEV,
+      throw ErrorCode.ENODEV.fault(
           "lockspace %s at %s is not joined: %s; mount it: mount %s"
               .formatted(spec.name(), spec.path(), missing.get().words(), missing.get().point()));
     }
@@ -94,8 +93,8 @@ record LockspaceCommands(ServerContext context) {
     if (context.indexes().busy(spec.name())) {
       // Unknown ones are refused for that first.
       context.lockspaces().inquireLockspace(spec);
-      throw new LeaseException(
-          ErrorCode.EBUSY, "an operation on a resource index of " + spec.name() + " is running");
+      throw ErrorCode.EBUSY.fault(
+          "an operation on a resource index of " + spec.name() + " is running");
     }
     if (call.has(Flags.ASYNC)) {
       context.lockspaces().startRemoveLockspace(spec, unused);
@@ -119,7 +118,7 @@ record LockspaceCommands(ServerContext context) {
     // Beyond what a signed number holds there is no host id either.
     long hostId = lockspace.hostId() < 0 ? Long.MAX_VALUE : lockspace.hostId();
     return new LockspaceSpec(
-        lockspace.name(), hostId, Answers.path(lockspace.disk()), lockspace.disk().offset());
+        lockspace.name(), hostId, LeaseTerms.path(lockspace.disk()), lockspace.disk().offset());
   }
 
   Answer list(Call call) {
@@ -138,23 +137,21 @@ record LockspaceCommands(ServerContext context) {
         };
     int expiry = view.neverExpires() ? Flags.LS_NO_TIMEOUT : 0;
     LockspaceSpec spec = view.spec();
-    return new WireLockspace(
-        spec.name(),
-        spec.hostId(),
-        flags | expiry,
-        WireDisk.of(Answers.given(spec.path()), spec.offset()));
+    WireDisk disk = WireDisk.of(LeaseTerms.given(spec.path()), spec.offset());
+    return new WireLockspace(spec.name(), spec.hostId(), flags | expiry, disk);
   }
 
   Answer hosts(Call call) throws LeaseException {
     WireLockspace wanted = call.lockspace();
-    checkSeen(wanted.name());
-    boolean local = call.has(Flags.HOSTS_LOCAL);
-    OptionalLong hostId =
-        local
-            ? context.lockspaces().find(wanted.name()).stream()
-                .mapToLong(view -> view.spec().hostId())
-                .findFirst()
-            : wanted.hostId() == 0 ? OptionalLong.empty() : OptionalLong.of(wanted.hostId());
+    Optional<LockspaceView> view = context.lockspaces().find(wanted.name());
+    if (view.isPresent()) {
+      checkSeen(view.get());
+    }
+    long asked =
+        call.has(Flags.HOSTS_LOCAL)
+            ? view.map(own -> own.spec().hostId()).orElse(0L)
+            : wanted.hostId();
+    OptionalLong hostId = asked == 0 ? OptionalLong.empty() : OptionalLong.of(asked);
     List<WireHost> hosts =
         context.lockspaces().hosts(wanted.name(), hostId).stream()
             .map(LockspaceCommands::wire)
@@ -166,16 +163,11 @@ record LockspaceCommands(ServerContext context) {
    * The original knows no hosts before its first renewal has been evaluated (4.13); ours may have
    * looked before, but not seen ourselves.
    */
-  private void checkSeen(Name name) throws LeaseException {
-    Optional<LockspaceView> view = context.lockspaces().find(name);
-    if (view.isPresent()) {
-      OptionalLong own = OptionalLong.of(view.get().spec().hostId());
-      long generation = view.get().generation();
-      if (context.lockspaces().hosts(name, own).stream()
-          .noneMatch(host -> host.generation() == generation && host.timestamp() != 0)) {
-        throw new LeaseException(
-            ErrorCode.EAGAIN, "the hosts of " + name + " have not been looked at yet");
-      }
+  private void checkSeen(LockspaceView view) throws LeaseException {
+    Name name = view.spec().name();
+    if (context.lockspaces().hosts(name, OptionalLong.of(view.spec().hostId())).stream()
+        .noneMatch(host -> host.generation() == view.generation() && host.timestamp() != 0)) {
+      throw ErrorCode.EAGAIN.fault("the hosts of " + name + " have not been looked at yet");
     }
   }
 
@@ -191,7 +183,7 @@ record LockspaceCommands(ServerContext context) {
   Answer setConfig(Call call) throws LeaseException {
     Name name = call.lockspace().name();
     if (context.lockspaces().find(name).isEmpty()) {
-      throw new LeaseException(ErrorCode.ENOENT, "lockspace " + name + " is not joined");
+      throw ErrorCode.ENOENT.fault("lockspace " + name + " is not joined");
     }
     if (call.header().data() == IO_TIMEOUT) {
       return ioTimeout(call, name);
@@ -203,8 +195,7 @@ record LockspaceCommands(ServerContext context) {
           case 4 -> LockspaceUse.USED_BY_ORPHANS;
           case 8 -> LockspaceUse.UNUSED_BY_ORPHANS;
           default ->
-              throw new LeaseException(
-                  ErrorCode.EINVAL,
+              throw ErrorCode.EINVAL.fault(
                   "configuration " + call.header().data() + ", expected 1, 2, 4, 8 or 16");
         };
     context.lockspaces().setUse(name, use);
@@ -217,11 +208,10 @@ record LockspaceCommands(ServerContext context) {
    */
   private Answer ioTimeout(Call call, Name name) throws LeaseException {
     int wanted = call.header().data2();
-    Answers.requireIoTimeout(wanted, 1);
+    LeaseTerms.requireIoTimeout(wanted, 1);
     int now = context.lockspaces().find(name).map(LockspaceView::ioTimeout).orElse(wanted);
     if (wanted != now) {
-      throw new LeaseException(
-          ErrorCode.EOPNOTSUPP,
+      throw ErrorCode.EOPNOTSUPP.fault(
           ("lockspace %s keeps its io timeout of %s s while it is joined; to change it, leave it"
                   + " and join it with the new one")
               .formatted(name, now));
@@ -234,8 +224,7 @@ record LockspaceCommands(ServerContext context) {
     Optional<LockspaceView> joined = context.lockspaces().find(lockspace.name());
     long own = joined.map(view -> view.spec().hostId()).orElse(lockspace.hostId());
     if (lockspace.hostId() != 0 && lockspace.hostId() != own) {
-      throw new LeaseException(
-          ErrorCode.EINVAL,
+      throw ErrorCode.EINVAL.fault(
           ("this host has host id %s in lockspace %s, not %s; the host that is off is given apart"
                   + " from that")
               .formatted(own, lockspace.name(), lockspace.hostId()));
@@ -246,7 +235,7 @@ record LockspaceCommands(ServerContext context) {
     WireHost host = call.request().first(WireHost.class);
     int operation = call.header().data();
     if (operation != DEAD_EXT) {
-      throw new LeaseException(ErrorCode.EINVAL, "operation " + operation + ", expected 1");
+      throw ErrorCode.EINVAL.fault("operation " + operation + ", expected 1");
     }
     requireOwn(call.lockspace());
     context.lockspaces().declareDead(call.lockspace().name(), host.hostId(), host.generation());
@@ -260,22 +249,15 @@ record LockspaceCommands(ServerContext context) {
 
   Answer setEvent(Call call) throws LeaseException {
     WireHostEvent event = call.request().first(WireHostEvent.class);
-    context
-        .lockspaces()
-        .setEvent(
-            call.lockspace().name(),
-            event.hostId(),
-            event.generation(),
-            event.event(),
-            event.data(),
-            flags(call.header().flags()));
+    Name name = call.lockspace().name();
+    Set<HostEventFlag> flags =
+        EVENT_FLAGS.keySet().stream()
+            .filter(call::has)
+            .map(EVENT_FLAGS::get)
+            .collect(Collectors.toSet());
+    Lockspaces lockspaces = context.lockspaces();
+    lockspaces.setEvent(
+        name, event.hostId(), event.generation(), event.event(), event.data(), flags);
     return call.done();
-  }
-
-  private static Set<HostEventFlag> flags(int bits) {
-    return EVENT_FLAGS.entrySet().stream()
-        .filter(flag -> Flags.has(bits, flag.getKey()))
-        .map(Map.Entry::getValue)
-        .collect(Collectors.toSet());
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.sanlock.server;
 
+import static java.lang.System.Logger.Level.INFO;
 import static java.lang.System.Logger.Level.WARNING;
 
 import dev.leasehold.engine.holder.HolderId;
@@ -12,11 +13,8 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.wire.Flags;
 import dev.leasehold.sanlock.wire.Header;
 import dev.leasehold.sanlock.wire.WireCommand;
-import dev.leasehold.sanlock.wire.WireMessage;
-import java.util.List;
-import java.util.Optional;
 
-/** REGISTER, RESTRICT and VERSION (docs/spec/wire.md 4.1, 4.2). */
+/** REGISTER, RESTRICT, VERSION and the two SHUTDOWNs (docs/spec/wire.md 4.1, 4.2, 4.25). */
 record SessionCommands(ServerContext context) {
   /** The version of sanlock that we are compatible with: 3.8.5. */
   static final int VERSION = 0x03080500;
@@ -27,7 +25,7 @@ record SessionCommands(ServerContext context) {
     if (client.registered()) {
       // The original forgets the leases then; we keep them.
       context.say(WARNING, client, "registers again; nothing changes");
-      return new Answer.Silence();
+      return Answer.Reply.SILENCE;
     }
     int pid = client.peer().pid();
     try {
@@ -41,7 +39,7 @@ record SessionCommands(ServerContext context) {
       client.ownerName(Name.of(Integer.toString(pid)));
       context.daemon().registered(holder, client.connection());
       context.leases().restrict(holder, restrictions(client.restrictions()));
-      return new Answer.Silence();
+      return Answer.Reply.SILENCE;
     } catch (LeaseException e) {
       return refused(client, e.detail());
     }
@@ -49,7 +47,7 @@ record SessionCommands(ServerContext context) {
 
   private Answer refused(Client client, String why) {
     return new Answer.Last(
-        Optional.empty(), () -> context.say(WARNING, client, "not registered, closed: " + why));
+        Answer.Reply.SILENCE, () -> context.say(WARNING, client, "not registered, closed: " + why));
   }
 
   /** Replaces the restrictions of this connection; it need not be registered. */
@@ -78,7 +76,38 @@ record SessionCommands(ServerContext context) {
 
   /** Answered whatever version the client has. */
   Answer version(Call call) {
-    Header reply = Header.request(WireCommand.VERSION, 0, 0, 0, VERSION);
-    return new Answer.Reply(WireMessage.of(reply, List.of()));
+    return new Answer.Reply(Header.request(WireCommand.VERSION, 0, 0, 0, VERSION));
+  }
+
+  /** Ends the daemon if it may; nothing is answered, and the client does not wait for it. */
+  Answer shutdown(Call call) {
+    Runnable work =
+        () -> {
+          try {
+            end(call, "");
+            context.daemon().engineEnded();
+          } catch (LeaseException e) {
+            context.say(INFO, call.client(), "no shutdown: " + e.getMessage());
+          }
+        };
+    return new Answer.Last(
+        Answer.Reply.SILENCE, () -> Thread.ofVirtual().name("shutdown").start(work));
+  }
+
+  /**
+   * Ends the daemon and answers when every lockspace is gone.
+   *
+   * @throws LeaseException EBUSY if there is one and it is not forced
+   */
+  Answer shutdownAndWait(Call call) throws LeaseException {
+    end(call, ", and waits");
+    return new Answer.Last(
+        new Answer.Reply(Header.of(Header.NO_COMMAND)), context.daemon()::engineEnded);
+  }
+
+  private void end(Call call, String how) throws LeaseException {
+    boolean force = call.header().data() != 0;
+    context.say(INFO, call.client(), "asks for a shutdown" + (force ? " by force" : "") + how);
+    context.manager().shutdown(force);
   }
 }

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.sanlock.server;
 
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.sanlock.wire.WireState;
 import java.util.Map;
+import java.util.StringJoiner;
 
 /** The text of a state record: {@code key=value}, separated by spaces, in the order given. */
 final class StateRecord {
-  private final StringBuilder text = new StringBuilder();
+  private final StringJoiner text = new StringJoiner(" ");
 
   StateRecord add(String key, String value) {
-    if (!text.isEmpty()) {
-      text.append(' ');
-    }
-    text.append(key).append('=').append(value);
+    text.add(key + "=" + value);
     return this;
   }
 
@@ -41,8 +41,8 @@ final class StateRecord {
     return this;
   }
 
-  @Override
-  public String toString() {
-    return text.toString();
+  /** The record that has this text. */
+  WireState state(int type, int data32, long data64, Name name) {
+    return WireState.of(type, data32, data64, name, text.toString());
   }
 }

@@ -36,6 +36,11 @@ public final class CNumbers {
         .orElse(0L);
   }
 
+  /** A number of bytes, or of MiB with an M behind it. */
+  public static long bytes(String text) {
+    return atoll(text) * (text.matches("(?s)[0-9]+M.*") ? 1 << 20 : 1);
+  }
+
   /** Like sscanf with %llu: decimal, empty without digits, saturated; a minus sign wraps around. */
   public static Optional<Long> unsigned(String text) {
     return parse(text, DECIMAL, 10).map(CNumbers::wrapped);

@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
 /** Backslashes in texts (docs/spec/wire.md 6.4), and what stands between colons that have none. */
 public final class Escapes {
   private static final Pattern ESCAPED = Pattern.compile("(?s)\\\\(.)");
-  private static final Pattern ESCAPED_OR_SPECIAL = Pattern.compile("(?s)\\\\.|[ :]");
+  private static final Pattern ESCAPED_OR_SPECIAL = Pattern.compile("(?s)\\\\(.)|([ :])");
   private static final Pattern ESCAPED_OR_COLON = Pattern.compile("(?s)\\\\.|:");
 
   private Escapes() {}
@@ -22,12 +22,7 @@ public final class Escapes {
    * already.
    */
   public static String exported(String path) {
-    return ESCAPED_OR_SPECIAL
-        .matcher(path)
-        .replaceAll(
-            found ->
-                Matcher.quoteReplacement(
-                    found.group().startsWith("\\") ? found.group() : "\\" + found.group()));
+    return ESCAPED_OR_SPECIAL.matcher(path).replaceAll("\\\\$1$2");
   }
 
   /** A path from a text: every backslash is deleted. */
@@ -71,8 +66,8 @@ public final class Escapes {
 
   /** The same for a place on a disk. */
   static WireDisk place(String path, long offset) {
-    Octets field = Octets.of(cut(imported(path), PathField.SIZE - 1));
-    return new WireDisk(new PathField(field), offset, 0, 0);
+    Octets field = Octets.of(cut(imported(path), WireDisk.PATH_SIZE - 1));
+    return new WireDisk(field, offset, 0, 0);
   }
 
   private static byte[] cut(String text, int most) {

@@ -9,8 +9,9 @@ package dev.leasehold.sanlock.wire;
  * @param fromHostId who told it
  * @param fromGeneration of that host
  */
-public record EventMessage(
-    Header header, WireHostEvent event, long fromHostId, long fromGeneration) {
+public record EventMessage(Header header, WireHostEvent event, long fromHostId, long fromGeneration)
+    implements WirePart {
+
   /** Bytes of the message. */
   public static final int SIZE = 80;
 
@@ -29,11 +30,11 @@ public record EventMessage(
         Header.decode(bytes, offset), WireHostEvent.read(in), in.u64(), in.u64());
   }
 
-  /** The 80 bytes. */
-  public byte[] encode() {
-    Layout out = Layout.writing().put(header.encode());
+  @Override
+  public void write(Layout out) {
+    header.write(out);
     event.write(out);
-    return out.u64(fromHostId).u64(fromGeneration).array();
+    out.u64(fromHostId).u64(fromGeneration);
   }
 
   /** Whether it is one. */

@@ -16,7 +16,9 @@ import java.io.IOException;
  * @param data2 argument, or more of the result
  */
 public record Header(
-    int magic, int version, int command, int flags, int length, int seq, int data, int data2) {
+    int magic, int version, int command, int flags, int length, int seq, int data, int data2)
+    implements WirePart {
+
   /** Bytes of a header. */
   public static final int SIZE = 32;
 
@@ -28,6 +30,9 @@ public record Header(
 
   /** {@link #data2} of a command for the connection's own registration. */
   public static final int OWN_REGISTRATION = -1;
+
+  /** A {@link #command} that does not exist; who answers it answers every command. */
+  public static final int NO_COMMAND = 0;
 
   private static final int MAJOR = 0xFFFF0000;
 
@@ -46,7 +51,7 @@ public record Header(
    *
    * @throws IOException of the source, or if what comes is no header
    */
-  static Header read(ByteSource source) throws IOException {
+  public static Header read(ByteSource source) throws IOException {
     Header header = decode(source.take(SIZE), 0);
     if (!header.hasMagic()) {
       throw new IOException("what came is no message of the sanlock protocol");
@@ -61,18 +66,9 @@ public record Header(
         in.u32(), in.u32(), in.u32(), in.u32(), in.u32(), in.u32(), in.u32(), in.u32());
   }
 
-  /** The 32 bytes. */
-  public byte[] encode() {
-    return Layout.writing()
-        .u32(magic)
-        .u32(version)
-        .u32(command)
-        .u32(flags)
-        .u32(length)
-        .u32(seq)
-        .u32(data)
-        .u32(data2)
-        .array();
+  @Override
+  public void write(Layout out) {
+    out.u32(magic).u32(version).u32(command).u32(flags).u32(length).u32(seq).u32(data).u32(data2);
   }
 
   /** Whether this is a header at all. */

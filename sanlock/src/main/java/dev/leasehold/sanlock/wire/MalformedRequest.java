@@ -2,13 +2,13 @@
 package dev.leasehold.sanlock.wire;
 
 import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.LeaseException;
 import java.util.Optional;
 
 /** A body that cannot be read to its end, because it says something impossible. */
-public final class MalformedRequest extends Exception {
+public final class MalformedRequest extends LeaseException {
   private static final long serialVersionUID = 1L;
 
-  private final ErrorCode code;
   private final long unread;
   private final transient Optional<WireResource> resource;
 
@@ -18,15 +18,9 @@ public final class MalformedRequest extends Exception {
    * @param resource what was read, where the reply echoes it
    */
   MalformedRequest(ErrorCode code, String message, long unread, Optional<WireResource> resource) {
-    super(message);
-    this.code = code;
+    super(code, message);
     this.unread = Math.max(0, unread);
     this.resource = resource;
-  }
-
-  /** What the client is told. */
-  public ErrorCode code() {
-    return code;
   }
 
   /** Bytes that are still to come, to be dropped before the next header is read. */

@@ -35,7 +35,7 @@ public final class ReplyReader {
     if (!answers) {
       throw new IOException("an answer to command " + header.command() + ", not to " + command);
     }
-    return WireMessage.of(header, new ReplyReader(header, source).parts(command));
+    return new WireMessage(header, new ReplyReader(header, source).parts(command));
   }
 
   private List<? extends WirePart> parts(WireCommand command) throws IOException {

@@ -40,7 +40,7 @@ public final class RequestReader {
    */
   public static WireMessage read(WireCommand command, Header header, ByteSource source)
       throws MalformedRequest, IOException {
-    return WireMessage.of(header, new RequestReader(header, source).parts(command.shape()));
+    return new WireMessage(header, new RequestReader(header, source).parts(command.shape()));
   }
 
   private List<? extends WirePart> parts(BodyShape shape) throws MalformedRequest, IOException {
@@ -125,12 +125,9 @@ public final class RequestReader {
   private WireResource resourceWithDisks() throws MalformedRequest, IOException {
     WireResource resource = resource();
     if (!resource.hasPossibleDisks()) {
-      throw malformed(
-          ErrorCode.ERANGE,
-          "a resource with "
-              + Integer.toUnsignedString(resource.diskCount())
-              + " disks, expected 1 to 4",
-          Optional.of(resource));
+      String count = Integer.toUnsignedString(resource.diskCount());
+      String what = "a resource with " + count + " disks, expected 1 to 4";
+      throw malformed(ErrorCode.ERANGE, what, Optional.of(resource));
     }
     return resource.readDisks(take(resource.diskCount() * WireDisk.SIZE));
   }

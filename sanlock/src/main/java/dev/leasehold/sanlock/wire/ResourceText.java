@@ -64,7 +64,7 @@ public final class ResourceText {
 
   private static String unescaped(String part) throws TextFault {
     String text = Escapes.unescaped(part);
-    require(!text.isEmpty() && Escapes.size(text) < PathField.SIZE, FAULT);
+    require(!text.isEmpty() && Escapes.size(text) < WireDisk.PATH_SIZE, FAULT);
     return text;
   }
 

@@ -20,6 +20,12 @@ public record WireEntry(Name name, long offset, int flags, int unused) implement
     return new WireEntry(name, offset, 0, 0);
   }
 
+  /** Reads {@code NAME}, {@code NAME:OFFSET} or {@code :OFFSET} (6.5). */
+  public static WireEntry parse(String text) {
+    String[] parts = text.split(":", 2);
+    return of(Escapes.name(parts[0]), parts.length > 1 ? CNumbers.bytes(parts[1]) : 0);
+  }
+
   static WireEntry read(Layout in) {
     return new WireEntry(in.name(), in.u64(), in.u32(), in.u32());
   }

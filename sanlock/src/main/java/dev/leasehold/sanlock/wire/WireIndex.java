@@ -2,6 +2,7 @@
 package dev.leasehold.sanlock.wire;
 
 import dev.leasehold.ondisk.Name;
+import java.util.List;
 
 /**
  * A resource index: 1104 bytes (docs/spec/wire.md 2).
@@ -20,6 +21,13 @@ public record WireIndex(int flags, int maxResources, long unused, Name lockspace
   /** An index that exists. */
   public static WireIndex of(Name lockspace, WireDisk disk) {
     return new WireIndex(0, 0, 0, lockspace, disk);
+  }
+
+  /** Reads {@code LS:PATH:OFFSET} (6.5). What is missing is empty or 0. */
+  public static WireIndex parse(String text) {
+    List<String> parts = Escapes.fields(text, 4);
+    return of(
+        Escapes.name(parts.get(0)), Escapes.place(parts.get(1), CNumbers.bytes(parts.get(2))));
   }
 
   static WireIndex read(Layout in) {

@@ -2,6 +2,7 @@
 package dev.leasehold.sanlock.wire;
 
 import dev.leasehold.ondisk.Name;
+import java.util.List;
 
 /**
  * A lockspace: 1104 bytes (docs/spec/wire.md 2).
@@ -20,6 +21,23 @@ public record WireLockspace(Name name, long hostId, int flags, WireDisk disk) im
   /** Where only the name matters. */
   public static WireLockspace named(Name name) {
     return new WireLockspace(name, 0, 0, WireDisk.NONE);
+  }
+
+  /**
+   * Reads {@code NAME:HOST_ID:PATH:OFFSET} (6.1). There are no errors: what is missing is empty or
+   * 0.
+   */
+  public static WireLockspace parse(String text) {
+    // A fifth part and what follows it is ignored.
+    List<String> parts = Escapes.fields(text, 5);
+    WireDisk disk = Escapes.place(parts.get(2), CNumbers.atoll(parts.get(3)));
+    return new WireLockspace(Escapes.name(parts.get(0)), CNumbers.atoll(parts.get(1)), 0, disk);
+  }
+
+  /** In that form, with the path escaped or as it is. */
+  public String text(boolean escaped) {
+    String path = escaped ? Escapes.exported(disk.path().toString()) : disk.path().toString();
+    return name + CNumbers.print(":%s:", hostId) + path + CNumbers.print(":%s", disk.offset());
   }
 
   static WireLockspace read(Layout in) {

@@ -5,24 +5,19 @@ import java.util.List;
 
 /**
  * A message in either direction: a header, and the structures that its command has, one after the
- * other (docs/spec/wire.md 1.2, 3).
+ * other (docs/spec/wire.md 1.2, 3). The header need not state its true length.
  */
-public record WireMessage(Header header, List<WirePart> parts) {
+public record WireMessage(Header header, List<? extends WirePart> parts) implements WirePart {
 
   /** Copies the list. */
   public WireMessage {
     parts = List.copyOf(parts);
   }
 
-  /** A message with a header that need not state its true length. */
-  public static WireMessage of(Header header, List<? extends WirePart> parts) {
-    return new WireMessage(header, List.copyOf(parts));
-  }
-
   /** A message whose header states its true length. */
   public static WireMessage sized(Header header, List<? extends WirePart> parts) {
-    int length = of(header, parts).encode().length;
-    return of(header.withLength(length), parts);
+    int length = new WireMessage(header, parts).encode().length;
+    return new WireMessage(header.withLength(length), parts);
   }
 
   /** A request. */
@@ -33,7 +28,7 @@ public record WireMessage(Header header, List<WirePart> parts) {
 
   /** A reply that says nothing but what came of a request. */
   public static WireMessage result(Header request, int result) {
-    return of(request.reply(result), List.of());
+    return new WireMessage(request.reply(result), List.of());
   }
 
   /** What came of it, if it is a reply: negative for an error. */
@@ -41,11 +36,10 @@ public record WireMessage(Header header, List<WirePart> parts) {
     return header.data();
   }
 
-  /** The bytes. */
-  public byte[] encode() {
-    Layout out = Layout.writing().put(header.encode());
+  @Override
+  public void write(Layout out) {
+    header.write(out);
     parts.forEach(part -> part.write(out));
-    return out.array();
   }
 
   /** All structures of a kind. */

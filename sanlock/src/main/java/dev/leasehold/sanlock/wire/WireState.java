@@ -109,8 +109,7 @@ public record WireState(
     if (resource.diskCount() < 0 || resource.diskCount() > WireResource.MAX_DISKS) {
       throw new IOException("a resource with " + resource.diskCount() + " disks");
     }
-    byte[] disks = source.take(resource.diskCount() * WireDisk.SIZE);
-    return resource.readDisks(Layout.reading(disks, 0));
+    return resource.readDisks(Layout.reading(source.take(resource.diskCount() * WireDisk.SIZE), 0));
   }
 
   @Override
@@ -120,13 +119,6 @@ public record WireState(
     out.u32(textSize).hole(HOLE).octets(text, textSize);
     lockspace.ifPresent(part -> part.write(out));
     resource.ifPresent(part -> part.write(out));
-  }
-
-  /** The bytes. */
-  public byte[] encode() {
-    Layout out = Layout.writing();
-    write(out);
-    return out.array();
   }
 
   /** The words of the text: what stands before and after each first equals sign, in order. */

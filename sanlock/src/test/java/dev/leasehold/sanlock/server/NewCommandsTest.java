@@ -129,7 +129,7 @@ class NewCommandsTest {
             default -> part;
           });
     }
-    return WireMessage.of(reply.header(), parts);
+    return new WireMessage(reply.header(), parts);
   }
 
   private static WireHost timeless(WireHost host) {

@@ -8,10 +8,10 @@ import dev.leasehold.sanlock.wire.ArraySource;
 import dev.leasehold.sanlock.wire.ByteSource;
 import dev.leasehold.sanlock.wire.Header;
 import dev.leasehold.sanlock.wire.Octets;
-import dev.leasehold.sanlock.wire.PathField;
 import dev.leasehold.sanlock.wire.ReplyReader;
 import dev.leasehold.sanlock.wire.RequestReader;
 import dev.leasehold.sanlock.wire.WireCommand;
+import dev.leasehold.sanlock.wire.WireDisk;
 import dev.leasehold.sanlock.wire.WireMessage;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -76,7 +76,7 @@ final class Replay {
       requests.add(
           header.hasMagic() && command.isPresent() && !header.isTooNew()
               ? RequestReader.read(command.get(), header, source)
-              : WireMessage.of(header, List.of()));
+              : new WireMessage(header, List.of()));
       left -= requests.getLast().encode().length;
     }
     return requests;
@@ -107,7 +107,7 @@ final class Replay {
   private static byte[] withPaths(byte[] message, UnaryOperator<String> map, String prefix) {
     byte[] copy = message.clone();
     byte[] wanted = prefix.getBytes(StandardCharsets.UTF_8);
-    for (int at = 0; at + PathField.SIZE <= copy.length; at++) {
+    for (int at = 0; at + WireDisk.PATH_SIZE <= copy.length; at++) {
       if (Arrays.equals(copy, at, at + wanted.length, wanted, 0, wanted.length)) {
         int end = at;
         while (copy[end] != 0) {
@@ -116,9 +116,9 @@ final class Replay {
         byte[] mapped =
             map.apply(new String(copy, at, end - at, StandardCharsets.UTF_8))
                 .getBytes(StandardCharsets.UTF_8);
-        Arrays.fill(copy, at, at + PathField.SIZE, (byte) 0);
+        Arrays.fill(copy, at, at + WireDisk.PATH_SIZE, (byte) 0);
         System.arraycopy(mapped, 0, copy, at, mapped.length);
-        at += PathField.SIZE - 1;
+        at += WireDisk.PATH_SIZE - 1;
       }
     }
     return copy;

@@ -64,7 +64,7 @@ class GoldenMessagesTest {
       WireMessage request =
           command.isPresent() && !header.isTooNew()
               ? RequestReader.read(command.get(), header, source)
-              : WireMessage.of(header, List.of());
+              : new WireMessage(header, List.of());
       requests.add(request);
       left -= request.encode().length;
     }

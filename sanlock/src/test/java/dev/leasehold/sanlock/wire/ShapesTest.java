@@ -200,17 +200,17 @@ class ShapesTest {
   @Test
   void aPathEndsAtItsNulAndCannotBeUsedWithoutOne() {
     byte[] raw = new byte[WireDisk.SIZE];
-    Arrays.fill(raw, 0, PathField.SIZE, (byte) 'x');
-    PathField whole = WireDisk.read(Layout.reading(raw, 0)).path();
-    assertThat(whole.isUnterminated()).isTrue();
-    assertThat(whole.usable()).isEmpty();
+    Arrays.fill(raw, 0, WireDisk.PATH_SIZE, (byte) 'x');
+    WireDisk whole = WireDisk.read(Layout.reading(raw, 0));
+    assertThat(whole.path().length()).isEqualTo(WireDisk.PATH_SIZE);
+    assertThat(whole.usablePath()).isEmpty();
     raw[3] = 0;
-    assertThat(WireDisk.read(Layout.reading(raw, 0)).path().usable()).contains("xxx");
+    assertThat(WireDisk.read(Layout.reading(raw, 0)).usablePath()).contains("xxx");
     raw[1] = (byte) 0xFF;
-    assertThat(WireDisk.read(Layout.reading(raw, 0)).path().usable()).isEmpty();
-    assertThatThrownBy(() -> PathField.of("x".repeat(1024)))
+    assertThat(WireDisk.read(Layout.reading(raw, 0)).usablePath()).isEmpty();
+    assertThatThrownBy(() -> WireDisk.of("x".repeat(1024), 0))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThat(PathField.of("x".repeat(1023)).usable()).isPresent();
+    assertThat(WireDisk.of("x".repeat(1023), 0).usablePath()).isPresent();
   }
 
   @Test

@@ -28,7 +28,7 @@ class TextFormatsTest {
     "a:1:/p:99999999999999999999, a, 1, /p, 9223372036854775807",
   })
   void lockspaces(String text, String name, String hostId, String path, String offset) {
-    WireLockspace parsed = LockspaceText.parse(text);
+    WireLockspace parsed = WireLockspace.parse(text);
     assertThat(parsed.name()).hasToString(name);
     assertThat(Long.toUnsignedString(parsed.hostId())).isEqualTo(hostId);
     assertThat(parsed.disk().path()).hasToString(path);
@@ -96,12 +96,12 @@ class TextFormatsTest {
 
   @Test
   void indexesAndEntries() {
-    assertThat(IndexText.parseIndex("LS:/r\\:x:8M").disk().offset()).isEqualTo(8 << 20);
-    assertThat(IndexText.parseIndex("LS:/r\\:x:8M").disk().path()).hasToString("/r:x");
-    assertThat(IndexText.parseIndex("LS").disk().path().isEmpty()).isTrue();
-    assertThat(IndexText.parseEntry("R1").offset()).isZero();
-    assertThat(IndexText.parseEntry("R1:4M").offset()).isEqualTo(4 << 20);
-    assertThat(IndexText.parseEntry(":4096").name().isEmpty()).isTrue();
-    assertThat(IndexText.parseEntry(":4096").offset()).isEqualTo(4096);
+    assertThat(WireIndex.parse("LS:/r\\:x:8M").disk().offset()).isEqualTo(8 << 20);
+    assertThat(WireIndex.parse("LS:/r\\:x:8M").disk().path()).hasToString("/r:x");
+    assertThat(WireIndex.parse("LS").disk().path().isEmpty()).isTrue();
+    assertThat(WireEntry.parse("R1").offset()).isZero();
+    assertThat(WireEntry.parse("R1:4M").offset()).isEqualTo(4 << 20);
+    assertThat(WireEntry.parse(":4096").name().isEmpty()).isTrue();
+    assertThat(WireEntry.parse(":4096").offset()).isEqualTo(4096);
   }
 }

@@ -8,14 +8,14 @@ import dev.leasehold.sanlock.wire.WireDisk;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
-class AnswersTest {
+class LeaseTermsTest {
   /** Clients compare it with what they have asked for. */
   @Test
   void anAbsolutePathStaysAsItWasSent() throws LeaseException {
-    assertThat(Answers.path(WireDisk.of("/mnt//leases/", 0))).isEqualTo("/mnt//leases/");
-    assertThat(Answers.path(WireDisk.of("", 0))).isEmpty();
-    String ids = Answers.path(WireDisk.of("ids", 0));
+    assertThat(LeaseTerms.path(WireDisk.of("/mnt//leases/", 0))).isEqualTo("/mnt//leases/");
+    assertThat(LeaseTerms.path(WireDisk.of("", 0))).isEmpty();
+    String ids = LeaseTerms.path(WireDisk.of("ids", 0));
     assertThat(Path.of(ids).normalize()).isEqualTo(Path.of("ids").toAbsolutePath());
-    assertThat(Answers.given(ids)).isEqualTo("ids");
+    assertThat(LeaseTerms.given(ids)).isEqualTo("ids");
   }
 }
