@@ -50,10 +50,9 @@ final class LeaderChecks {
     name(ErrorCode.LEADER_RESOURCE, "resource", leader.resourceName(), resource);
     if (Long.compareUnsigned(leader.numHosts(), ownHostId) < 0) {
       throw ErrorCode.LEADER_NUMHOSTS.fault(
-          "the lease is for "
-              + Long.toUnsignedString(leader.numHosts())
-              + " hosts, which leaves out host id "
-              + Long.toUnsignedString(ownHostId));
+          "the lease is for %s hosts, which leaves out host id %s"
+              .formatted(
+                  Long.toUnsignedString(leader.numHosts()), Long.toUnsignedString(ownHostId)));
     }
     checksum(leader);
     paxosSizes(leader);
@@ -71,13 +70,10 @@ final class LeaderChecks {
     if (leader.maxHosts() == 0
         || Long.compareUnsigned(leader.numHosts(), leader.maxHosts()) > 0
         || Long.compareUnsigned(leader.maxHosts(), geometry.maxHosts()) > 0) {
+      String hosts = Long.toUnsignedString(leader.numHosts());
       throw ErrorCode.LEADER_NUMHOSTS.fault(
-          "the lease gives num_hosts "
-              + Long.toUnsignedString(leader.numHosts())
-              + " and max_hosts "
-              + Long.toUnsignedString(leader.maxHosts())
-              + ", and has room for "
-              + geometry.maxHosts());
+          "the lease gives num_hosts %s and max_hosts %s, and has room for %s"
+              .formatted(hosts, Long.toUnsignedString(leader.maxHosts()), geometry.maxHosts()));
     }
   }
 
@@ -98,12 +94,8 @@ final class LeaderChecks {
     int major = leader.version() >>> 16;
     if (major < oldest || major > newest) {
       throw ErrorCode.LEADER_VERSION.fault(
-          "the leader record has version "
-              + Bytes.hex(leader.version())
-              + ", expected major version "
-              + oldest
-              + " to "
-              + newest
+          "the leader record has version %s, expected major version %s to %s"
+                  .formatted(Bytes.hex(leader.version()), oldest, newest)
               + (major > newest ? NEWER + OLD_FORMAT : ""));
     }
     if (leader.unknownFlags() != 0) {
