@@ -45,7 +45,7 @@ final class EngineLeases implements RunLeases {
    */
   EngineLeases(Needs run, RunWatchdog watchdog) {
     this.run = run;
-    this.records = new HostRecords(run.options().directory());
+    this.records = new HostRecords(run.options().directory(), run.options().watchdogFire());
     EngineConfig config =
         EngineConfig.of(Name.ofOwner(run.entry().run().owner()))
             .withNodeName(HostName.current())

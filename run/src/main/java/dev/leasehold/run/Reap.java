@@ -90,7 +90,7 @@ public final class Reap {
         disarm(terminal); // before anything that may hang: the test has not much time left
       }
     }
-    new Reaper(LocalRuns.HERE, directory).reap().forEach(terminal::say);
+    new Reaper(LocalRuns.HERE, directory, WatchdogFire.ofThisHost()).reap().forEach(terminal::say);
     return ExitCode.OK.number();
   }
 

@@ -65,7 +65,7 @@ record RunSession(RunOptions options, Terminal terminal) {
     String path = LocalRuns.realPath(directory);
     RunRecord own = RunRecord.of(path, options.ioTimeout(), options.commandLine(), disks);
     try (RunEntry entry = holders.enter(own)) {
-      new Reaper(LocalRuns.HERE, directory).reap().forEach(this::remark);
+      new Reaper(LocalRuns.HERE, directory, options.watchdogFire()).reap().forEach(this::remark);
       return withLeases(entry, isNew());
     }
   }

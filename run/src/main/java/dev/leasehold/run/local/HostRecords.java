@@ -15,11 +15,12 @@ import dev.leasehold.storage.StorageException;
 import java.time.Duration;
 import java.util.OptionalLong;
 
-/** What the lockspace says of runs of this machine, and the giving back of it. Thread-safe. */
-public record HostRecords(LeaseDirectory leases) {
-  /** W in seconds: every sanlock host has this. */
-  private static final int WATCHDOG_FIRE = 60;
-
+/**
+ * What the lockspace says of runs of this machine, and the giving back of it. Thread-safe.
+ *
+ * @param watchdogFire W in seconds, that of the hosts that share the directory
+ */
+public record HostRecords(LeaseDirectory leases, int watchdogFire) {
   private static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
 
   /**
@@ -50,7 +51,7 @@ public record HostRecords(LeaseDirectory leases) {
       for (long id : AbandonedHostId.heldBy(area, LOCKSPACE, name(run), timeout)) {
         boolean _ =
             AbandonedHostId.giveBack(
-                area, LOCKSPACE, id, name(run), unseen, WATCHDOG_FIRE, run.ioTimeout(), clock);
+                area, LOCKSPACE, id, name(run), unseen, watchdogFire, run.ioTimeout(), clock);
       }
     }
   }

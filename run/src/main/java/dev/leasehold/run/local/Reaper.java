@@ -43,11 +43,11 @@ public final class Reaper {
   private final HostRecords records;
   private final RunProcesses marked = new RunProcesses(HostPorts.processes());
 
-  /** For the runs of this user in one lease directory. */
-  public Reaper(LocalRuns runs, LeaseDirectory directory) {
+  /** For the runs of this user in one lease directory, whose hosts have this W in seconds. */
+  public Reaper(LocalRuns runs, LeaseDirectory directory, int watchdogFire) {
     this.runs = runs;
     this.directory = LocalRuns.realPath(directory);
-    this.records = new HostRecords(directory);
+    this.records = new HostRecords(directory, watchdogFire);
   }
 
   /**

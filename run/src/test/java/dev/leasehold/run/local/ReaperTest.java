@@ -48,7 +48,7 @@ class ReaperTest {
     Files.write(Path.of(leases.lockspacePath()), area);
     journal = Files.createDirectory(directory.resolve("journal"));
     runs = new LocalRuns(List.of(journal));
-    reaper = new Reaper(runs, leases);
+    reaper = new Reaper(runs, leases, 60);
   }
 
   @Test
@@ -259,6 +259,16 @@ class ReaperTest {
     assertThat(remarks).hasSize(1);
     assertThat(remarks.getFirst()).contains("another host may be about to take it");
     assertThat(journal).isEmptyDirectory();
+  }
+
+  @Test
+  void hostsWithAShorterWatchdogTimeMayBeTakingItSooner() throws Exception {
+    // 8N + W is 54 s.
+    reaper = new Reaper(runs, leases, 30);
+    noteDown(dead());
+    renewed(dead().owner(), 51);
+
+    assertThat(assertLeftAlone()).singleElement().asString().contains("another host may be about");
   }
 
   @Test
