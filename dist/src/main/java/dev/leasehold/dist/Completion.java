@@ -59,13 +59,11 @@ public record Completion(List<CommandSpec> specs, Path scripts) {
     StringBuilder names = new StringBuilder();
     for (Option option : spec.options()) {
       names.append("--").append(option.name()).append(' ');
-      option
-          .value()
-          .map(
-              value ->
-                  "        --%s) _leasehold_offer %s; return ;;\n"
-                      .formatted(option.name(), values(value).bash()))
-          .ifPresent(values::append);
+      if (option.value().isPresent()) {
+        String offer = values(option.value().get()).bash();
+        values.append(
+            "        --%s) _leasehold_offer %s; return ;;\n".formatted(option.name(), offer));
+      }
     }
     return """
         %s)
@@ -93,16 +91,11 @@ public record Completion(List<CommandSpec> specs, Path scripts) {
   private static String zsh(CommandSpec spec) {
     StringBuilder arguments = new StringBuilder();
     for (Option option : spec.options()) {
-      arguments.append(
-          "        '%s--%s[%s]%s' \\\n"
-              .formatted(
-                  option.repeatable() ? "*" : "",
-                  option.name(),
-                  quoted(option.help().replaceFirst("(?s)\\. .*", ".")),
-                  option
-                      .value()
-                      .map(value -> ":" + quoted(value) + ":" + values(value).zsh())
-                      .orElse("")));
+      String times = option.repeatable() ? "*" : "";
+      String help = quoted(option.help().replaceFirst("(?s)\\. .*", "."));
+      String value =
+          option.value().map(name -> ":" + quoted(name) + ":" + values(name).zsh()).orElse("");
+      arguments.append("        '%s--%s[%s]%s' \\\n".formatted(times, option.name(), help, value));
     }
     if (!spec.operands().isEmpty()) {
       String operand = quoted(spec.operands().getFirst());

@@ -6,7 +6,6 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Locale;
 import org.vafer.jdeb.Console;
 import org.vafer.jdeb.DataConsumer;
 import org.vafer.jdeb.DebMaker;
@@ -63,30 +62,28 @@ record DebPackage(Path sources, Stage stage, Release release, Control control) {
     };
   }
 
-  private String fields() throws IOException {
+  /** jdeb adds the installed size. */
+  private String fields() {
     String indented = " " + control.description.strip().replace("\n", "\n ");
-    return String.format(
-        Locale.ROOT,
-        """
-        Package: %s
-        Version: %s
-        Section: admin
-        Priority: optional
-        Architecture: %s
-        Maintainer: %s
-        Installed-Size: %d
-        %s
-        Description: %s
-        %s
-        """,
-        control.packageName,
-        release.version(),
-        machine(),
-        Control.MAINTAINER,
-        (stage.bytes(control) + 1023) / 1024,
-        relations(),
-        control.summary,
-        indented);
+    return """
+    Package: %s
+    Version: %s
+    Section: admin
+    Priority: optional
+    Architecture: %s
+    Maintainer: %s
+    %s
+    Description: %s
+    %s
+    """
+        .formatted(
+            control.packageName,
+            release.version(),
+            machine(),
+            Control.MAINTAINER,
+            relations(),
+            control.summary,
+            indented);
   }
 
   private void produce(DataConsumer consumer) throws IOException {

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -39,13 +40,9 @@ public record ManPages(Path sources, Release release) {
             + Files.readString(sources.resolve("docs/configuration.md"));
     try (DirectoryStream<Path> files = Files.newDirectoryStream(written(), "*.[0-9]")) {
       for (Path file : files) {
+        Matcher insertion = INSERTION.matcher(Files.readString(file));
         String page =
-            INSERTION
-                .matcher(Files.readString(file))
-                .replaceAll(
-                    found ->
-                        Matcher.quoteReplacement(
-                            inserted(found.group(1), found.group(2), documents).strip()));
+            insertion.replaceAll(found -> Matcher.quoteReplacement(inserted(found, documents)));
         pages.put(String.valueOf(file.getFileName()), filled(page));
       }
     }
@@ -66,9 +63,9 @@ public record ManPages(Path sources, Release release) {
     return spec.name().equals("daemon") ? "8" : "1";
   }
 
-  private static String inserted(String what, String heading, String documents) {
+  private static String inserted(MatchResult insertion, String documents) {
     Roff part = new Roff();
-    switch (what) {
+    switch (insertion.group(1)) {
       case "PURPOSE" -> part.paragraph(Main.PURPOSE);
       case "SANLOCK" -> part.literal(Usage.TEXT.stripTrailing());
       case "COMMANDS" -> {
@@ -84,17 +81,13 @@ public record ManPages(Path sources, Release release) {
         }
       }
       default -> {
-        for (List<String> row : table(documents, heading)) {
-          part.item(
-              row.getFirst(),
-              row.stream()
-                  .skip(1)
-                  .filter(cell -> !cell.isEmpty())
-                  .collect(Collectors.joining(": ")));
+        for (List<String> row : table(documents, insertion.group(2))) {
+          Stream<String> said = row.stream().skip(1).filter(cell -> !cell.isEmpty());
+          part.item(row.getFirst(), said.collect(Collectors.joining(": ")));
         }
       }
     }
-    return part.page();
+    return part.page().strip();
   }
 
   /** The rows, without the heading, of the first table below a heading of this name. */

@@ -3,7 +3,6 @@ package dev.leasehold.dist;
 
 import dev.leasehold.cli.Main;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,6 +11,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import java.util.zip.CRC32;
 
@@ -84,17 +84,6 @@ record Product(Path sources, Path target, Stage stage, Release release) {
         target.resolve(control.packageName + "-" + release.version() + ".cdx.json"), text);
   }
 
-  /** Runs a program to its end; what it said if it failed is in the exception. */
-  static void run(List<String> command) throws IOException, InterruptedException {
-    Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
-    process.getOutputStream().close();
-    String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    int code = process.waitFor();
-    if (code != 0) {
-      throw new IOException(command.getFirst() + " ended with " + code + ":\n" + said);
-    }
-  }
-
   /** What is as it is in the sources, by the list "install". */
   private void files() throws IOException {
     for (String line : Files.readAllLines(packaging().resolve("install"))) {
@@ -135,10 +124,8 @@ record Product(Path sources, Path target, Stage stage, Release release) {
     }
     try (DirectoryStream<Path> pages = Files.newDirectoryStream(stage.at(DOC), "*.md")) {
       for (Path page : pages) {
-        Files.writeString(
-            page,
-            InstalledPage.of(
-                Files.readString(page), name -> Files.exists(page.resolveSibling(name))));
+        Predicate<String> installed = name -> Files.exists(page.resolveSibling(name));
+        Files.writeString(page, InstalledPage.of(Files.readString(page), installed));
       }
     }
     for (Control control : Control.values()) {

@@ -12,26 +12,22 @@ final class Roff {
   private final StringBuilder text = new StringBuilder();
 
   Roff section(String title) {
-    text.append(".SH ").append(title).append('\n');
-    return this;
+    return raw(".SH " + title + "\n");
   }
 
   Roff paragraph(String words) {
-    text.append(".PP\n").append(escaped(words)).append('\n');
-    return this;
+    return raw(".PP\n" + escaped(words) + "\n");
   }
 
   /** An indented text below a bold term. */
   Roff item(String term, String words) {
-    text.append(".TP\n\\fB").append(escaped(term)).append("\\fR\n");
-    text.append(words.isEmpty() ? "\\&" : escaped(words)).append('\n');
-    return this;
+    String indented = words.isEmpty() ? "\\&" : escaped(words);
+    return raw(".TP\n\\fB" + escaped(term) + "\\fR\n" + indented + "\n");
   }
 
   /** As it is, e.g. a command line. */
   Roff literal(String lines) {
-    text.append(".PP\n.in +4n\n.nf\n").append(escaped(lines)).append("\n.fi\n.in\n");
-    return this;
+    return raw(".PP\n.in +4n\n.nf\n" + escaped(lines) + "\n.fi\n.in\n");
   }
 
   /** Lines that are roff already. */

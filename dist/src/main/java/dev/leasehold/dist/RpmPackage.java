@@ -56,10 +56,12 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
     try (RpmBuilder builder =
         new RpmBuilder(control.packageName, version, machine, file, options)) {
       describe(builder);
-      builder.addProvides(control.packageName, fullVersion(builder), RpmDependencyFlags.EQUAL);
+      builder.addProvides(control.packageName, "" + builder.getVersion(), RpmDependencyFlags.EQUAL);
       if (control == Control.PROGRAM) {
         depend(builder);
-        scripts(builder);
+        builder.setPostInstallationScript(read("post"));
+        builder.setPreRemoveScript(read("preun"));
+        builder.setPostRemoveScript(read("postun"));
       } else {
         builder.addRequirement("libc.so.6(GLIBC_2.17)(64bit)", "");
       }
@@ -104,21 +106,12 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
         RpmDependencyFlags.EQUAL);
     builder.addSuggests(JAVA, ""); // which of the two dnf takes
     builder.addRequirement("/bin/sh", "", RpmDependencyFlags.INTERPRETER);
-    builder.addRequirement("config(leasehold)", fullVersion(builder), RpmDependencyFlags.EQUAL);
-    builder.addProvides("config(leasehold)", fullVersion(builder), RpmDependencyFlags.EQUAL);
+    builder.addRequirement(
+        "config(leasehold)", "" + builder.getVersion(), RpmDependencyFlags.EQUAL);
+    builder.addProvides("config(leasehold)", "" + builder.getVersion(), RpmDependencyFlags.EQUAL);
     // libvirt's plugin, VDSM and lvmlockd ask for it. The original may stay beside this one: wdmd
     // comes with it, and that the two daemons do not run together is seen to by units and lock.
     builder.addProvides("sanlock", "3.8.5", RpmDependencyFlags.EQUAL);
-  }
-
-  private static String fullVersion(RpmBuilder builder) {
-    return builder.getVersion().toString();
-  }
-
-  private void scripts(RpmBuilder builder) throws IOException {
-    builder.setPostInstallationScript(read("post"));
-    builder.setPreRemoveScript(read("preun"));
-    builder.setPostRemoveScript(read("postun"));
   }
 
   /** Whenever a Java that it may run on is installed, updated or removed. */
@@ -143,14 +136,14 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
     for (Stage.Entry entry : stage.entries(control)) {
       String path = entry.path();
       if (Product.SHARED_NAMES.contains(path)
-          || LEFT_OUT.stream().anyMatch(out -> path.equals(out) || path.startsWith(out + "/"))) {
+          || LEFT_OUT.stream().anyMatch(Path.of(path)::startsWith)) {
         continue; // the script makes the links of names that are free
       }
       if (entry.link().isPresent()) {
         context.addSymbolicLink(path, entry.link().get(), (_, _, _) -> information(entry));
       } else if (!entry.isDirectory()) {
         context.addFile(path, entry.file(), (_, _, _) -> information(entry));
-      } else if (OWN.stream().anyMatch(own -> path.equals(own) || path.startsWith(own + "/"))) {
+      } else if (OWN.stream().anyMatch(Path.of(path)::startsWith)) {
         context.addDirectory(path, (_, _, _) -> information(entry));
       }
     }

@@ -2,8 +2,6 @@
 package dev.leasehold.dist;
 
 import java.io.IOException;
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -74,32 +72,26 @@ final class RuntimeImage {
   static void make(Path image) throws IOException, InterruptedException {
     ToolProvider jlink =
         ToolProvider.findFirst("jlink").orElseThrow(() -> new IOException("this JDK has no jlink"));
-    StringWriter said = new StringWriter();
-    PrintWriter out = new PrintWriter(said);
-    int code =
-        jlink.run(
-            out,
-            out,
-            "--add-modules",
-            String.join(",", MODULES),
-            "--strip-debug",
-            "--no-header-files",
-            "--no-man-pages",
-            "--compress",
-            "zip-9",
-            "--exclude-resources",
-            String.join(",", NO_TLS) + "," + String.join(",", NO_NAMES),
-            "--output",
-            image.toString());
-    if (code != 0) {
-      throw new IOException("jlink: " + said);
+    String[] options = {
+      "--add-modules=" + String.join(",", MODULES),
+      "--strip-debug",
+      "--no-header-files",
+      "--no-man-pages",
+      "--compress=zip-9",
+      "--exclude-resources=" + String.join(",", NO_TLS) + "," + String.join(",", NO_NAMES),
+      "--output=" + image
+    };
+    if (jlink.run(System.err, System.err, options) != 0) {
+      throw new IOException("jlink has failed");
     }
     for (String name : UNUSED) {
       Files.deleteIfExists(image.resolve(name));
     }
     Path settings = image.resolve("conf/security/java.security");
     Files.writeString(settings, withoutTls(Files.readString(settings)));
-    Product.run(List.of("sh", "-c", STRIP, image.toString()));
+    if (new ProcessBuilder("sh", "-c", STRIP, "" + image).inheritIO().start().waitFor() != 0) {
+      throw new IOException("strip has failed");
+    }
   }
 
   /**

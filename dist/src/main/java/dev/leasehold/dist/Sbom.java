@@ -35,19 +35,14 @@ record Sbom(Release release) {
   /** Of the runtime, which is a part of the JDK that runs this. */
   String runtime() {
     String version = System.getProperty("java.version", "");
-    return document(
-        Control.RUNTIME,
-        List.of(
-            component("platform", "generic/oracle", "openjdk", version)
-                // The name under which its vulnerabilities are listed, whoever has built it.
-                .put("cpe", "cpe:2.3:a:oracle:openjdk:" + version + ":*:*:*:*:*:*:*")
-                .put("publisher", System.getProperty("java.vendor", ""))
-                .put(
-                    "description",
-                    "Build "
-                        + Runtime.version()
-                        + ": "
-                        + String.join(", ", RuntimeImage.MODULES))));
+    String modules = String.join(", ", RuntimeImage.MODULES);
+    Json java =
+        component("platform", "generic/oracle", "openjdk", version)
+            // The name under which its vulnerabilities are listed, whoever has built it.
+            .put("cpe", "cpe:2.3:a:oracle:openjdk:" + version + ":*:*:*:*:*:*:*")
+            .put("publisher", System.getProperty("java.vendor", ""))
+            .put("description", "Build " + Runtime.version() + ": " + modules);
+    return document(Control.RUNTIME, List.of(java));
   }
 
   private String document(Control control, List<Json> parts) {
@@ -55,14 +50,14 @@ record Sbom(Release release) {
     Json subject =
         component("application", "generic", control.packageName, release.projectVersion())
             .put("licenses", List.of(licence));
+    Json metadata =
+        new Json().put("timestamp", release.time().toString()).put("component", subject);
     return JsonWriter.render(
         new Json()
             .put("bomFormat", "CycloneDX")
             .put("specVersion", "1.6")
             .put("version", 1)
-            .put(
-                "metadata",
-                new Json().put("timestamp", release.time().toString()).put("component", subject))
+            .put("metadata", metadata)
             .put("components", parts));
   }
 

@@ -126,15 +126,4 @@ public record Stage(Path root, Instant time) {
         .filter(one -> own.stream().anyMatch(file -> file.startsWith(one.file())))
         .toList();
   }
-
-  /** Bytes of all files of a package. */
-  long bytes(Control control) throws IOException {
-    long sum = 0;
-    for (Entry entry : entries(control)) {
-      if (entry.link().isEmpty() && !entry.isDirectory()) {
-        sum += Files.size(entry.file());
-      }
-    }
-    return sum;
-  }
 }

@@ -82,7 +82,11 @@ class PackagesTest {
   void isNotLargerThanItHasToBe() throws Exception {
     assertThat(Files.size(Tool.deb(Control.PROGRAM))).isLessThan(4_000_000);
     // The JVM's library is 24 MiB of this, the JDK's classes 11.
-    assertThat(new Stage(ROOT, Instant.EPOCH).bytes(Control.RUNTIME)).isLessThan(42L << 20);
+    long installed = 0;
+    for (Stage.Entry entry : new Stage(ROOT, Instant.EPOCH).entries(Control.RUNTIME)) {
+      installed += entry.link().isEmpty() && !entry.isDirectory() ? Files.size(entry.file()) : 0;
+    }
+    assertThat(installed).isLessThan(42L << 20);
   }
 
   @Test
