@@ -2,9 +2,9 @@
 package dev.leasehold.linux.ffi;
 
 import static dev.leasehold.linux.ffi.NativeFunction.callInt;
-import static dev.leasehold.linux.ffi.NativeFunction.struct;
 
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -84,7 +84,7 @@ public final class ConnectionCalls {
 
   /** struct nlmsghdr and struct inet_diag_req_v2. */
   private static byte[] request(int type, int flags, int family, int states, byte[] id) {
-    ByteBuffer request = struct(HEADER + 8 + ID);
+    ByteBuffer request = ByteBuffer.allocate(HEADER + 8 + ID).order(ByteOrder.nativeOrder());
     request.putInt(request.capacity()).putShort((short) type).putShort((short) flags).putLong(0);
     request.put((byte) family).put((byte) TCP).putShort((short) 0).putInt(states).put(id);
     return request.array();
@@ -92,8 +92,8 @@ public final class ConnectionCalls {
 
   /** Reads the answer up to its last message, which has the result. */
   private static int ask(int socket, byte[] request, List<byte[]> ids) {
-    ByteBuffer answer = struct(ROOM);
-    byte[] bytes = answer.array();
+    byte[] bytes = new byte[ROOM];
+    ByteBuffer answer = ByteBuffer.wrap(bytes).order(ByteOrder.nativeOrder());
     int size = SocketCalls.send(socket, request, 0, request.length);
     while (size >= 0) {
       size = SocketCalls.receive(socket, bytes, 0, ROOM);

@@ -16,8 +16,8 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The functions of the C library, called by name and with up to six arguments: numbers; strings;
- * and arrays of bytes, ints or longs, which the function gets a pointer to and may change. Such a
- * pointer is good until the function returns.
+ * and arrays of bytes, ints or longs, and {@link #struct}s, which the function gets a pointer to
+ * and may change. Such a pointer is good until the function returns.
  *
  * <p>All functions share one shape, six 64-bit registers in and one out, whatever C declares:
  * pointers and integers travel in the same registers on x86_64 and aarch64, a callee looks at the
@@ -121,6 +121,9 @@ final class NativeFunction {
   }
 
   private static MemorySegment bytesOf(Object array) {
+    if (array instanceof ByteBuffer struct) {
+      return MemorySegment.ofBuffer(struct.slice(0, struct.capacity()));
+    }
     if (array instanceof int[] ints) {
       return MemorySegment.ofArray(ints);
     }
@@ -129,7 +132,7 @@ final class NativeFunction {
         : MemorySegment.ofArray((byte[]) array);
   }
 
-  /** A struct of so many zero bytes; its {@code array()} is the argument. */
+  /** A struct of so many zero bytes, in the byte order of this processor. */
   static ByteBuffer struct(int size) {
     return ByteBuffer.allocate(size).order(ByteOrder.nativeOrder());
   }

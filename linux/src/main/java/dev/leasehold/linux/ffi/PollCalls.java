@@ -30,7 +30,7 @@ public final class PollCalls {
   /** poll(2) of one descriptor without waiting: 1 if it is readable, 0 if not. */
   public static int readable(int fd) {
     ByteBuffer pollfd = struct(8).putInt(0, fd).putShort(4, POLLIN);
-    int result = callInt("poll", pollfd.array(), 1, 0);
+    int result = callInt("poll", pollfd, 1, 0);
     return result <= 0 ? result : pollfd.getShort(6) & POLLIN;
   }
 
@@ -57,7 +57,7 @@ public final class PollCalls {
 
   private static int epollControl(int epoll, int operation, int fd, int mask, long key) {
     ByteBuffer event = struct(EVENT_SIZE).putInt(0, mask).putLong(EVENT_KEY, key);
-    return callInt("epoll_ctl", epoll, operation, fd, event.array());
+    return callInt("epoll_ctl", epoll, operation, fd, event);
   }
 
   /**
@@ -68,7 +68,7 @@ public final class PollCalls {
    */
   public static int epollWait(int epoll, long[] keys) {
     ByteBuffer events = struct(EVENT_SIZE * keys.length);
-    int result = callInt("epoll_wait", epoll, events.array(), keys.length, -1);
+    int result = callInt("epoll_wait", epoll, events, keys.length, -1);
     for (int i = 0; i < result; i++) {
       keys[i] = events.getLong(i * EVENT_SIZE + EVENT_KEY);
     }

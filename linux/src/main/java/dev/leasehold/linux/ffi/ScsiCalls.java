@@ -70,7 +70,7 @@ public final class ScsiCalls {
       header.putLong(24, arena.allocateFrom(JAVA_BYTE, command.array()).address());
       header.putLong(32, sense.address());
       header.putInt(40, seconds * 1000);
-      int result = callInt("ioctl", fd, SG_IO, header.array());
+      int result = callInt("ioctl", fd, SG_IO, header);
       // No SCSI device, or a kind of mapping through which no command gets.
       return result == -Errno.ENOTTY || result == -Errno.EINVAL
           ? -Errno.EOPNOTSUPP

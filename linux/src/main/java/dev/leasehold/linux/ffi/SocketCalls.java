@@ -13,6 +13,7 @@ import static java.lang.foreign.ValueLayout.JAVA_LONG;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
@@ -90,7 +91,9 @@ public final class SocketCalls {
     if (bytes.length == 0 || bytes.length > MAX_PATH || path.indexOf('\0') >= 0) {
       throw new IllegalArgumentException("a socket's path has 1 to 107 bytes without a NUL");
     }
-    return struct(2 + bytes.length + 1).putShort((short) AF_UNIX).put(bytes).array();
+    byte[] address = new byte[2 + bytes.length + 1];
+    ByteBuffer.wrap(address).order(ByteOrder.nativeOrder()).putShort((short) AF_UNIX).put(bytes);
+    return address;
   }
 
   /**
@@ -101,7 +104,7 @@ public final class SocketCalls {
    */
   public static int name(int socket, byte[] path) {
     ByteBuffer address = struct(2 + path.length);
-    int result = callInt("getsockname", socket, address.array(), new int[] {address.capacity()});
+    int result = callInt("getsockname", socket, address, new int[] {address.capacity()});
     address.get(2, path);
     return result;
   }

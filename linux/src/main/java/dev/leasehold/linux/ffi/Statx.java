@@ -50,14 +50,14 @@ public final class Statx {
    */
   public static String deviceOf(int fd) {
     ByteBuffer out = struct(SIZE);
-    int _ = callInt("statx", fd, "", AT_EMPTY_PATH, STATX_BASIC_STATS, out.array());
+    int _ = callInt("statx", fd, "", AT_EMPTY_PATH, STATX_BASIC_STATS, out);
     return unsigned(out, 128) + ":" + unsigned(out, 132);
   }
 
   private static StatResult statx(int directory, String path, int flags) {
     ByteBuffer out = struct(SIZE);
     int wanted = STATX_BASIC_STATS | STATX_DIOALIGN;
-    int result = callInt("statx", directory, path, flags, wanted, out.array());
+    int result = callInt("statx", directory, path, flags, wanted, out);
     return result < 0 ? new StatResult.Failed(-result) : new StatResult.Ok(decode(out));
   }
 

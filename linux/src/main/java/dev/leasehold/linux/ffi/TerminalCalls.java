@@ -5,6 +5,7 @@ import static dev.leasehold.linux.ffi.NativeFunction.callInt;
 import static dev.leasehold.linux.ffi.NativeFunction.struct;
 
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.Optional;
 
 /** A terminal at a file descriptor. */
@@ -38,17 +39,18 @@ public final class TerminalCalls {
 
   /** The same settings, but each key is read as it comes, is not shown, and sends no signal. */
   public static byte[] keyByKey(byte[] settings) {
-    ByteBuffer termios = struct(TERMIOS).put(settings);
+    byte[] changed = settings.clone();
+    ByteBuffer termios = ByteBuffer.wrap(changed).order(ByteOrder.nativeOrder());
     termios.putInt(LFLAG, termios.getInt(LFLAG) & ~(ISIG | ICANON | ECHO));
     termios.put(CONTROL_CHARACTERS + VMIN, (byte) 1);
     termios.put(CONTROL_CHARACTERS + VTIME, (byte) 0);
-    return termios.array();
+    return changed;
   }
 
   /** Rows and columns, both at least 1; empty if it is none, or does not know. */
   public static Optional<int[]> size(int descriptor) {
     ByteBuffer window = struct(8);
-    int _ = callInt("ioctl", descriptor, TIOCGWINSZ, window.array()); // it stays zero if that fails
+    int _ = callInt("ioctl", descriptor, TIOCGWINSZ, window); // it stays zero if that fails
     int rows = Short.toUnsignedInt(window.getShort(0));
     int columns = Short.toUnsignedInt(window.getShort(2));
     return rows == 0 || columns == 0 ? Optional.empty() : Optional.of(new int[] {rows, columns});
