@@ -210,8 +210,6 @@ final class Daemon {
               manager,
               ports,
               watchdog,
-              sockets,
-              handedOver,
               kept,
               restart,
               log,
@@ -225,7 +223,7 @@ final class Daemon {
         lost.ifPresent(words -> known.begin("journal", words));
         openDoors(context, known);
         kept.closeRest();
-        OrderlyEnd end = new OrderlyEnd(context, directory, service, known, this::retireDoors);
+        OrderlyEnd end = new OrderlyEnd(context, directory, known, this::retireDoors);
         configuration
             .mistake()
             .ifPresent(mistake -> watchConfiguration(context, known, mistake, end));
@@ -255,17 +253,11 @@ final class Daemon {
 
   /** What was wrong with the journal of the daemon before this one, if it had one. */
   private Optional<String> restore(Path journal, LinuxPorts ports) throws IOException {
-    Optional<LostJournal> leases =
-        options
-            .text(DaemonOption.LEASE_DIRECTORY)
-            .filter(_ -> environment.ownsState())
-            .map(
-                path ->
-                    new LostJournal(
-                        path, environment.stateDirectory(), ports.storage(), ports.processes()));
+    Optional<String> directory =
+        options.text(DaemonOption.LEASE_DIRECTORY).filter(_ -> environment.ownsState());
     return LostJournal.restore(
         journal,
-        leases,
+        directory.map(path -> new LostJournal(path, environment.stateDirectory(), ports)),
         ports.processes().bootId(),
         () -> DaemonGuard.isAlive(environment.runDirectory()));
   }

@@ -11,7 +11,6 @@ import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.LinuxPorts;
-import dev.leasehold.linux.socket.HandedOver;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.UnixSockets;
 import java.io.IOException;
@@ -29,9 +28,7 @@ import java.util.function.Supplier;
  * @param manager the engine
  * @param ports the outside world
  * @param watchdog what resets this host
- * @param sockets makes local sockets
- * @param handedOver what systemd handed over to this process
- * @param kept connections that outlive it
+ * @param kept its sockets, those that systemd has handed over, and those that outlive it
  * @param restart what the daemon before this one has left
  * @param log the daemon's log
  * @param events what has happened
@@ -46,8 +43,6 @@ public record DaemonContext(
     LeaseManager manager,
     LinuxPorts ports,
     Watchdog watchdog,
-    UnixSockets sockets,
-    HandedOver handedOver,
     KeptSockets kept,
     Restart restart,
     DaemonLog log,
@@ -67,11 +62,12 @@ public record DaemonContext(
 
   /** A listener that outlives the removal of its file. */
   LastingListener listener(SocketFile file) throws IOException {
-    return new LastingListener(sockets.listen(file), file, sockets, ports.tasks(), log::warn);
+    UnixSockets sockets = kept.sockets();
+    return new LastingListener(sockets.listen(file), file, sockets, tasks(), log::warn);
   }
 
   /** The same, of one that systemd has handed over. */
   LastingListener inherited(int descriptor, SocketFile file) throws IOException {
-    return LastingListener.inherited(descriptor, file, sockets, ports.tasks(), log::warn);
+    return LastingListener.inherited(descriptor, file, kept.sockets(), tasks(), log::warn);
   }
 }

@@ -15,6 +15,7 @@ import dev.leasehold.linux.Account;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.Threads;
+import dev.leasehold.linux.socket.HandedOver;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
@@ -197,8 +198,8 @@ public final class LibvirtDoor implements Door {
     SocketFile file =
         new SocketFile(path, OWNER_ONLY, OptionalInt.of(uid), OptionalInt.empty(), BACKLOG);
     // By its name among those that systemd handed over, or the only one if they have no names.
-    Optional<Integer> inherited =
-        context.handedOver().take(SYSTEMD_NAME).or(() -> context.handedOver().takeUnnamed());
+    HandedOver handedOver = context.kept().handedOver();
+    Optional<Integer> inherited = handedOver.take(SYSTEMD_NAME).or(handedOver::takeUnnamed);
     if (inherited.isPresent()) {
       return context.inherited(inherited.get(), file);
     }

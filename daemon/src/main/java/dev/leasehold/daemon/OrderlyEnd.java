@@ -40,14 +40,10 @@ final class OrderlyEnd {
    * @param retireDoors see {@link Door#retire}
    */
   OrderlyEnd(
-      DaemonContext context,
-      RunDirectory directory,
-      ServiceManager service,
-      Troubles troubles,
-      Runnable retireDoors) {
+      DaemonContext context, RunDirectory directory, Troubles troubles, Runnable retireDoors) {
     this.context = context;
     this.directory = directory;
-    this.service = service;
+    this.service = context.kept().service();
     this.troubles = troubles;
     this.retireDoors = retireDoors;
   }
@@ -117,9 +113,9 @@ final class OrderlyEnd {
   /** Gives back what this host has joined and nobody uses. */
   private void leaveUnused() {
     retireDoors.run();
-    Stream<LockspaceView> unused =
+    Stream<LockspaceView> idle =
         context.manager().lockspaces().all().stream().filter(space -> !space.used());
-    context.tasks().runAll("leave", unused.<Runnable>map(space -> () -> leave(space)).toList());
+    context.tasks().runAll("leave", idle.<Runnable>map(space -> () -> leave(space)).toList());
   }
 
   private void leave(LockspaceView space) {

@@ -207,14 +207,11 @@ final class RunDirectory implements AutoCloseable {
     for (Path file : strange) {
       Files.move(file, aside.resolve(file.getFileName()));
     }
+    String names = strange.stream().map(file -> "" + file.getFileName()).collect(joining(", "));
     return Optional.of(
-        "files in "
-            + path
-            + " were not this daemon's, and are not believed: "
-            + strange.stream().map(file -> "" + file.getFileName()).collect(joining(", "))
-            + "; they are in "
-            + aside
-            + " now. Find out who has written them, then remove them");
+        ("files in %s were not this daemon's, and are not believed: %s; they are in %s now. Find"
+                + " out who has written them, then remove them")
+            .formatted(path, names, aside));
   }
 
   /** Whether nobody else can have written it; or it is a socket, which is not read. */

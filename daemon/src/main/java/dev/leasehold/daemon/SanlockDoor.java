@@ -89,7 +89,7 @@ public final class SanlockDoor implements Door {
   }
 
   private StreamListener listener() throws IOException {
-    Optional<Integer> inherited = context.handedOver().take(SYSTEMD_NAME);
+    Optional<Integer> inherited = context.kept().handedOver().take(SYSTEMD_NAME);
     SocketFile file =
         new SocketFile(
             context.environment().runDirectory().resolve(SOCKET),
@@ -112,13 +112,12 @@ public final class SanlockDoor implements Door {
     try {
       UnixSockets.own(file);
     } catch (IOException e) {
+      Account owner = context.account();
       String words =
-          "%s cannot be given to user %s and group %s, so clients of that group (VDSM) cannot"
-              + " connect: %s; set SocketUser= and SocketGroup= in a drop-in of %s";
-      Account as = context.account();
-      context
-          .log()
-          .warn(words.formatted(file.path(), as.uid(), as.gid(), e.getMessage(), SYSTEMD_NAME));
+          ("%s cannot be given to user %s and group %s, so clients of that group (VDSM) cannot"
+                  + " connect: %s; set SocketUser= and SocketGroup= in a drop-in of %s")
+              .formatted(file.path(), owner.uid(), owner.gid(), e.getMessage(), SYSTEMD_NAME);
+      context.log().warn(words);
     }
   }
 

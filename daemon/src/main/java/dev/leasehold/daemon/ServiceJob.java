@@ -30,9 +30,7 @@ enum ServiceJob {
    * @param variables the environment of this process
    */
   static ServiceJob now(Map<String, String> variables) {
-    return variables.containsKey("NOTIFY_SOCKET")
-        ? unit().map(unit -> of(unit, jobs(unit))).orElse(STOP)
-        : STOP;
+    return unit(variables).map(unit -> of(unit, jobs(unit))).orElse(STOP);
   }
 
   /**
@@ -56,22 +54,22 @@ enum ServiceJob {
 
   /** Whether systemd has started this process by itself, since the one before it has failed. */
   static boolean isAgain(Map<String, String> variables) {
-    return variables.containsKey("NOTIFY_SOCKET")
-        && unit()
-            .flatMap(
-                unit ->
-                    SystemProgram.REAL.run(
-                        "systemctl", "show", "--property=NRestarts", "--value", unit))
-            .filter(restarts -> !restarts.equals(List.of("0")))
-            .isPresent();
+    return unit(variables)
+        .flatMap(
+            unit ->
+                SystemProgram.REAL.run(
+                    "systemctl", "show", "--property=NRestarts", "--value", unit))
+        .filter(restarts -> !restarts.equals(List.of("0")))
+        .isPresent();
   }
 
   /** By the control group that systemd puts each service in. */
-  private static Optional<String> unit() {
+  private static Optional<String> unit(Map<String, String> variables) {
     try {
       String group = Files.readString(Path.of("/proc/self/cgroup")).strip();
       String last = group.substring(group.lastIndexOf('/') + 1);
-      return Optional.of(last).filter(name -> name.endsWith(UNIT));
+      return Optional.of(last)
+          .filter(name -> name.endsWith(UNIT) && variables.containsKey("NOTIFY_SOCKET"));
     } catch (IOException e) {
       return Optional.empty();
     }

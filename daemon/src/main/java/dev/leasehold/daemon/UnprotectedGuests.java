@@ -11,9 +11,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 
 /**
  * Guests of libvirt that run on this host and write to disks without a lease, because they were
@@ -26,7 +26,7 @@ final class UnprotectedGuests {
   private final Path directory;
   private final Supplier<ResourceSnapshot> leases;
   private final Troubles troubles;
-  private Map<Integer, String> before = Map.of();
+  private Set<Integer> before = Set.of();
   private Set<Integer> told = Set.of();
 
   /**
@@ -41,36 +41,28 @@ final class UnprotectedGuests {
   /** Says what has changed. One that is seen but once may just be stopping, or starting. */
   void look() {
     Map<Integer, String> now = withoutLeases();
-    Map<Integer, String> last = before;
-    before = now;
-    Set<Integer> sure = now.keySet().stream().filter(last::containsKey).collect(Collectors.toSet());
-    if (sure.equals(told)) {
+    SortedMap<Integer, String> sure = new TreeMap<>(now);
+    sure.keySet().retainAll(before);
+    before = now.keySet();
+    if (sure.keySet().equals(told)) {
       return;
     }
-    told = sure;
+    told = sure.keySet();
     if (sure.isEmpty()) {
       troubles.over(ABOUT, "each guest that runs here has leases");
       return;
     }
     HolderNames guests = new HolderNames();
-    now.entrySet().stream()
-        .filter(guest -> sure.contains(guest.getKey()))
-        .forEach(guest -> guests.addGuest(guest.getValue()));
+    sure.values().forEach(guests::addGuest);
+    boolean one = guests.isOne();
     // libvirt asks for a guest's leases whenever its CPUs begin to run.
-    String name =
-        guests.isOne() ? ShellWord.of(now.getOrDefault(sure.iterator().next(), "")) : "GUEST";
-    troubles.begin(
-        ABOUT,
-        StatusVerdict.NOT_PROTECTED
-            + guests.words()
-            + (guests.isOne() ? " runs" : " run")
-            + " here without leases, and can be started on other hosts at the same time; see that"
-            + " \"leasehold check\" finds nothing else, then give "
-            + (guests.isOne() ? "it its" : "each its")
-            + " leases: virsh suspend "
-            + name
-            + " && virsh resume "
-            + name);
+    String name = one ? ShellWord.of(sure.sequencedValues().getFirst()) : "GUEST";
+    String words =
+        ("%s %s here without leases, and can be started on other hosts at the same time; see that"
+             + " \"leasehold check\" finds nothing else, then give %s its leases: virsh suspend"
+             + " %4$s && virsh resume %4$s")
+            .formatted(guests.words(), one ? "runs" : "run", one ? "it" : "each", name);
+    troubles.begin(ABOUT, StatusVerdict.NOT_PROTECTED + words);
   }
 
   /** Their names, by process. */

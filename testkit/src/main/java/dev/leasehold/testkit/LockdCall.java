@@ -52,20 +52,24 @@ public record LockdCall(int procedure, List<Object> arguments) {
   /** Its arguments in XDR. */
   public byte[] payload() {
     ByteArrayOutputStream all = new ByteArrayOutputStream();
-    arguments.forEach(argument -> all.writeBytes(xdr(argument).array()));
+    arguments.forEach(argument -> all.writeBytes(xdr(argument)));
     return all.toByteArray();
   }
 
-  private static ByteBuffer xdr(Object argument) {
+  private static byte[] xdr(Object argument) {
     return switch (argument) {
-      case Integer number -> ByteBuffer.allocate(4).putInt(number);
+      case Integer number -> ByteBuffer.allocate(4).putInt(number).array();
       case UUID id ->
           ByteBuffer.allocate(16)
               .putLong(id.getMostSignificantBits())
-              .putLong(id.getLeastSignificantBits());
+              .putLong(id.getLeastSignificantBits())
+              .array();
       default -> {
         byte[] text = argument.toString().getBytes(StandardCharsets.UTF_8);
-        yield ByteBuffer.allocate(4 + ((text.length + 3) & ~3)).putInt(text.length).put(text);
+        yield ByteBuffer.allocate(4 + ((text.length + 3) & ~3))
+            .putInt(text.length)
+            .put(text)
+            .array();
       }
     };
   }

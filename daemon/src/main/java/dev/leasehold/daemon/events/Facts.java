@@ -133,12 +133,7 @@ public final class Facts {
         };
     String label = takeOver.label().inWords();
     String us = (label.isEmpty() ? "" : label + ", ") + "pid " + takeOver.pid();
-    return takeOver.lease().described()
-        + " taken from host "
-        + host
-        + ", which "
-        + end
-        + ", for "
-        + us;
+    return "%s taken from host %s, which %s, for %s"
+        .formatted(takeOver.lease().described(), host, end, us);
   }
 }

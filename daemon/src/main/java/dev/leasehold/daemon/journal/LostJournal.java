@@ -29,6 +29,7 @@ import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.DiskLeases;
 import dev.leasehold.libvirt.disklease.KnownDirectory;
 import dev.leasehold.libvirt.disklease.PlaceList;
+import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -70,11 +71,11 @@ public final class LostJournal {
    * @param leaseDirectory of this host
    * @param state where it remembers that, and further places
    */
-  public LostJournal(String leaseDirectory, Path state, Storage storage, Processes processes) {
+  public LostJournal(String leaseDirectory, Path state, LinuxPorts ports) {
     this.directory = new LeaseDirectory(leaseDirectory, LeaseDirectory.Origin.NAMED);
     this.state = state;
-    this.storage = storage;
-    this.processes = processes;
+    this.storage = ports.storage();
+    this.processes = ports.processes();
   }
 
   /**
@@ -169,11 +170,8 @@ public final class LostJournal {
       LockspaceImage.Slot slot = reader.read().slot(self.get().member().hostId());
       if (slot.fault().isPresent()) {
         throw new IOException(
-            directory.lockspacePath()
-                + ": the record of this host, host id "
-                + slot.hostId()
-                + ", cannot be used: "
-                + slot.fault().get());
+            "%s: the record of this host, host id %s, cannot be used: %s"
+                .formatted(directory.lockspacePath(), slot.hostId(), slot.fault().get()));
       }
       if (!slot.isHeld() || !isOurs(slot.record(), self.get())) {
         return List.of();
@@ -256,19 +254,19 @@ public final class LostJournal {
     if (!holders.containsKey(process)) {
       HolderId made = new HolderId(holders.size() + 1L);
       holders.put(process, made);
-      lines.append(
-          JournalText.holder(
-              new HolderSnapshot(
-                  made,
-                  process,
-                  Lifetime.PROCESS,
-                  label,
-                  Restrictions.NONE,
-                  Optional.empty(),
-                  false,
-                  false,
-                  0,
-                  "")));
+      HolderSnapshot holder =
+          new HolderSnapshot(
+              made,
+              process,
+              Lifetime.PROCESS,
+              label,
+              Restrictions.NONE,
+              Optional.empty(),
+              false,
+              false,
+              0,
+              "");
+      lines.append(JournalText.holder(holder));
     }
   }
 

@@ -4,6 +4,7 @@ package dev.leasehold.daemon.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.Environment;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.events.EventLog;
@@ -109,8 +110,19 @@ final class TestHost implements AutoCloseable {
     options.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, FIRE_TIMEOUT);
     context =
         new DaemonContext(
-            options, null, null, Set.of(), manager, ports, watchdog, null, null, null, restart,
-            null, events, Map::of, () -> {});
+            options,
+            Environment.of(Map.of("LEASEHOLD_STATE_DIR", run.toAbsolutePath().toString())),
+            null,
+            Set.of(),
+            manager,
+            ports,
+            watchdog,
+            null,
+            restart,
+            null,
+            events,
+            Map::of,
+            () -> {});
   }
 
   /** Answers every call with the value of its name, else with nothing. */

@@ -13,23 +13,18 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** What the kernel says about disks. */
-public class DiskFacts {
+/**
+ * What the kernel says about disks.
+ *
+ * @param root what {@code /sys} and {@code /proc} are below, {@code /} outside of tests
+ */
+public record DiskFacts(Path root) {
   /** In the device mapper's uuid of such a disk; that of a partition has its number before it. */
   private static final String MULTIPATH = "mpath-";
-
-  private final Path root;
 
   /** Of this host. */
   public DiskFacts() {
     this(Path.of("/"));
-  }
-
-  /**
-   * @param root what {@code /sys} and {@code /proc} are below, {@code /} outside of tests
-   */
-  DiskFacts(Path root) {
-    this.root = root;
   }
 
   /** The path without symbolic links; the last name need not exist yet. */

@@ -97,14 +97,11 @@ record RpcConversation(StreamConnection connection, PeerProcess peer, Calls call
         return Optional.of(RpcError.rpc("unknown procedure: " + header.procedure()));
       }
       Optional<RpcError> error = calls.carryOut(call.get());
-      error.ifPresent(
-          why ->
-              log.info(
-                  "%s: %s refused: %s"
-                      .formatted(
-                          calls.guest().map(Object::toString).orElse("process " + peer.pid()),
-                          call.get().getClass().getSimpleName(),
-                          why.message())));
+      if (error.isPresent()) {
+        String who = calls.guest().map(Object::toString).orElse("process " + peer.pid());
+        String what = call.get().getClass().getSimpleName();
+        log.info(who + ": " + what + " refused: " + error.get().message());
+      }
       return error;
     } catch (XdrFault e) {
       return Optional.of(RpcError.rpc("Unable to decode message payload"));
