@@ -472,7 +472,11 @@ final class GuestHolder {
   /** Returns when the command has ended that may be under way: the next one meets the gate anew. */
   void awaitTurn() {
     turn.lock();
-    turn.unlock();
+    try {
+      log.debug(guest + " has no request under way");
+    } finally {
+      turn.unlock();
+    }
   }
 
   /**
