@@ -29,8 +29,6 @@ import java.util.Optional;
 
 /** {@code leasehold places}. */
 public final class PlacesCommand implements Command {
-  private static final String GONE = " is no place of the cluster any more.";
-
   /** How many operands there are, by the first. */
   private static final Map<String, Integer> WORDS = Map.of("", 0, "add", 2, "move", 3, "remove", 2);
 
@@ -95,12 +93,17 @@ public final class PlacesCommand implements Command {
           requireGood(config, paths.getLast(), arguments, terminal);
           terminal.progress("waiting until all hosts have taken their leases along");
           change(config).move(paths.getFirst(), paths.getLast());
-          done(paths.getLast() + " has the leases now; " + paths.getFirst() + GONE, terminal);
+          done(
+              paths.getLast()
+                  + " is a place of the cluster; "
+                  + paths.getFirst()
+                  + " is none any more.",
+              terminal);
         }
         case "remove" -> {
           terminal.progress("waiting until no host uses " + Printable.line(paths.getFirst()));
           change(config).remove(paths.getFirst(), arguments.flag("gone"));
-          done(paths.getFirst() + GONE, terminal);
+          done(paths.getFirst() + " is no place of the cluster any more.", terminal);
         }
         default -> list(config, terminal);
       }

@@ -485,7 +485,7 @@ final class GuestHolder {
    *
    * @param from the lockspace of the old place
    */
-  void move(String from, LockspaceKeeper keeper) throws LeaseFailure {
+  void move(String from, LockspaceKeeper keeper) {
     if (!turn.tryLock()) {
       return; // the next look will do
     }
@@ -525,6 +525,8 @@ final class GuestHolder {
           old.stream()
               .filter(it -> now.containsKey(new ResourceId(Name.of(to.lockspace()), it.resource())))
               .toList());
+    } catch (LeaseFailure e) {
+      log.warn(guest + " keeps its leases where they are for now: " + e.words());
     } finally {
       turn.unlock();
     }

@@ -80,18 +80,55 @@ public record PlaceChange(
     try {
       Look first = first();
       UUID cluster = first.identity().orElseThrow().id();
+      inTurn(() -> recallMove(first, cluster));
       PlaceList list = PlaceList.read(config.diskLeaseDir());
       requireNoMove(list);
-      Place place = prepared(path, cluster, list, Optional.empty());
+      Look found = prepared(path, cluster, list, Optional.empty());
       for (String lease : leases(path)) {
-        requireSignpost(lease, place, first.geometry());
+        requireSignpost(lease, found.place(), first.geometry());
       }
-      PlaceList.write(config.diskLeaseDir(), new PlaceList.Entry(place, cluster, false));
-      return list.entries().stream()
-          .noneMatch(it -> it.place().equals(place) && it.first().equals(cluster));
+      inTurn(() -> enter(found.place(), cluster));
+      return !isListed(found.place(), cluster, list);
     } catch (IOException | StorageException | LeaseException e) {
       throw LeaseFailure.unavailable(path + " was not added: " + Reason.of(e));
     }
+  }
+
+  /** One whose removal was broken off is opened again: it has its signposts by now. */
+  private void enter(Place place, UUID cluster)
+      throws LeaseFailure, IOException, StorageException, LeaseException {
+    PlaceList list = PlaceList.read(config.diskLeaseDir()); // it may have changed meanwhile
+    requireNoMove(list);
+    open(usable(place.path(), list));
+    PlaceList.write(config.diskLeaseDir(), new PlaceList.Entry(place, cluster, false));
+  }
+
+  /**
+   * A first place that was made anew, or put back, may have lost a move that is not finished.
+   * Guests have leases in both places then, so neither may be used before it is finished.
+   */
+  private void recallMove(Look first, UUID cluster)
+      throws LeaseFailure, IOException, StorageException {
+    PlaceList list = PlaceList.read(config.diskLeaseDir());
+    PlaceList.Remembered known = PlaceList.remembered(state);
+    List<Place> both =
+        known.places().stream()
+            .filter(place -> known.move().filter(it -> it.concerns(place.lockspace())).isPresent())
+            .toList();
+    if (both.size() != 2
+        || isListed(both.getLast(), cluster, list)
+        || list.entries().stream().anyMatch(it -> it.removed() && both.contains(it.place()))) {
+      return;
+    }
+    for (Place place : both) {
+      for (String lease : leases(place.path())) {
+        if (!leadsTo(lease, both.getLast())) {
+          requireSignpost(lease, both.getFirst(), first.geometry());
+        }
+      }
+    }
+    PlaceList.write(config.diskLeaseDir(), new PlaceList.Entry(both.getFirst(), cluster, false));
+    note(both.getFirst(), both.getLast(), cluster, false);
   }
 
   /**
@@ -99,7 +136,7 @@ public record PlaceChange(
    *
    * @param replaced may be on the same storage
    */
-  private Place prepared(String path, UUID cluster, PlaceList list, Optional<Place> replaced)
+  private Look prepared(String path, UUID cluster, PlaceList list, Optional<Place> replaced)
       throws LeaseFailure, IOException, StorageException, LeaseException {
     if (!PlaceList.isPath(path)) {
       throw LeaseFailure.unavailable("a place has an absolute path without control characters");
@@ -117,9 +154,6 @@ public record PlaceChange(
           .makeFurther(
               config.ioTimeout(),
               image -> NewFile.of(image, config.fileMode(), config.uid(), config.gid()));
-    }
-    if (found.filter(it -> !it.isOpen() && list.used().contains(it.place())).isPresent()) {
-      inTurn(() -> reopen(found.get()));
     }
     return usable(path, list);
   }
@@ -147,12 +181,8 @@ public record PlaceChange(
             _ -> {});
   }
 
-  /** Its removal was broken off before any signpost was removed. */
-  private void reopen(Look found)
-      throws LeaseFailure, IOException, StorageException, LeaseException {
-    PlaceList list = PlaceList.read(config.diskLeaseDir());
-    requireNoMove(list);
-    if (list.used().contains(found.place())) {
+  private void open(Look found) throws StorageException, LeaseException {
+    if (!found.isOpen()) {
       identify(found, found.place().identity());
     }
   }
@@ -214,7 +244,7 @@ public record PlaceChange(
         .toList();
   }
 
-  private Place usable(String path, PlaceList list)
+  private Look usable(String path, PlaceList list)
       throws LeaseFailure, StorageException, LeaseException {
     Look found =
         look(path).orElseThrow(() -> LeaseFailure.unavailable(path + " has lost its lockspace"));
@@ -232,12 +262,11 @@ public record PlaceChange(
                 .formatted(path, entry.place().path(), entry.removed() ? " that was removed" : ""));
       }
     }
-    if (!found.isOpen()) {
+    if (!found.isOpen() && !known(list).contains(place)) {
       throw LeaseFailure.unavailable(
-          "%s is being removed; finish that first: leasehold places remove %s"
-              .formatted(path, ShellWord.of(path)));
+          path + " has the files of a place that was removed; take an empty directory");
     }
-    return place;
+    return found;
   }
 
   private void requireSignpost(String lease, Place place, Geometry geometry) throws LeaseFailure {
@@ -247,7 +276,8 @@ public record PlaceChange(
     if (!leadsTo(lease, place)) {
       throw LeaseFailure.unavailable(
           ("one disk has two leases, %s and %s. End the guest that has the first, on whatever host;"
-                  + " then: leasehold cleanup --older-than 0, and add the place again")
+               + " then: leasehold cleanup --older-than 0, and add the place again. If the first"
+               + " leads to a place that is no more: leasehold places remove --gone")
               .formatted(config.leasePath(lease), place.leasePath(lease)));
     }
   }
@@ -295,7 +325,7 @@ public record PlaceChange(
       throws LeaseFailure, IOException, StorageException, LeaseException {
     requireListed(old, cluster, list);
     Look found = required(old);
-    Place next = prepared(to, cluster, list, Optional.of(old));
+    Place next = prepared(to, cluster, list, Optional.of(old)).place();
     if (!leases(to).isEmpty()) {
       throw LeaseFailure.unavailable(to + " has leases; take an empty directory");
     }
@@ -334,6 +364,7 @@ public record PlaceChange(
         "leasehold places move %s %s"
             .formatted(ShellWord.of(old.path()), ShellWord.of(next.path()));
     if (!entry.move().orElseThrow().agreed()) {
+      identify(required(old), UUID.randomUUID()); // it is closed, unless the move was recalled
       List<LeaderRecord> outside = staying(old, Optional.of(next), 2);
       if (!outside.isEmpty()) {
         throw LeaseFailure.unavailable(
@@ -394,10 +425,7 @@ public record PlaceChange(
     if (used.isPresent()) {
       Optional<PlaceList.Entry> next = successor(used.get(), list);
       if (next.isPresent()) {
-        Look there = required(next.get().place());
-        if (!there.isOpen()) { // somebody has begun to give the move up
-          identify(there, there.place().identity());
-        }
+        open(required(next.get().place())); // somebody may have begun to give the move up
       }
       if (gone) {
         requireGone(used.get());
@@ -408,20 +436,21 @@ public record PlaceChange(
                   + " unmount it");
         }
       } else if (next.isPresent()) {
+        requireListed(next.get().place(), cluster, list);
         handOver(used.get(), next.get());
       } else {
         requireListed(used.get(), cluster, list);
         close(used.get());
       }
-      if (next.isPresent()) {
-        String to = next.get().place().lockspace();
-        for (String lease : leases(config.diskLeaseDir())) {
-          if (leadsTo(lease, used.get())) {
-            Signpost.turn(storage, config.leasePath(lease), used.get().lockspace(), to, TIMEOUT);
-          }
-        }
+      Optional<PlaceList.Move> move = list.move().filter(it -> it.concerns(used.get().lockspace()));
+      if (move.isPresent()) { // it is finished, or given up: the other place has the leases
+        turnSignposts(used.get(), next.isPresent() ? move.get().to() : move.get().from());
       }
       PlaceList.write(config.diskLeaseDir(), new PlaceList.Entry(used.get(), cluster, true));
+      if (next.isPresent()) {
+        PlaceList.write(
+            config.diskLeaseDir(), new PlaceList.Entry(next.get().place(), cluster, false));
+      }
     }
     for (Place place : all) {
       for (String lease : leases(config.diskLeaseDir())) {
@@ -442,6 +471,20 @@ public record PlaceChange(
     }
   }
 
+  private void turnSignposts(Place from, String to)
+      throws LeaseFailure, StorageException, LeaseException {
+    for (String lease : leases(config.diskLeaseDir())) {
+      if (leadsTo(lease, from)) {
+        Signpost.turn(storage, config.leasePath(lease), from.lockspace(), to, TIMEOUT);
+      }
+    }
+  }
+
+  private static boolean isListed(Place place, UUID cluster, PlaceList list) {
+    return list.entries().stream()
+        .anyMatch(it -> it.place().equals(place) && it.first().equals(cluster));
+  }
+
   private static Optional<Place> at(String path, List<Place> places) {
     return places.stream().filter(place -> place.path().equals(path)).findFirst();
   }
@@ -455,8 +498,7 @@ public record PlaceChange(
 
   /** Else the first place has no signposts to it. */
   private static void requireListed(Place place, UUID cluster, PlaceList list) throws LeaseFailure {
-    if (list.entries().stream()
-        .noneMatch(it -> it.place().equals(place) && it.first().equals(cluster))) {
+    if (!isListed(place, cluster, list)) {
       throw LeaseFailure.unavailable(
           "%s is not in the cluster's list; add it first: leasehold places add %s"
               .formatted(place.path(), ShellWord.of(place.path())));

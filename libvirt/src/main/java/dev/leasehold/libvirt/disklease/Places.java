@@ -329,21 +329,20 @@ final class Places implements AutoCloseable {
       moving
           .map(Moving::move)
           .filter(PlaceList.Move::agreed)
-          .ifPresent(move -> keeper(move.to()).ifPresent(to -> moveLeases(move.from(), to)));
+          .ifPresent(
+              move ->
+                  keeper(move.to())
+                      .filter(LockspaceKeeper::isWell)
+                      .ifPresent(to -> moveLeases(move.from(), to)));
       world.tasks().sleep(MOVES);
     }
   }
 
+  /** Side by side: the old place may hang, and be lost soon. */
   private void moveLeases(String from, LockspaceKeeper to) {
-    for (GuestHolder guest : guests.get()) {
-      try {
-        if (to.isWell()) {
-          guest.move(from, to);
-        }
-      } catch (LeaseFailure e) {
-        log.warn(guest.guest() + " keeps its leases where they are for now: " + e.words());
-      }
-    }
+    List<Runnable> jobs = new ArrayList<>();
+    guests.get().forEach(guest -> jobs.add(() -> guest.move(from, to)));
+    world.tasks().runAll("leases that move", jobs);
   }
 
   // ---- where a lease is ----

@@ -345,6 +345,56 @@ class PlacesTest {
     }
   }
 
+  /** A move that is broken off when the guest of that host has a lease in the new place. */
+  private void breakOffWhenItHasMoved(TestDoor a, String third) {
+    assertThatThrownBy(
+            () ->
+                changeThatWaits(
+                        pause -> {
+                          if (heldIn(a).contains(third)) {
+                            throw new IllegalStateException("broken off");
+                          }
+                          LockSupport.parkNanos(pause.toNanos() / 10);
+                        })
+                    .move(second, third))
+        .hasMessage("broken off");
+  }
+
+  @Test
+  void aMoveThatTheFirstPlaceHasLostIsRecalled() throws Exception {
+    String third = third();
+    TestDoor a = withBoth();
+    try (LibvirtClient web = guest(a, "web")) {
+      assertThat(web.acquire(disk)).isEmpty();
+      breakOffWhenItHasMoved(a, third);
+      Files.move(first.resolve("__LEASEHOLD_PLACES__"), near.resolve("lost"));
+      Files.delete(lease(first));
+
+      assertThatThrownBy(() -> change().add(second)).hasMessageContaining("is being moved");
+      change().move(second, third);
+      assertThat(refusal(host("b", usual()), "twin")).contains("is in use by guest web");
+    }
+  }
+
+  /** The old place has its leases still, and they prove their signposts. */
+  @Test
+  void aMoveThatIsGivenUpTurnsItsSignpostsBack() throws Exception {
+    String third = third();
+    TestDoor a = withBoth();
+    try (LibvirtClient web = guest(a, "web")) {
+      assertThat(web.acquire(disk)).isEmpty();
+      Signpost before = inFirst();
+      breakOffWhenItHasMoved(a, third);
+      assertThat(web.release(disk)).isEmpty();
+      // As the last step of the move would have.
+      Files.copy(lease(third), lease(first), StandardCopyOption.REPLACE_EXISTING);
+      assertThat(inFirst()).isInstanceOf(Signpost.To.class).isNotEqualTo(before);
+
+      change().remove(third, false);
+      assertThat(inFirst()).isEqualTo(before);
+    }
+  }
+
   /** It could still give a lease of the old place to a guest. */
   @Test
   void noLeaseMovesBeforeEveryHostKnowsOfTheMove() throws Exception {
