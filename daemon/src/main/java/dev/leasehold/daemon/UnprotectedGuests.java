@@ -59,8 +59,8 @@ final class UnprotectedGuests {
     String name = one ? ShellWord.of(sure.sequencedValues().getFirst()) : "GUEST";
     String words =
         ("%s %s here without leases, and can be started on other hosts at the same time; see that"
-             + " \"leasehold check\" finds nothing else, then give %s its leases: virsh suspend"
-             + " %4$s && virsh resume %4$s")
+                + " \"leasehold check\" finds nothing else, then give %s its leases: virsh suspend"
+                + " %4$s && virsh resume %4$s")
             .formatted(guests.words(), one ? "runs" : "run", one ? "it" : "each", name);
     troubles.begin(ABOUT, StatusVerdict.NOT_PROTECTED + words);
   }

@@ -276,8 +276,8 @@ public record PlaceChange(
     if (!leadsTo(lease, place)) {
       throw LeaseFailure.unavailable(
           ("one disk has two leases, %s and %s. End the guest that has the first, on whatever host;"
-               + " then: leasehold cleanup --older-than 0, and add the place again. If the first"
-               + " leads to a place that is no more: leasehold places remove --gone")
+                  + " then: leasehold cleanup --older-than 0, and add the place again. If the first"
+                  + " leads to a place that is no more: leasehold places remove --gone")
               .formatted(config.leasePath(lease), place.leasePath(lease)));
     }
   }
