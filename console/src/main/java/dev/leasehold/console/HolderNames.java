@@ -9,12 +9,14 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 
 /** Guests and other processes, as a sentence names them. */
 public final class HolderNames {
   private static final int MOST = 5;
 
-  private final List<String> guests = new ArrayList<>();
+  private final Set<String> guests = new TreeSet<>();
   private final List<String> others = new ArrayList<>();
 
   /** Nobody yet. */
@@ -46,7 +48,8 @@ public final class HolderNames {
     }
   }
 
-  private static String program(int pid) {
+  /** What a process of this host runs, without its directory; empty if that is not known. */
+  public static String program(int pid) {
     return ProcessHandle.of(pid)
         .flatMap(process -> process.info().command())
         .map(command -> command.substring(command.lastIndexOf('/') + 1))
@@ -55,41 +58,29 @@ public final class HolderNames {
 
   /** Adds somebody by what he says of himself; if that is nothing, by his disk. */
   public void add(int pid, Optional<HolderLabel> label, String disk) {
-    label.ifPresentOrElse(known -> add(pid, known), () -> addHolderOf(disk));
-  }
-
-  /** Adds somebody of whom only the disk is known. */
-  public void addHolderOf(String disk) {
-    others.add("the holder of " + Printable.line(disk));
+    label.ifPresentOrElse(
+        known -> add(pid, known), () -> others.add("the holder of " + Printable.line(disk)));
   }
 
   /** Adds a guest, once. */
   public void addGuest(String name) {
-    String shown = Printable.line(name);
-    if (!guests.contains(shown)) {
-      guests.add(shown);
-      guests.sort(String::compareTo);
-    }
+    guests.add(Printable.line(name));
   }
 
   /** Adds those that it has not. */
   public void addAll(HolderNames more) {
-    more.guests.forEach(this::addGuest);
+    guests.addAll(more.guests);
     more.others.stream().filter(one -> !others.contains(one)).toList().forEach(others::add);
   }
 
   /** Whether it is nobody. */
   public boolean isEmpty() {
-    return size() == 0;
+    return guests.isEmpty() && others.isEmpty();
   }
 
   /** Whether a verb in the singular follows. */
   public boolean isOne() {
-    return size() == 1;
-  }
-
-  private int size() {
-    return guests.size() + others.size();
+    return guests.size() + others.size() == 1;
   }
 
   /** For example {@code guests db2 and web1}. */
@@ -104,5 +95,15 @@ public final class HolderNames {
     String first = guests.isEmpty() ? "" : guests.size() == 1 ? "guest " : "guests ";
     String last = all.removeLast();
     return first + (all.isEmpty() ? last : String.join(", ", all) + " and " + last);
+  }
+
+  /** The same with the verb that fits, e.g. {@code guests db2 and web1 run}. */
+  public String words(String ofOne, String ofSeveral) {
+    return words() + " " + (isOne() ? ofOne : ofSeveral);
+  }
+
+  /** The pronoun. */
+  public String them() {
+    return isOne() ? "it" : "them";
   }
 }

@@ -18,6 +18,7 @@ import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.LeaseArea;
@@ -94,27 +95,24 @@ public final class FencedCommand implements Command {
     View view =
         views.stream()
             .filter(_ -> !wanted.matches("[0-9]+"))
-            .filter(
-                one ->
-                    one.hosts().stream()
-                        .anyMatch(it -> it.state() != SeenHost.State.LEFT && isNamed(it, wanted)))
+            .filter(one -> one.hosts(false).stream().anyMatch(it -> isNamed(it, wanted)))
             .findFirst()
             .orElse(views.getFirst());
-    List<HostLine> named = named(view, wanted);
-    view.observe(id -> named.stream().anyMatch(host -> host.hostId() == id));
-    List<HostLine> hosts = named(view, wanted);
+    List<SeenHost> named = named(view, wanted);
+    view.observe(seen -> named.stream().anyMatch(host -> host.hostId() == seen.hostId()));
+    List<SeenHost> hosts = named(view, wanted);
     requireSilent(view, hosts);
-    String name = hosts.getFirst().seen().name();
-    Map<View, List<HostLine>> all = new LinkedHashMap<>();
+    String name = hosts.getFirst().name();
+    Map<View, List<SeenHost>> all = new LinkedHashMap<>();
     for (View place : views) {
       all.put(place, place.equals(view) ? hosts : silent(place, hosts));
     }
     all.values().removeIf(List::isEmpty);
-    all.forEach((where, those) -> terminal.print(shown(where, name, those)));
+    all.forEach((where, those) -> show(where, name, those, terminal));
     if (!yes) {
       confirm(terminal, name);
     }
-    for (Map.Entry<View, List<HostLine>> one : all.entrySet()) {
+    for (Map.Entry<View, List<SeenHost>> one : all.entrySet()) {
       String which = views.size() == 1 ? name : name + " in " + one.getKey().directory().shown();
       free(one.getKey(), which, one.getValue(), terminal);
     }
@@ -124,14 +122,14 @@ public final class FencedCommand implements Command {
    * The records of the same host in another place, where it has other host ids. One that renews
    * there has lost a storage, and is not off.
    */
-  private static List<HostLine> silent(View place, List<HostLine> first) throws Failure {
-    Predicate<HostLine> isSame =
+  private static List<SeenHost> silent(View place, List<SeenHost> first) throws Failure {
+    Predicate<SeenHost> isSame =
         host ->
             host.state() != SeenHost.State.LEFT
-                && HostNames.fencer(Name.of(host.seen().signed())).isEmpty()
-                && first.stream().anyMatch(one -> one.seen().signed().equals(host.seen().signed()));
-    place.observe(id -> place.hosts().stream().filter(isSame).anyMatch(it -> it.hostId() == id));
-    List<HostLine> found = place.hosts().stream().filter(isSame).toList();
+                && HostNames.fencer(Name.of(host.signed())).isEmpty()
+                && first.stream().anyMatch(one -> one.signed().equals(host.signed()));
+    place.observe(isSame);
+    List<SeenHost> found = place.hosts().stream().filter(isSame).toList();
     requireSilent(place, found);
     return found.size() == 1 ? found : List.of(); // which of two it is nobody has said
   }
@@ -140,14 +138,13 @@ public final class FencedCommand implements Command {
    * A host may have several host ids: its daemon's, and one for each run. Names may be cut in its
    * records, and hosts may have one name: which daemon is meant must be certain.
    */
-  private static List<HostLine> named(View view, String wanted) throws Failure {
-    List<HostLine> joined =
-        view.hosts().stream().filter(host -> host.state() != SeenHost.State.LEFT).toList();
-    List<HostLine> found = joined.stream().filter(host -> isNamed(host, wanted)).toList();
+  private static List<SeenHost> named(View view, String wanted) throws Failure {
+    List<SeenHost> found =
+        view.hosts(false).stream().filter(host -> isNamed(host, wanted)).toList();
     if (found.isEmpty()) {
-      throw notFound(view, joined, wanted);
+      throw new Failure(ExitCode.NO_INPUT, notFound(view, wanted));
     }
-    if (found.stream().filter(host -> !HostNames.isRun(host.seen().signed())).count() > 1) {
+    if (found.stream().filter(host -> !HostNames.isRun(host.signed())).count() > 1) {
       throw new Failure(
           ExitCode.USAGE,
           "several hosts may be called %s%nGive the host id of the one that is off:%s"
@@ -156,40 +153,33 @@ public final class FencedCommand implements Command {
     return found;
   }
 
-  private static Failure notFound(View view, List<HostLine> joined, String wanted) {
-    boolean left = view.hosts().stream().anyMatch(host -> isNamed(host, wanted));
-    return new Failure(
-        ExitCode.NO_INPUT,
-        left
-            ? "host " + Printable.line(wanted) + " has left: it holds no lease"
-            : "no host %s uses %s%s"
-                .formatted(
-                    Printable.line(wanted),
-                    view.directory().shown(),
-                    joined.isEmpty() ? "" : "\nThese do:" + list(joined)));
+  private static String notFound(View view, String wanted) {
+    if (view.hosts().stream().anyMatch(host -> isNamed(host, wanted))) {
+      return "host " + Printable.line(wanted) + " has left: it holds no lease";
+    }
+    String others = view.hosts(false).isEmpty() ? "" : "\nThese do:" + list(view.hosts(false));
+    return "no host " + Printable.line(wanted) + " uses " + view.directory().shown() + others;
   }
 
-  private static String list(List<HostLine> hosts) {
+  private static String list(List<SeenHost> hosts) {
     return hosts.stream()
-        .map(host -> "\n  " + host.hostId() + "  " + Printable.line(host.seen().name()))
+        .map(host -> "\n  " + host.hostId() + "  " + Printable.line(host.name()))
         .collect(Collectors.joining());
   }
 
   /** One that bears a mark is called after who made that: only its host id will do. */
-  private static boolean isNamed(HostLine host, String wanted) {
-    boolean marked = HostNames.fencer(Name.of(host.seen().signed())).isPresent();
+  private static boolean isNamed(SeenHost host, String wanted) {
+    boolean marked = HostNames.fencer(Name.of(host.signed())).isPresent();
     return wanted.equals(Long.toString(host.hostId()))
-        || (!marked
-            && (wanted.equalsIgnoreCase(host.seen().name())
-                || wanted.equals(host.seen().signed())));
+        || (!marked && (wanted.equalsIgnoreCase(host.name()) || wanted.equals(host.signed())));
   }
 
-  private static void requireSilent(View view, List<HostLine> hosts) throws Failure {
-    for (HostLine host : hosts) {
+  private static void requireSilent(View view, List<SeenHost> hosts) throws Failure {
+    for (SeenHost host : hosts) {
       String which = described(host);
-      if (host.run().isPresent()
-          || view.isDaemons(host)
-          || HostNames.mayBeOf(host.seen().signed(), HostName.current())) {
+      if (view.run(host).isPresent()
+          || view.host().isDaemons(host.member())
+          || HostNames.mayBeOf(host.signed(), HostName.current())) {
         throw new Failure(
             ExitCode.USAGE,
             which
@@ -202,7 +192,7 @@ public final class FencedCommand implements Command {
             throw new Failure(
                 ExitCode.BAD_DATA,
                 "the record of %s is damaged: %s"
-                    .formatted(which, Printable.line(host.seen().fault().orElse(""))));
+                    .formatted(which, Printable.line(host.fault().orElse(""))));
         default ->
             throw new Failure(
                 ExitCode.LEASE_BUSY,
@@ -213,19 +203,17 @@ public final class FencedCommand implements Command {
     }
   }
 
-  private static String described(HostLine host) {
-    return "host " + Printable.line(host.seen().name()) + " (host id " + host.hostId() + ")";
+  private static String described(SeenHost host) {
+    return "host " + Printable.line(host.name()) + " (host id " + host.hostId() + ")";
   }
 
-  private static String shown(View view, String name, List<HostLine> hosts) {
-    String leases = StatusText.leasesOf(view, hosts);
-    return hosts.stream()
-            .map(
-                host ->
-                    "%s last renewed its lease %s%n"
-                        .formatted(described(host), host.renewed("more than ")))
-            .collect(Collectors.joining())
-        + (leases.isEmpty() ? Printable.line(name) + " holds no lease\n" : "\n" + leases + "\n");
+  private static void show(View view, String name, List<SeenHost> hosts, Terminal terminal) {
+    for (SeenHost host : hosts) {
+      terminal.print(
+          described(host) + " last renewed its lease " + host.renewed("more than ") + "\n");
+    }
+    Optional<String> leases = StatusText.leasesOf(view, hosts).map(table -> "\n" + table);
+    terminal.print(leases.orElse(Printable.line(name) + " holds no lease") + "\n");
   }
 
   private static void confirm(Terminal terminal, String name) throws Failure {
@@ -233,34 +221,29 @@ public final class FencedCommand implements Command {
         ("If %s still runs, its guests and those that start elsewhere damage the same disks.%n"
                 + "Is its power off? Type its name to confirm: ")
             .formatted(name);
-    String answer =
-        terminal
-            .ask(question)
-            .orElseThrow(
-                () ->
-                    new UsageException(
-                        "nobody can be asked whether %s is off; give --yes if that is certain"
-                            .formatted(name)));
-    if (!answer.strip().equalsIgnoreCase(name)) {
+    Optional<String> answer = terminal.ask(question);
+    if (answer.isEmpty()) {
+      throw new UsageException(
+          "nobody can be asked whether " + name + " is off; give --yes if that is certain");
+    }
+    if (!answer.get().strip().equalsIgnoreCase(name)) {
       throw new Failure(ExitCode.USAGE, "not confirmed; nothing was changed");
     }
   }
 
-  private static void free(View view, String name, List<HostLine> hosts, Terminal terminal)
+  private static void free(View view, String name, List<SeenHost> hosts, Terminal terminal)
       throws Failure {
     LockspaceAreaReader lockspace = view.lockspace().orElseThrow();
     LockspaceImage image = lockspace.read();
     List<LeaderRecord> records = new ArrayList<>();
-    for (HostLine host : hosts) {
+    for (SeenHost host : hosts) {
       records.add(asShown(host, image.slot(host.hostId()).record()));
     }
     Duration watched =
-        Duration.ofSeconds(
-            hosts.stream().mapToLong(host -> host.seen().age().age()).min().orElse(0));
+        Duration.ofSeconds(hosts.stream().mapToLong(host -> host.age().age()).min().orElse(0));
     String path = view.directory().lockspacePath();
-    Optional<Member> by =
-        view.daemon().here().map(space -> new Member(space.hostId(), space.generation()));
-    AtomicReference<Optional<FencedHost.Step>> last = new AtomicReference<>(Optional.empty());
+    Optional<Member> by = view.daemon().here().map(DaemonSpace::member);
+    AtomicReference<String> ifItLives = new AtomicReference<>("Nothing was changed.");
     try (BlockStore store = HostPorts.storage().open(path, TIMEOUT)) {
       FencedHost fenced =
           new FencedHost(
@@ -275,14 +258,14 @@ public final class FencedCommand implements Command {
           records,
           watched,
           step -> {
-            last.set(Optional.of(step));
+            ifItLives.set(after(step));
             tell(step, name, hosts, terminal);
           });
     } catch (StorageException e) {
       throw Faults.of(e);
     } catch (LeaseException e) {
       if (e.code() == ErrorCode.HOSTID_BUSY) {
-        String then = afterwards(last.get());
+        String then = ifItLives.get();
         throw new Failure(ExitCode.LEASE_BUSY, Printable.lines(e.detail()) + "\n" + then, e);
       }
       throw Faults.of(path, e);
@@ -290,10 +273,10 @@ public final class FencedCommand implements Command {
   }
 
   /** Nobody has said that a host is off which has written anything since. */
-  private static LeaderRecord asShown(HostLine host, LeaderRecord now) throws Failure {
-    if (host.seen().timestamp() != now.timestamp()
-        || host.seen().generation() != now.ownerGeneration()
-        || !now.resourceName().toString().equals(host.seen().signed())) {
+  private static LeaderRecord asShown(SeenHost host, LeaderRecord now) throws Failure {
+    if (host.timestamp() != now.timestamp()
+        || host.generation() != now.ownerGeneration()
+        || !now.resourceName().toString().equals(host.signed())) {
       throw new Failure(
           ExitCode.LEASE_BUSY,
           described(host) + " lives: it has written to its record since\nNothing was changed.");
@@ -301,19 +284,16 @@ public final class FencedCommand implements Command {
     return now;
   }
 
-  private static String afterwards(Optional<FencedHost.Step> last) {
-    return last.map(
-            step ->
-                step == FencedHost.Step.MARKED
-                    ? "None of its leases was given away. If it finds the mark on its record, it"
-                        + " ends its guests."
-                    : "ITS LEASES ARE FREE, and its guests may still write: switch it off now.")
-        .orElse("Nothing was changed.");
+  private static String after(FencedHost.Step last) {
+    return last == FencedHost.Step.MARKED
+        ? "None of its leases was given away. If it finds the mark on its record, it ends its"
+              + " guests."
+        : "ITS LEASES ARE FREE, and its guests may still write: switch it off now.";
   }
 
   private static void tell(
-      FencedHost.Step step, String name, List<HostLine> hosts, Terminal terminal) {
-    int slowest = hosts.stream().mapToInt(host -> host.seen().ioTimeout()).max().orElse(0);
+      FencedHost.Step step, String name, List<SeenHost> hosts, Terminal terminal) {
+    int slowest = hosts.stream().mapToInt(host -> host.ioTimeout()).max().orElse(0);
     Instant now = HostPorts.clock().wallTime();
     String then = ClockTime.of(now.plus(FencedHost.interval(slowest)), now);
     String host = Printable.line(name);

@@ -219,17 +219,12 @@ public final class GuestsCommand implements Command {
               .put("restarts", guest.restarts())
               .put("paused_until", paused));
     }
+    String directory = config.diskLeaseDir();
     if (json) {
-      Json answer = new Json().put("lease_dir", config.diskLeaseDir()).put("guests", all);
-      terminal.print(answer);
-    } else if (guests.isEmpty()) {
-      terminal.tell(
-          "no guest is known in %s%s%n"
-              .formatted(
-                  config.diskLeaseDir(),
-                  config.restarts().isOn() ? "" : "; set restart_guests in leasehold.conf"));
+      terminal.print(new Json().put("lease_dir", directory).put("guests", all));
     } else {
-      terminal.tell(table.render());
+      String advice = config.restarts().isOn() ? "" : "; set restart_guests in leasehold.conf";
+      terminal.tell(table.text().orElse("no guest is known in " + directory + advice + "\n"));
     }
   }
 

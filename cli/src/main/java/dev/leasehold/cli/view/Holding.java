@@ -4,7 +4,6 @@ package dev.leasehold.cli.view;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.HolderLine;
-import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.SeenHost.State;
@@ -19,83 +18,62 @@ import java.time.ZoneId;
 import java.util.Optional;
 
 /**
- * A holder together with its host.
+ * A holder together with its host, at one moment.
  *
- * @param host its host's record as it is now; empty if there is none
- * @param standing what that makes of the holder
- * @param since when the lease was taken, if that is known or can be reckoned
- * @param sinceExact whether it was noted down by the holder
+ * @param host its host's record; empty if there is none
+ * @param hasEnded whether it was a process of this host that has ended without giving the lease
+ *     back
+ * @param now the wall clock
  */
-record Holding(
-    HolderLine holder,
-    Optional<HostLine> host,
-    Standing standing,
-    Optional<Instant> since,
-    boolean sinceExact) {
-  /** Whether a holder still is one (docs/spec/algorithms.md 3.2, 3.7). */
-  enum Standing {
-    /** Its host has the same generation as when it took the lease. */
-    HOLDS,
-    /**
-     * It was a process of this host and has ended, but the lease was not given back: it is free
-     * when this host has joined again, or counts as dead.
-     */
-    ENDED,
-    /** Its host has left, or has joined again since: the lease is free for everybody. */
-    GONE
-  }
+record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Instant now) {
 
-  /**
-   * Puts them together.
-   *
-   * @param now the wall clock
-   */
-  static Holding of(HolderLine holder, Optional<HostLine> host, Instant now) {
-    Optional<Instant> noted =
-        holder
-            .note()
-            .filter(note -> note.acquiredAt() != 0)
-            .map(note -> Instant.ofEpochSecond(note.acquiredAt()));
-    return new Holding(
-        holder,
-        host,
-        holder.isLocal()
-            ? Standing.HOLDS
-            : host.map(line -> standing(holder, line.seen())).orElse(Standing.GONE),
-        noted.or(() -> host.flatMap(line -> reckoned(holder, line.seen(), now))),
-        noted.isPresent());
-  }
-
-  /** The same, of a process that has ended without giving it back. */
-  Holding ended() {
-    return new Holding(holder, host, Standing.ENDED, since, sinceExact);
-  }
-
+  /** Whether it still is a holder (docs/spec/algorithms.md 3.2, 3.7). */
   boolean holds() {
-    return standing == Standing.HOLDS;
+    return !isGone() && !hasEnded;
   }
 
-  private static Standing standing(HolderLine holder, SeenHost host) {
-    return switch (host.state()) {
-      case LEFT -> Standing.GONE;
+  /** Whether the lease is free only when this host has joined again, or counts as dead. */
+  boolean isKept() {
+    return !isGone() && hasEnded;
+  }
+
+  /** Whether its host has left, or has joined again since: the lease is free for everybody. */
+  private boolean isGone() {
+    return !holder.isLocal() && host.map(this::isGone).orElse(true);
+  }
+
+  private boolean isGone(SeenHost seen) {
+    return switch (seen.state()) {
+      case LEFT -> true;
       // Nothing may be concluded from it, so nobody may have the lease (8, item 24).
-      case DAMAGED -> Standing.HOLDS;
+      case DAMAGED -> false;
       case ALIVE, SILENT, DEAD, UNKNOWN ->
-          Long.compareUnsigned(host.generation(), holder.generation()) > 0
-              ? Standing.GONE
-              : Standing.HOLDS;
+          Long.compareUnsigned(seen.generation(), holder.generation()) > 0;
     };
   }
 
+  /** When the lease was taken, if the holder has noted that down. */
+  Optional<Instant> noted() {
+    return holder
+        .note()
+        .map(HolderNote::acquiredAt)
+        .filter(at -> at != 0)
+        .map(Instant::ofEpochSecond);
+  }
+
+  /** When the lease was taken, if that is known or can be reckoned. */
+  Optional<Instant> since() {
+    return noted().or(() -> host.flatMap(this::reckoned));
+  }
+
   /** By the owner's clock, which its last renewal tells; off by as much as that is old. */
-  private static Optional<Instant> reckoned(HolderLine holder, SeenHost host, Instant now) {
-    HostAge age = host.age();
+  private Optional<Instant> reckoned(SeenHost seen) {
     if (holder.acquired() == 0 // it is not known
-        || age.known() == Known.AT_LEAST
-        || host.timestamp() < holder.acquired()) {
+        || seen.age().known() == Known.AT_LEAST
+        || seen.timestamp() < holder.acquired()) {
       return Optional.empty();
     }
-    return Optional.of(now.minusSeconds(age.age() + host.timestamp() - holder.acquired()));
+    return Optional.of(now.minusSeconds(seen.age().age() + seen.timestamp() - holder.acquired()));
   }
 
   /** What it says of itself. */
@@ -121,6 +99,10 @@ record Holding(
     return holder.note().map(HolderNote::pid).filter(pid -> pid != 0);
   }
 
+  HoldMode mode() {
+    return holder.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE;
+  }
+
   /** For sentences; in these the guest's name says more than its UUID. */
   LeaseHolder inWords() {
     return new LeaseHolder(
@@ -129,65 +111,60 @@ record Holding(
         hostName(),
         Optional.empty(),
         holder.isLocal(),
-        holder.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE,
+        mode(),
         pid().stream().mapToInt(Long::intValue).findFirst(),
         who(),
         Optional.empty(),
         Optional.empty(),
-        since,
-        sinceExact);
+        since(),
+        noted().isPresent());
   }
 
   /** The name of its host for people, from the host's record and the note. */
   Optional<String> hostName() {
     return HostNames.best(
-        host.map(HostLine::seen)
-            .filter(seen -> seen.generation() == holder.generation())
-            .map(SeenHost::signed),
+        host.filter(seen -> seen.generation() == holder.generation()).map(SeenHost::signed),
         holder.note().map(HolderNote::hostName));
   }
 
   /** The time of day, with the date if that is not today's; "-" if it is not known. */
-  String sinceText(Instant now) {
-    return since.map(at -> (sinceExact ? "" : "about ") + ClockTime.of(at, now)).orElse("-");
+  String sinceText() {
+    String about = noted().isPresent() ? "" : "about ";
+    return since().map(at -> about + ClockTime.of(at, now)).orElse("-");
   }
 
   /** Who has something, where and since when. */
-  String use(String subject, Instant now) {
+  private String use(String subject) {
     return inWords().sentence(subject, now, ZoneId.systemDefault());
   }
 
-  /** What is known of the holder's host, behind a semicolon; nothing if that is this one. */
-  String ofHost(View view, Instant now) {
-    return holder.isLocal()
-        ? ""
-        : "; " + host.map(line -> ofHost(line, view, now)).orElse("its host id was never used");
+  /** The same with what is known of the holder's host, unless that is this one. */
+  String use(String subject, View view) {
+    String ofHost = host.map(seen -> ofHost(seen, view)).orElse("its host id was never used");
+    return use(subject) + (holder.isLocal() ? "" : "; " + ofHost);
   }
 
-  private static String ofHost(HostLine host, View view, Instant now) {
-    return switch (host.state()) {
-      case ALIVE -> "the host is alive (last renewal " + host.renewed("") + ")";
-      case SILENT, DEAD -> {
-        String remedy = remedy(host, view);
-        yield silence(host, view, now) + (remedy.isEmpty() ? "" : "; " + remedy);
-      }
+  private String ofHost(SeenHost seen, View view) {
+    return switch (seen.state()) {
+      case ALIVE -> "the host is alive (last renewal " + seen.renewed("") + ")";
+      case SILENT, DEAD -> StatusVerdict.warning(silence(seen, view), remedy(seen, view)).line();
       case UNKNOWN -> "whether the host is alive was not looked at";
       case DAMAGED ->
           "the host's record is damaged (%s): nobody can take the lease"
-              .formatted(Printable.line(host.seen().fault().orElse("")));
+              .formatted(Printable.line(seen.fault().orElse("")));
       case LEFT -> "the host has left";
     };
   }
 
-  private static String silence(HostLine host, View view, Instant now) {
-    return "the host " + host.seen().silence("its disks are free", view.seen(), now);
+  private String silence(SeenHost seen, View view) {
+    return "the host " + seen.silence("its disks are free", view.hosts(), now);
   }
 
   /** What frees the disks of a silent host sooner; nothing does if it is here, or dead. */
-  private static String remedy(HostLine host, View view) {
-    boolean isHere = host.run().isPresent() || view.host().isOwn(host.seen().member());
-    boolean isBack = host.seen().successor(view.seen()).isPresent();
-    return isHere || isBack || host.state() == State.DEAD ? "" : host.seen().fenced();
+  private static String remedy(SeenHost seen, View view) {
+    boolean isHere = view.run(seen).isPresent() || view.host().isOwn(seen.member());
+    boolean isBack = seen.successor(view.hosts()).isPresent();
+    return isHere || isBack || seen.state() == State.DEAD ? "" : seen.fenced();
   }
 
   /**
@@ -195,18 +172,17 @@ record Holding(
    *
    * @param start how to start what wants it
    */
-  StatusVerdict inTheWay(String disk, String start, View view, Instant now) {
-    String held = use(disk, now);
-    Optional<HostLine> silent = host.filter(line -> line.seen().isSilent());
-    if (silent.isEmpty()) {
+  StatusVerdict inTheWay(String disk, String start, View view) {
+    if (host.isEmpty() || !host.get().isSilent()) {
       boolean isGuest = label().filter(HolderLabel::guest).isPresent();
-      return StatusVerdict.critical(held, isGuest ? "shut that guest down first" : "end it first");
+      return StatusVerdict.critical(
+          use(disk), isGuest ? "shut that guest down first" : "end it first");
     }
-    String words = held + "; " + silence(silent.get(), view, now);
-    if (silent.get().state() != State.DEAD) {
-      return StatusVerdict.critical(words, remedy(silent.get(), view));
+    String words = use(disk) + "; " + silence(host.get(), view);
+    if (host.get().state() != State.DEAD) {
+      return StatusVerdict.critical(words, remedy(host.get(), view));
     }
-    String then = silent.get().seen().afterDeath(start, view.seen());
+    String then = host.get().afterDeath(start, view.hosts());
     return then.equals(start) ? StatusVerdict.ok(words, then) : StatusVerdict.warning(words, then);
   }
 }

@@ -13,16 +13,15 @@ import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.libvirt.check.LockSocket;
-import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BiPredicate;
 
 /** How this host stands, as commands find it out: the first line of {@code status}. */
 final class HostVerdict {
@@ -101,9 +100,11 @@ final class HostVerdict {
   /** The same together with what further places say. */
   static StatusVerdict with(StatusVerdict verdict, List<PlaceLook> places) {
     List<StatusVerdict> matters = new ArrayList<>();
-    places.stream()
-        .flatMap(place -> place.fault().stream())
-        .forEach(why -> matters.add(StatusVerdict.warning(why, "look at that storage")));
+    for (PlaceLook place : places) {
+      place
+          .fault()
+          .ifPresent(why -> matters.add(StatusVerdict.warning(why, "look at that storage")));
+    }
     places.forEach(place -> place.view().ifPresent(view -> matters.addAll(guestsDown(view))));
     return verdict.isAlarming() || matters.isEmpty() ? verdict : verdict.amid(matters);
   }
@@ -112,49 +113,33 @@ final class HostVerdict {
   private static List<StatusVerdict> guestsDown(View view) {
     Instant now = HostPorts.clock().wallTime();
     if (!HostStanding.hasNews(view.host().lossesHere(), now)
-        && view.seen().stream().noneMatch(SeenHost::isSilent)) {
+        && view.hosts().stream().noneMatch(SeenHost::isSilent)) {
       return List.of(); // without a look at every lease
     }
     Map<Long, HolderNames> guests = new HashMap<>(); // by the host id of those who keep their disks
-    Map<String, Instant> taken = new HashMap<>(); // when each guest got a lease last
+    Map<String, Long> taken = new HashMap<>(); // the second in which each guest got a lease last
     for (LeaseLine lease : view.leases(true)) {
-      for (HolderNote note : lease.guests()) {
-        Instant at = Instant.ofEpochSecond(note.acquiredAt());
-        taken.merge(note.holderName(), at, (one, other) -> one.isAfter(other) ? one : other);
+      lease.guests().forEach(note -> taken.merge(note.holderName(), note.acquiredAt(), Math::max));
+      for (Holding one : view.holders(lease)) {
+        if (one.host().map(host -> host.isDownWith(one.holder().shared())).orElse(true)) {
+          guests
+              .computeIfAbsent(one.holder().hostId(), _ -> new HolderNames())
+              // Hosts that run sanlock do not say who has a lease.
+              .add(one.pid().orElse(0L).intValue(), one.label(), lease.title());
+        }
       }
-      lease.holders().stream()
-          .map(view::holding)
-          .filter(Holding::holds)
-          .filter(
-              it ->
-                  it.host().map(host -> host.seen().isDownWith(it.holder().shared())).orElse(true))
-          .forEach(
-              holding ->
-                  guests
-                      .computeIfAbsent(holding.holder().hostId(), _ -> new HolderNames())
-                      // Hosts that run sanlock do not say who has a lease.
-                      .add(holding.pid().orElse(0L).intValue(), holding.label(), lease.title()));
     }
     List<StatusVerdict> matters =
         new ArrayList<>(
             SeenHost.gone(
-                view.hosts().stream()
-                    .filter(host -> host.run().isEmpty())
-                    .map(HostLine::seen)
-                    .toList(),
+                view.hosts().stream().filter(host -> view.run(host).isEmpty()).toList(),
                 host -> view.host().isOwn(host.member()),
                 host -> guests.getOrDefault(host.hostId(), new HolderNames()),
                 SeenHost::fenced,
                 now));
-    matters.addAll(
-        view.host()
-            .stopped(
-                // The note has no more than seconds.
-                (guest, at) ->
-                    !taken
-                        .getOrDefault(guest, Instant.EPOCH)
-                        .isBefore(at.truncatedTo(ChronoUnit.SECONDS)),
-                now));
+    BiPredicate<String, Instant> isBack =
+        (guest, at) -> taken.getOrDefault(guest, 0L) >= at.getEpochSecond();
+    matters.addAll(view.host().stopped(isBack, now));
     return matters;
   }
 
@@ -166,19 +151,17 @@ final class HostVerdict {
               : "protected from other starts on this host: what \"leasehold run\" uses",
           "");
     }
-    List<HostLine> runs =
+    List<SeenHost> runs =
         view.hosts().stream()
-            .filter(host -> host.run().filter(HostVerdict::lives).isPresent())
+            .filter(host -> view.run(host).filter(HostVerdict::lives).isPresent())
             .toList();
-    Optional<HostLine> silent =
-        runs.stream()
-            .filter(run -> run.seen().isSilent())
-            .max(Comparator.comparing(HostLine::state));
+    Optional<SeenHost> silent =
+        runs.stream().filter(SeenHost::isSilent).max(Comparator.comparing(SeenHost::state));
     if (silent.isPresent()) {
-      HostAge age = silent.get().seen().age();
+      HostAge age = silent.get().age();
       String run =
           "\"leasehold run\" (pid %d) on this host"
-              .formatted(silent.get().run().orElseThrow().supervisor().pid());
+              .formatted(view.run(silent.get()).orElseThrow().supervisor().pid());
       String remedy = "look at the storage, and whether that process is stopped";
       return age.isLost()
           ? StatusVerdict.critical(
@@ -201,10 +184,9 @@ final class HostVerdict {
 
   /** The same where the directory cannot be read. */
   static StatusVerdict unreadable(StatusVerdict verdict, Failure why) {
-    String first = why.firstLine();
+    String remedy = "look at the storage of the lease directory";
     return verdict.isAlarming()
         ? verdict
-        : StatusVerdict.unknown(
-            "NOT KNOWN: " + first, "look at the storage of the lease directory");
+        : StatusVerdict.unknown("NOT KNOWN: " + why.firstLine(), remedy);
   }
 }

@@ -1,23 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.console.area.LockspaceImage;
 import dev.leasehold.console.area.LockspaceImage.Slot;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSighting;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.lease.Clock;
-import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.LeaderRecord;
-import dev.leasehold.run.local.RunRecord;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Predicate;
 
 /**
  * Follows the hosts of a lockspace by looking again and again: a live host changes its record every
@@ -37,39 +32,19 @@ final class HostWatch {
   }
 
   /**
-   * Looks at all of them.
+   * Looks at one of them.
    *
-   * @param runs of this boot of this machine
-   * @param isOwn whether a record was written by this machine's daemon in this boot
+   * @param isOwn whether a run or the daemon of this machine has written the record in this boot
    * @param daemon what that says, if it has joined the lockspace
    * @param fireTimeout W in seconds
    */
-  List<HostLine> look(
-      LockspaceImage image,
-      List<RunRecord> runs,
-      Predicate<Member> isOwn,
-      Optional<DaemonReport> daemon,
-      int fireTimeout) {
-    return image.used().stream()
-        .map(
-            slot -> {
-              LeaderRecord record = slot.record();
-              Optional<RunRecord> run =
-                  runs.stream()
-                      .filter(one -> one.owner().equals(record.resourceName().toString()))
-                      .findFirst();
-              Seen now = seen.merge(slot.hostId(), first(slot, daemon), this::follow);
-              boolean isOurs =
-                  run.isPresent()
-                      || isOwn.test(new Member(slot.hostId(), record.ownerGeneration()));
-              Duration unchanged =
-                  isOurs
-                      ? Duration.ofSeconds(clock.monotonicSeconds() - record.timestamp())
-                      : Duration.ofNanos(clock.bootNanos() - now.sinceNanos());
-              Known known = isOurs ? Known.EXACTLY : now.known();
-              return new HostLine(SeenHost.of(slot, unchanged, known, fireTimeout), run);
-            })
-        .toList();
+  SeenHost look(Slot slot, boolean isOwn, Optional<DaemonReport> daemon, int fireTimeout) {
+    Seen now = seen.merge(slot.hostId(), first(slot, daemon), this::follow);
+    Duration unchanged =
+        isOwn
+            ? Duration.ofSeconds(clock.monotonicSeconds() - slot.record().timestamp())
+            : Duration.ofNanos(clock.bootNanos() - now.sinceNanos());
+    return SeenHost.of(slot, unchanged, isOwn ? Known.EXACTLY : now.known(), fireTimeout);
   }
 
   private Seen follow(Seen before, Seen now) {
@@ -82,18 +57,14 @@ final class HostWatch {
   private Seen first(Slot slot, Optional<DaemonReport> daemon) {
     LeaderRecord record = slot.record();
     long now = clock.bootNanos();
-    Optional<DaemonSighting> sighting =
-        daemon.flatMap(facts -> Optional.ofNullable(facts.hosts().get(slot.hostId())));
-    if (sighting.isEmpty()) {
+    DaemonSighting last = daemon.map(facts -> facts.hosts().get(slot.hostId())).orElse(null);
+    if (last == null) {
       return new Seen(record, now, Known.AT_LEAST);
     }
-    DaemonSighting last = sighting.get();
     long asked = daemon.orElseThrow().askedNanos();
     if (last.generation() == record.ownerGeneration() && last.timestamp() == record.timestamp()) {
-      return new Seen(
-          record,
-          asked - last.changedAgo().toNanos(),
-          last.changing() ? Known.SEEN : Known.AT_LEAST);
+      Known known = last.changing() ? Known.SEEN : Known.AT_LEAST;
+      return new Seen(record, asked - last.changedAgo().toNanos(), known);
     }
     // Renewed after the daemon's last look. If that is long ago, so may the renewal be.
     Duration since = Duration.ofNanos(now - asked).plus(last.lookedAgo());

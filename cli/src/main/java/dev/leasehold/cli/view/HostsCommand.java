@@ -13,8 +13,8 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.daemon.verdict.SeenHost;
-import java.time.Instant;
-import java.util.List;
+import dev.leasehold.run.local.RunRecord;
+import java.util.Optional;
 
 /** {@code leasehold hosts}. */
 public final class HostsCommand implements Command {
@@ -37,47 +37,39 @@ public final class HostsCommand implements Command {
     LeaseDirectory directory = LeaseDirectories.withHosts(arguments, DaemonInquiry::uses);
     try (View view = View.open(LocalHost.ask(directory), terminal)) {
       if (!arguments.flag("no-wait")) {
-        view.observeAll();
+        view.observe(_ -> true);
       }
-      List<HostLine> hosts = shown(view.hosts(), arguments.flag("all"));
+      boolean all = arguments.flag("all");
       if (arguments.flag("json")) {
-        Json answer =
-            new Json().put("lease_dir", directory.path()).put("hosts", hosts, ViewJson::host);
-        terminal.print(answer);
+        terminal.print(
+            new Json().put("lease_dir", directory.path()).put("hosts", ViewJson.hosts(view, all)));
       } else {
-        terminal.tell(
-            hosts.isEmpty() ? "no host uses " + directory.shown() + "\n" : table(hosts, view));
+        terminal.tell(table(view, all).orElse("no host uses " + directory.shown() + "\n"));
       }
     }
     return ExitCode.OK.number();
   }
 
-  static List<HostLine> shown(List<HostLine> hosts, boolean all) {
-    return hosts.stream().filter(host -> all || host.state() != SeenHost.State.LEFT).toList();
-  }
-
-  /** A row for each; those of this machine are marked. */
-  static String table(List<HostLine> hosts, View view) {
-    Instant now = HostPorts.clock().wallTime();
+  /** A row for each, if there are any; those of this machine are marked. */
+  static Optional<String> table(View view, boolean all) {
     Table table = new Table("ID", "STATE", "RENEWED", "GEN", "IO", "NAME");
-    for (HostLine host : hosts) {
+    for (SeenHost host : view.hosts(all)) {
       table.row(
           Long.toString(host.hostId()),
           host.state().text(),
           host.renewed("> "),
-          Long.toUnsignedString(host.seen().generation()),
-          host.seen().ioTimeout() + " s",
-          host.seen().name()
-              + host.seen().fault().map(fault -> " (" + fault + ")").orElse("")
-              + host.run()
-                  .map(
-                      run ->
-                          " (here, pid %d: %s)"
-                              .formatted(run.supervisor().pid(), run.commandLine()))
-                  .orElse("")
-              + (view.isDaemons(host) ? " (here)" : "")
-              + host.seen().free(now));
+          Long.toUnsignedString(host.generation()),
+          host.ioTimeout() + " s",
+          host.name()
+              + host.fault().map(fault -> " (" + fault + ")").orElse("")
+              + view.run(host).map(HostsCommand::mark).orElse("")
+              + (view.host().isDaemons(host.member()) ? " (here)" : "")
+              + host.free(HostPorts.clock().wallTime()));
     }
-    return table.render();
+    return table.text();
+  }
+
+  private static String mark(RunRecord run) {
+    return " (here, pid %d: %s)".formatted(run.supervisor().pid(), run.commandLine());
   }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.cli.view.Holding.Standing;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import java.util.List;
@@ -36,9 +35,9 @@ enum LeaseState {
       return CLEARED;
     }
     List<Holding> all = lease.holders().stream().map(holdings).toList();
-    List<Holding> held = all.stream().filter(one -> one.standing() == Standing.HOLDS).toList();
+    List<Holding> held = all.stream().filter(Holding::holds).toList();
     if (held.isEmpty()) {
-      return all.stream().anyMatch(one -> one.standing() == Standing.ENDED) ? KEPT : FREE;
+      return all.stream().anyMatch(Holding::isKept) ? KEPT : FREE;
     }
     return held.stream().allMatch(one -> one.holder().shared()) ? SHARED : EXCLUSIVE;
   }

@@ -10,6 +10,7 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -18,7 +19,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -36,7 +36,7 @@ final class LeaseWatch {
   private boolean knowsAll;
 
   /** A lease as it was read last, and the holds that it had then. */
-  private record Known(LeaseLine line, Set<String> holds) {}
+  private record Known(LeaseLine line, List<String> holds) {}
 
   /**
    * @param filesPerLook at least 1
@@ -76,8 +76,7 @@ final class LeaseWatch {
         .forEach(name -> due.put(name, read.apply(name)));
     List<String> nameless =
         due.values().stream()
-            .filter(
-                line -> taken(line, holdings).anyMatch(one -> holdings.apply(one).who().isEmpty()))
+            .filter(line -> taken(line, holdings).anyMatch(one -> one.who().isEmpty()))
             .map(LeaseLine::name)
             .toList();
     if (!nameless.isEmpty()) {
@@ -86,12 +85,12 @@ final class LeaseWatch {
     }
     for (LeaseLine line : due.values()) {
       taken(line, holdings)
-          .map(holder -> holdings.apply(holder).inWords().words(now, ZoneId.systemDefault()))
+          .map(one -> one.inWords().words(now, ZoneId.systemDefault()))
           .forEach(who -> changes.add(change(Kind.TAKEN, line, Optional.of(who), now)));
-      Optional<Known> before = Optional.ofNullable(known.remove(line.name()));
-      Set<String> holds = holders(line, holdings).map(LeaseWatch::hold).collect(Collectors.toSet());
+      Known before = known.remove(line.name());
+      List<String> holds = holders(line, holdings).map(LeaseWatch::hold).toList();
       known.put(line.name(), new Known(line, holds));
-      if (holds.isEmpty() && before.filter(last -> !last.holds().isEmpty()).isPresent()) {
+      if (holds.isEmpty() && before != null && !before.holds().isEmpty()) {
         changes.add(change(Kind.GIVEN_BACK, line, Optional.empty(), now));
       }
     }
@@ -99,22 +98,20 @@ final class LeaseWatch {
     return changes;
   }
 
-  private static Stream<HolderLine> holders(
-      LeaseLine line, Function<HolderLine, Holding> holdings) {
-    return line.holders().stream().filter(holder -> holdings.apply(holder).holds());
+  private static Stream<Holding> holders(LeaseLine line, Function<HolderLine, Holding> holdings) {
+    return line.holders().stream().map(holdings).filter(Holding::holds);
   }
 
   /** Who has it and did not have it at the last look. */
-  private Stream<HolderLine> taken(LeaseLine line, Function<HolderLine, Holding> holdings) {
-    Optional<Known> before = Optional.ofNullable(known.get(line.name()));
-    Set<String> holds = before.map(Known::holds).orElse(Set.of());
-    return before.isPresent() || knowsAll
-        ? holders(line, holdings).filter(holder -> !holds.contains(hold(holder)))
-        : Stream.empty();
+  private Stream<Holding> taken(LeaseLine line, Function<HolderLine, Holding> holdings) {
+    Known before = known.get(line.name());
+    return holders(line, holdings)
+        .filter(one -> before == null ? knowsAll : !before.holds().contains(hold(one)));
   }
 
   /** The time of the acquisition too: the same host may have given it back and taken it again. */
-  private static String hold(HolderLine holder) {
+  private static String hold(Holding holding) {
+    HolderLine holder = holding.holder();
     return holder.hostId() + ":" + holder.generation() + ":" + holder.acquired();
   }
 
@@ -127,25 +124,20 @@ final class LeaseWatch {
     return known.values().stream()
         .map(Known::line)
         .sorted(Comparator.comparing(LeaseLine::title))
-        .flatMap(
-            line ->
-                holders(line, holdings)
-                    .map(holder -> new TopLook.Held(line.title(), holdings.apply(holder))))
+        .flatMap(line -> holders(line, holdings).map(one -> new TopLook.Held(line.title(), one)))
         .toList();
   }
 
   /** How many there are of which. */
   Counts counts(Function<HolderLine, Holding> holdings) {
-    Map<LeaseState, Long> states =
-        known.values().stream()
-            .collect(
-                Collectors.groupingBy(
-                    lease -> LeaseState.of(lease.line(), holdings), Collectors.counting()));
+    List<LeaseState> states =
+        known.values().stream().map(lease -> LeaseState.of(lease.line(), holdings)).toList();
     return new Counts(
         total,
-        states.getOrDefault(LeaseState.EXCLUSIVE, 0L) + states.getOrDefault(LeaseState.SHARED, 0L),
-        states.getOrDefault(LeaseState.FREE, 0L),
-        states.getOrDefault(LeaseState.DAMAGED, 0L),
+        Collections.frequency(states, LeaseState.EXCLUSIVE)
+            + (long) Collections.frequency(states, LeaseState.SHARED),
+        Collections.frequency(states, LeaseState.FREE),
+        Collections.frequency(states, LeaseState.DAMAGED),
         total - known.size());
   }
 }

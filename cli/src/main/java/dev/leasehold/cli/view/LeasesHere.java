@@ -39,12 +39,10 @@ final class LeasesHere {
         holders.computeIfAbsent(disk.path(), _ -> new ArrayList<>()).add(holder(run, disk));
       }
     }
-    return holders.entrySet().stream()
-        .map(
-            held ->
-                new LeaseLine(
-                    Disk.leaseName(held.getKey()), Optional.of(held.getKey()), held.getValue()))
-        .toList();
+    List<LeaseLine> leases = new ArrayList<>();
+    holders.forEach(
+        (path, its) -> leases.add(new LeaseLine(Disk.leaseName(path), Optional.of(path), its)));
+    return leases;
   }
 
   private static HolderLine holder(RunRecord run, Disk disk) {
@@ -67,25 +65,22 @@ final class LeasesHere {
   }
 
   /** The leases of this host as its daemon tells them. */
-  static List<LeaseLine> ofDaemon(LocalHost host, DaemonReport facts) {
+  static List<LeaseLine> ofDaemon(LocalHost host) {
     Map<String, List<HolderLine>> holders = new TreeMap<>();
-    for (DaemonHeld held : facts.held()) {
-      holders
-          .computeIfAbsent(held.lease(), _ -> new ArrayList<>())
-          .add(holder(host, facts, facts.here().orElseThrow(), held));
+    for (DaemonHeld held : host.daemon().joined().map(DaemonReport::held).orElse(List.of())) {
+      holders.computeIfAbsent(held.lease(), _ -> new ArrayList<>()).add(holder(host, held));
     }
-    return holders.entrySet().stream()
-        .map(
-            held ->
-                new LeaseLine(
-                    held.getKey(),
-                    host.lease(held.getKey()).flatMap(LeaseSnapshot::diskPath),
-                    held.getValue()))
-        .toList();
+    List<LeaseLine> leases = new ArrayList<>();
+    holders.forEach(
+        (name, its) ->
+            leases.add(
+                new LeaseLine(name, host.lease(name).flatMap(LeaseSnapshot::diskPath), its)));
+    return leases;
   }
 
-  private static HolderLine holder(
-      LocalHost host, DaemonReport facts, DaemonSpace here, DaemonHeld held) {
+  private static HolderLine holder(LocalHost host, DaemonHeld held) {
+    DaemonReport facts = host.daemon().joined().orElseThrow();
+    DaemonSpace here = facts.here().orElseThrow();
     Optional<HolderLabel> label = host.label(held.pid());
     Optional<Instant> since = host.lease(held.lease()).flatMap(LeaseSnapshot::since);
     HolderNote note =
@@ -106,20 +101,18 @@ final class LeasesHere {
   }
 
   /** The host as far as the daemon knows it: its own. */
-  static HostLine host(DaemonReport facts, DaemonSpace here) {
-    HostAge age =
-        HostAge.of(
-            here.unrenewed(), Known.EXACTLY, here.ioTimeout(), facts.watchdog().fireTimeout());
-    return new HostLine(
-        new SeenHost(
-            here.hostId(),
-            facts.hostName(),
-            here.generation(),
-            HostPorts.clock().monotonicSeconds() - here.unrenewed().toSeconds(),
-            here.ioTimeout(),
-            age.isSilent() ? State.SILENT : State.ALIVE,
-            age,
-            Optional.empty()),
+  static SeenHost host(DaemonReport facts) {
+    DaemonSpace here = facts.here().orElseThrow();
+    int fireTimeout = facts.watchdog().fireTimeout();
+    HostAge age = HostAge.of(here.unrenewed(), Known.EXACTLY, here.ioTimeout(), fireTimeout);
+    return new SeenHost(
+        here.hostId(),
+        facts.hostName(),
+        here.generation(),
+        HostPorts.clock().monotonicSeconds() - here.unrenewed().toSeconds(),
+        here.ioTimeout(),
+        age.isSilent() ? State.SILENT : State.ALIVE,
+        age,
         Optional.empty());
   }
 }

@@ -52,11 +52,6 @@ public record LocalHost(
     Answering storage,
     List<LossReport> losses) {
 
-  /** Copies the list. */
-  public LocalHost {
-    losses = List.copyOf(losses);
-  }
-
   /** Asks within three seconds. */
   public static LocalHost ask(LeaseDirectory directory) {
     DaemonAnswer daemon = DaemonInquiry.ask(directory, System.getenv());
@@ -105,21 +100,13 @@ public record LocalHost(
     return LossReport.in(lockspacePath(), losses);
   }
 
-  /** Who lives and has leases in the directory. */
-  HolderNames holders() {
-    return holders(lockspacePath());
-  }
-
   /** Who lives and has leases in a lockspace. */
-  HolderNames holders(String path) {
-    return noted.isPresent()
-        ? HolderNames.of(living(path))
-        : HolderNames.ofDaemon(
-            daemon
-                .joined()
-                .filter(_ -> path.equals(lockspacePath()))
-                .map(DaemonReport::held)
-                .orElse(List.of()));
+  private HolderNames holders(String path) {
+    if (noted.isPresent()) {
+      return HolderNames.of(living(path));
+    }
+    Optional<DaemonReport> facts = daemon.joined().filter(_ -> path.equals(lockspacePath()));
+    return HolderNames.ofDaemon(facts.map(DaemonReport::held).orElse(List.of()));
   }
 
   private List<HolderSnapshot> living(String path) {
@@ -127,9 +114,12 @@ public record LocalHost(
   }
 
   private Stream<HolderSnapshot> living() {
-    return noted.stream()
-        .flatMap(known -> known.lockspacePaths().stream())
-        .flatMap(path -> living(path).stream());
+    return notedPaths().flatMap(path -> living(path).stream());
+  }
+
+  /** Of the lockspaces that the daemon has noted down. */
+  private Stream<String> notedPaths() {
+    return noted.stream().flatMap(known -> known.lockspacePaths().stream());
   }
 
   /** Who lives and has leases of this host's daemon, wherever. */
@@ -141,8 +131,7 @@ public record LocalHost(
   public HolderNames elsewhere() {
     List<String> further = further().stream().map(LeaseDirectory::lockspacePath).toList();
     return HolderNames.of(
-        noted.stream()
-            .flatMap(known -> known.lockspacePaths().stream())
+        notedPaths()
             .filter(path -> path.endsWith("/" + LeaseDirectory.LOCKSPACE))
             .filter(path -> !path.equals(lockspacePath()) && !further.contains(path))
             .flatMap(path -> living(path).stream())
@@ -254,11 +243,7 @@ public record LocalHost(
   Optional<LossReport> openLoss() {
     return losses.stream()
         .filter(loss -> loss.over().isEmpty())
-        .filter(
-            loss ->
-                loss.path().equals(lockspacePath())
-                    || loss.holders().stream()
-                        .anyMatch(holder -> outcome(holder) == StopOutcome.RUNS))
+        .filter(loss -> loss.path().equals(lockspacePath()) || outcomes().stillRuns(loss))
         .reduce((_, last) -> last);
   }
 
@@ -277,10 +262,8 @@ public record LocalHost(
     public String words(Instant now) {
       String first =
           hangs
-              ? "the daemon hangs, but " + holders.words() + (holders.isOne() ? " runs" : " run")
-              : "the daemon does not run, but "
-                  + holders.words()
-                  + (holders.isOne() ? " does" : " do");
+              ? "the daemon hangs, but " + holders.words("runs", "run")
+              : "the daemon does not run, but " + holders.words("does", "do");
       String then = ClockTime.of(taken, now);
       if (now.isBefore(lost)) {
         return first + ": nobody renews their leases, which are lost at " + ClockTime.of(lost, now);
@@ -310,7 +293,7 @@ public record LocalHost(
     if (daemon.said().isPresent() || noted.isEmpty()) {
       return Optional.empty();
     }
-    return noted.get().lockspacePaths().stream()
+    return notedPaths()
         .flatMap(path -> abandoned(path, noted.get()).stream())
         .min(Comparator.comparing(Abandoned::lost));
   }
@@ -323,12 +306,7 @@ public record LocalHost(
       return Optional.empty();
     }
     Instant lost = HostPorts.clock().wallTime().plus(known.good(path, boot).orElse(Duration.ZERO));
-    return Optional.of(
-        new Abandoned(
-            known.running(),
-            holders,
-            lost,
-            lost.plusSeconds(daemon.fireTimeout()),
-            known.guarded()));
+    Instant taken = lost.plusSeconds(daemon.fireTimeout());
+    return Optional.of(new Abandoned(known.running(), holders, lost, taken, known.guarded()));
   }
 }

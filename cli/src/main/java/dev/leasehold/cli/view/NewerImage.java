@@ -20,60 +20,52 @@ import java.util.Optional;
 /**
  * An image that a guest writes to since a snapshot, where its definition on this host still has the
  * one below. Once nobody uses them the older one could be started, and the newer one would be lost.
- *
- * @param older as the definition has it
- * @param newer who had the newer one last
  */
-record NewerImage(String older, HolderNote newer) {
+final class NewerImage {
+  private NewerImage() {}
 
   /**
    * Compares a definition with what the leases say of the guest's last run.
    *
    * @param leases all that it ever had
    */
-  static Optional<NewerImage> of(String guest, List<GuestDisk> defined, List<LeaseLine> leases) {
+  static Optional<StatusVerdict> of(
+      String guest, List<GuestDisk> defined, List<LeaseLine> leases, Instant now) {
     for (GuestDisk disk : defined) {
-      Optional<HolderNote> below =
+      Optional<HolderNote> newer =
           leases.stream()
               .filter(lease -> lease.name().equals(Disk.leaseName(disk.path())))
               .flatMap(lease -> lease.lastNoteOf(guest).stream())
               .filter(note -> note.shared() && !disk.shared())
-              .findFirst();
-      Optional<NewerImage> newer =
-          below.flatMap(
-              last ->
-                  leases.stream()
-                      .flatMap(lease -> lease.lastNoteOf(guest).stream())
-                      .filter(note -> !note.shared() && !isIn(defined, note.diskPath()))
-                      .filter(note -> !Files.notExists(Path.of(note.diskPath())))
-                      .min(
-                          Comparator.comparingLong(
-                              note -> Math.abs(note.acquiredAt() - last.acquiredAt())))
-                      .map(note -> new NewerImage(disk.path(), note)));
+              .findFirst()
+              .flatMap(below -> above(below, defined, leases));
       if (newer.isPresent()) {
-        return newer;
+        return Optional.of(verdict(disk.path(), newer.get(), now));
       }
     }
     return Optional.empty();
   }
 
-  private static boolean isIn(List<GuestDisk> defined, String path) {
-    return defined.stream().anyMatch(disk -> disk.path().equals(path));
+  /** The image that the guest took for itself when it began to share the one below. */
+  private static Optional<HolderNote> above(
+      HolderNote below, List<GuestDisk> defined, List<LeaseLine> leases) {
+    List<String> paths = defined.stream().map(GuestDisk::path).toList();
+    return leases.stream()
+        .flatMap(lease -> lease.lastNoteOf(below.holderName()).stream())
+        .filter(note -> !note.shared() && !paths.contains(note.diskPath()))
+        .filter(note -> !Files.notExists(Path.of(note.diskPath())))
+        .min(Comparator.comparingLong(note -> Math.abs(note.acquiredAt() - below.acquiredAt())));
   }
 
-  StatusVerdict verdict(Instant now) {
+  private static StatusVerdict verdict(String older, HolderNote newer, Instant now) {
     String image = Printable.line(newer.diskPath());
     String host = Printable.line(HostNames.shown(newer.hostName()));
     String guest = Printable.line(newer.holderName());
+    String since = ClockTime.of(Instant.ofEpochSecond(newer.acquiredAt()), now);
     return StatusVerdict.critical(
         ("the definition of guest %s on this host is OLDER than its data: it has disk %s, and the"
                 + " guest went on with %s, which is based on that, on host %s since %s")
-            .formatted(
-                guest,
-                Printable.line(older),
-                image,
-                host,
-                ClockTime.of(Instant.ofEpochSecond(newer.acquiredAt()), now)),
+            .formatted(guest, Printable.line(older), image, host, since),
         ("do not start it so, that would destroy the newer data: put %s into the definition first"
                 + " (virsh edit %s)")
             .formatted(image, ShellWord.of(guest)));

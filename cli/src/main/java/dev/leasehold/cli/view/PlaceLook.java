@@ -29,7 +29,7 @@ record PlaceLook(LeaseDirectory place, Optional<View> view, Optional<String> fau
     try {
       view = Optional.of(View.ofPlace(place, terminal));
       if (wait) {
-        view.get().observeAll();
+        view.get().observe(_ -> true);
       }
       return new PlaceLook(place, view, Optional.empty());
     } catch (Failure e) {
@@ -54,10 +54,7 @@ record PlaceLook(LeaseDirectory place, Optional<View> view, Optional<String> fau
     return new Json()
         .put("lease_dir", place.path())
         .put("lockspace", place.lockspace())
-        .put(
-            "hosts",
-            HostsCommand.shown(view.map(View::hosts).orElse(List.of()), all),
-            ViewJson::host)
+        .put("hosts", view.map(known -> ViewJson.hosts(known, all)).orElse(List.of()))
         .put("leases", view.map(known -> ViewJson.leases(known, all)).orElse(List.of()))
         .put("fault", fault);
   }

@@ -76,7 +76,7 @@ public final class StatusCommand implements Command {
     }
     try (View view = View.open(host, terminal)) {
       if (!answer.arguments().flag("no-wait")) {
-        view.observeAll();
+        view.observe(_ -> true);
       }
       StatusVerdict all = HostVerdict.with(HostVerdict.with(verdict, view), answer.places());
       answer.print(view, all, Optional.empty());

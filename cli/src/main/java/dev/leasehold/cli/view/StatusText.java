@@ -20,7 +20,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /** The lines of {@code status}. */
@@ -39,16 +38,13 @@ final class StatusText {
       return line("lease directory", "none: runs of this machine, seen in " + directory.shown());
     }
     boolean isDaemons = directory.origin() == LeaseDirectory.Origin.DAEMON;
-    StringBuilder text = new StringBuilder();
-    text.append(
-        line("lease directory", directory.shown() + (isDaemons ? " (of this host's daemon)" : "")));
+    String whose = isDaemons ? " (of this host's daemon)" : "";
+    StringBuilder text = new StringBuilder(line("lease directory", directory.shown() + whose));
+
     text.append(
         line(daemon.here().isPresent() ? "this host" : "daemon", daemon(daemon, directory)));
-    daemon
-        .joined()
-        .map(DaemonReport::resumed)
-        .filter(words -> !words.isEmpty())
-        .ifPresent(words -> text.append(line("daemon", words)));
+    String resumed = daemon.joined().map(DaemonReport::resumed).orElse("");
+    text.append(resumed.isEmpty() ? "" : line("daemon", resumed));
     text.append(line("watchdog", watchdog(directory, daemon)));
     daemon.said().ifPresent(facts -> others(text, facts, directory));
     host.openLoss().ifPresent(loss -> stopped(text, loss, host));
@@ -81,16 +77,16 @@ final class StatusText {
       case DaemonAnswer.Absent _ -> "none answers at " + socket;
       case DaemonAnswer.Mute mute -> mute.why() + " at " + socket;
       case DaemonAnswer.Told told ->
-          told.here()
-              .map(StatusText::health)
-              .or(
-                  () ->
-                      told.facts().lockspaces().stream()
-                          .filter(space -> isIn(space, directory))
-                          .findFirst()
-                          .map(space -> "joins this directory as host id " + space.hostId()))
-              .orElse("has not joined this directory");
+          told.here().map(StatusText::health).orElseGet(() -> joining(told.facts(), directory));
     };
+  }
+
+  private static String joining(DaemonReport facts, LeaseDirectory directory) {
+    return facts.lockspaces().stream()
+        .filter(space -> isIn(space, directory))
+        .findFirst()
+        .map(space -> "joins this directory as host id " + space.hostId())
+        .orElse("has not joined this directory");
   }
 
   private static boolean isIn(DaemonSpace space, LeaseDirectory directory) {
@@ -101,8 +97,7 @@ final class StatusText {
   private static String health(DaemonSpace space) {
     String id = "host id " + space.hostId();
     long ago = space.unrenewed().toSeconds();
-    Instant now = HostPorts.clock().wallTime();
-    String lost = ClockTime.of(now.plus(space.lostIn()), now);
+    String lost = space.lostAt(HostPorts.clock().wallTime());
     return switch (space.health()) {
       case JOINING -> id + ", is being joined";
       case LEAVING -> id + ", is being left, renewed " + ago + " s ago";
@@ -117,10 +112,10 @@ final class StatusText {
   /** What resets this host for the leases of a directory: safety rule 3 of docs/design.md. */
   static String watchdog(LeaseDirectory directory, DaemonAnswer daemon) {
     return switch (daemon) {
-      case DaemonAnswer.Told told when told.joined().isPresent() -> told.facts().watchdog().words();
-      case DaemonAnswer.Told told
-          when told.facts().lockspaces().stream().anyMatch(it -> Place.isFurther(it.name())) ->
-          told.facts().watchdog().words();
+      case DaemonAnswer.Told(_, DaemonReport facts)
+          when facts.here().isPresent()
+              || facts.lockspaces().stream().anyMatch(it -> Place.isFurther(it.name())) ->
+          facts.watchdog().words();
       case DaemonAnswer.Told _ -> "not armed, since the daemon has not joined this directory";
       case DaemonAnswer.Mute _ ->
           isWatchdogKnown(directory, daemon) ? NOBODY : "not known, since the daemon was not heard";
@@ -170,12 +165,12 @@ final class StatusText {
     }
     // The daemon's watchdog is for what the daemon holds.
     boolean armed = view.daemon().joined().filter(facts -> facts.watchdog().isSound()).isPresent();
-    List<HostLine> hosts = HostsCommand.shown(view.hosts(), all);
+
     return line("lockspace", lockspace(view))
         + (armed ? runs(view, false, "no watchdog", "") : "")
         + runs(view, true, "own watchdog", "wdmd, ")
         + "\n"
-        + (hosts.isEmpty() ? "no hosts\n" : HostsCommand.table(hosts, view))
+        + HostsCommand.table(view, all).orElse("no hosts\n")
         + leases;
   }
 
@@ -204,9 +199,9 @@ final class StatusText {
   /** The runs of this host that are under wdmd, or those that are not, if there are any. */
   private static String runs(View view, boolean watchdog, String label, String words) {
     long runs =
-        view.hosts().stream()
-            .filter(host -> host.state() != SeenHost.State.LEFT)
-            .filter(host -> host.run().filter(run -> run.watchdog() == watchdog).isPresent())
+        view.hosts(false).stream()
+            .flatMap(host -> view.run(host).stream())
+            .filter(run -> run.watchdog() == watchdog)
             .count();
     String them = runs == 1 ? "run" : runs + " runs";
     return runs == 0
@@ -217,27 +212,25 @@ final class StatusText {
   private static String leaseTable(View view, boolean all, String summary) {
     Table table = newTable();
     for (LeaseLine lease : view.leases(all)) {
-      int rows = table.size();
-      held(table, lease, _ -> true, view);
-      if (table.size() == rows) {
+      List<Holding> holders = view.holders(lease);
+      holders.forEach(holding -> row(table, lease, holding, view));
+      if (holders.isEmpty()) {
         String why = lease.fault().or(() -> kept(lease, view)).orElse("-");
         table.row(view.state(lease).text(), "-", "-", "-", lease.title(), why);
       }
     }
-    return table.size() == 0 ? summary : table.render() + "\n" + summary;
+    return table.text().map(text -> text + "\n").orElse("") + summary;
   }
 
   /** What these hosts hold; empty if that is nothing. */
-  static String leasesOf(View view, List<HostLine> hosts) {
+  static Optional<String> leasesOf(View view, List<SeenHost> hosts) {
     Table table = newTable();
     for (LeaseLine lease : view.leases(true)) {
-      held(
-          table,
-          lease,
-          holder -> hosts.stream().anyMatch(host -> host.hostId() == holder.hostId()),
-          view);
+      view.holders(lease).stream()
+          .filter(one -> hosts.stream().anyMatch(host -> host.hostId() == one.holder().hostId()))
+          .forEach(holding -> row(table, lease, holding, view));
     }
-    return table.size() == 0 ? "" : table.render();
+    return table.text();
   }
 
   private static Table newTable() {
@@ -246,47 +239,38 @@ final class StatusText {
 
   /** Who had it last, and when others can have it. */
   private static Optional<String> kept(LeaseLine lease, View view) {
-    Instant now = HostPorts.clock().wallTime();
     return lease.holders().stream()
         .map(view::holding)
-        .filter(holding -> holding.standing() == Holding.Standing.ENDED)
+        .filter(Holding::isKept)
         .findFirst()
         .map(
             holding ->
                 holding.who().orElse("its process")
                     + " has ended"
-                    + holding.host().map(host -> host.seen().free(now)).orElse(""));
+                    + holding.host().map(host -> host.free(holding.now())).orElse(""));
   }
 
-  /** A row for each holder. */
-  private static void held(Table table, LeaseLine lease, Predicate<HolderLine> which, View view) {
-    for (HolderLine line : lease.holders()) {
-      Holding holding = view.holding(line);
-      if (holding.holds() && which.test(line)) {
-        table.row(
-            view.state(lease).text(),
-            line.isLocal() ? "here" : Long.toUnsignedString(line.hostId()) + mark(holding, view),
-            holding.pid().map(Object::toString).orElse("-"),
-            holding.sinceText(HostPorts.clock().wallTime()),
-            lease.title(),
-            holding.who().or(() -> process(lease, holding, view)).orElse("-"));
-      }
-    }
+  /** For one holder. */
+  private static void row(Table table, LeaseLine lease, Holding holding, View view) {
+    HolderLine line = holding.holder();
+    table.row(
+        view.state(lease).text(),
+        line.isLocal() ? "here" : Long.toUnsignedString(line.hostId()) + mark(holding, view),
+        holding.pid().map(Object::toString).orElse("-"),
+        holding.sinceText(),
+        lease.title(),
+        holding.who().or(() -> process(lease, holding, view)).orElse("-"));
   }
 
   /** What runs there, if the lease does not say it and this host's daemon holds it. */
   private static Optional<String> process(LeaseLine lease, Holding holding, View view) {
-    return view.daemon()
-        .said()
-        .filter(_ -> holding.host().filter(view::isDaemons).isPresent())
-        .flatMap(
-            facts ->
-                facts.held().stream()
-                    .filter(held -> held.lease().equals(lease.name()))
-                    .filter(held -> holding.pid().filter(pid -> pid == held.pid()).isPresent())
-                    .map(DaemonHeld::process)
-                    .filter(process -> !process.isEmpty())
-                    .findFirst());
+    return view.daemon().said().stream()
+        .filter(facts -> holding.host().map(SeenHost::member).filter(facts::isOwn).isPresent())
+        .flatMap(facts -> facts.held().stream())
+        .filter(held -> held.lease().equals(lease.name()) && !held.process().isEmpty())
+        .filter(held -> holding.pid().filter(pid -> pid == held.pid()).isPresent())
+        .map(DaemonHeld::process)
+        .findFirst();
   }
 
   /** Behind a host id: whether it is this host's daemon, and how its leases stand. */
@@ -294,14 +278,14 @@ final class StatusText {
     if (view.daemon().here().isEmpty() || holding.host().isEmpty()) {
       return "";
     }
-    HostLine host = holding.host().get();
-    if (view.isDaemons(host)) {
+    SeenHost host = holding.host().get();
+    if (view.host().isDaemons(host.member())) {
       return switch (view.daemon().here().get().health()) {
         case AT_RISK -> " AT RISK";
         case LOST -> " LOST";
         case JOINING, WELL, MISSING, FAILING, LEAVING -> " here";
       };
     }
-    return host.seen().isSilent() ? " " + host.state().text() : "";
+    return host.isSilent() ? " " + host.state().text() : "";
   }
 }

@@ -15,6 +15,7 @@ import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.naming.GuestLease;
@@ -23,6 +24,7 @@ import dev.leasehold.libvirt.restart.GuestRecord;
 import dev.leasehold.libvirt.restart.GuestStore;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.run.local.LocalRuns;
+import dev.leasehold.run.local.RunRecord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -68,28 +70,18 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     if (LeaseDirectory.isLeaseName(file) && hasLockspace(directory)) {
       return List.of(new Subject(in(directory, named), operand, file, Optional.empty()));
     }
-    Disk disk =
-        new Disk(
-            path,
-            DiskMode.EXCLUSIVE,
-            Briefly.look(() -> Disk.fileAt(path), Optional.<String>empty()));
-    Stream<Subject> heldHere =
-        LocalRuns.HERE.all().stream()
-            .flatMap(
-                run ->
-                    run.disks().stream()
-                        .filter(disk::isSameAs)
-                        .map(
-                            held ->
-                                ofDisk(
-                                    run.isLocal()
-                                        ? LeaseDirectories.none()
-                                        : in(run.leaseDirectory(), named),
-                                    operand,
-                                    held.path())));
-    return Stream.concat(heldHere, names.stream().map(name -> ofDisk(named, operand, name)))
-        .distinct()
-        .toList();
+    Optional<String> target = Briefly.look(() -> Disk.fileAt(path), Optional.empty());
+    Disk disk = new Disk(path, DiskMode.EXCLUSIVE, target);
+    List<Subject> all = new ArrayList<>();
+    for (RunRecord run : LocalRuns.HERE.all()) {
+      LeaseDirectory its =
+          run.isLocal() ? LeaseDirectories.none() : in(run.leaseDirectory(), named);
+      run.disks().stream()
+          .filter(disk::isSameAs)
+          .forEach(held -> all.add(ofDisk(its, operand, held.path())));
+    }
+    names.forEach(name -> all.add(ofDisk(named, operand, name)));
+    return all.stream().distinct().toList();
   }
 
   /**
@@ -185,9 +177,9 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     return disk.map(path -> "disk " + Printable.line(path)).orElse("lease " + lease);
   }
 
-  /** Whether that is the guest that was asked about. */
-  boolean isNamed(String guest) {
-    return guest.equals(operand);
+  /** For example {@code guest web1}. */
+  String guest() {
+    return "guest " + Printable.line(operand);
   }
 
   /**
@@ -198,11 +190,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     if (isPath() || view.lease(lease).isPresent()) {
       return List.of();
     }
-    List<String> defined =
-        KnownDisks.ofGuest(operand).stream()
-            .flatMap(List::stream)
-            .map(disk -> Disk.leaseName(disk.path()))
-            .toList();
+    List<String> defined = definedLeases().orElse(List.of());
     return view.leases(true).stream()
         .filter(one -> defined.contains(one.name()) || one.lastNoteOf(operand).isPresent())
         .toList();
@@ -236,27 +224,28 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         .orElse("");
   }
 
-  /** Why this host's daemon would refuse its definition, if it would. */
-  Optional<String> olderThanLastRun() {
+  /** That its definition on this host is older than its last run, or than its data, if it is. */
+  Optional<StatusVerdict> outdated(List<LeaseLine> leases, Instant now) {
     return lastRun()
-        .flatMap(last -> GuestFiles.definitionOf(operand).flatMap(it -> last.refusal(operand, it)));
+        .flatMap(last -> GuestFiles.definitionOf(operand).flatMap(it -> last.refusal(operand, it)))
+        .map(words -> StatusVerdict.critical(Printable.line(words), ""))
+        .or(
+            () ->
+                KnownDisks.ofGuest(operand)
+                    .flatMap(disks -> NewerImage.of(operand, disks, leases, now)));
+  }
+
+  /** The names of its leases, if it has a definition on this host. */
+  private Optional<List<String>> definedLeases() {
+    return KnownDisks.ofGuest(operand)
+        .map(disks -> disks.stream().map(disk -> Disk.leaseName(disk.path())).toList());
   }
 
   /** Whether a disk that is wanted has no lease yet. */
   boolean needsNewLease(List<LeaseLine> leases) {
-    return KnownDisks.ofGuest(operand)
-        .filter(_ -> !isPath())
-        .map(
-            disks ->
-                disks.stream()
-                    .map(disk -> Disk.leaseName(disk.path()))
-                    .anyMatch(name -> leases.stream().noneMatch(one -> one.name().equals(name))))
-        .orElse(leases.isEmpty());
-  }
-
-  /** Where its data is by now, if its definition on this host does not have that. */
-  Optional<NewerImage> newer(List<LeaseLine> leases) {
-    return KnownDisks.ofGuest(operand).flatMap(defined -> NewerImage.of(operand, defined, leases));
+    List<String> names = leases.stream().map(LeaseLine::name).toList();
+    Optional<List<String>> wanted = isPath() ? Optional.empty() : definedLeases();
+    return wanted.isPresent() ? !names.containsAll(wanted.get()) : leases.isEmpty();
   }
 
   /**

@@ -4,6 +4,8 @@ package dev.leasehold.cli.view;
 import dev.leasehold.console.Printable;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Columns of text, each as wide as its widest cell; the last is not padded. */
 final class Table {
@@ -13,22 +15,13 @@ final class Table {
     rows.add(List.of(header));
   }
 
-  /** How many rows it has. */
-  int size() {
-    return rows.size() - 1;
-  }
-
   void row(String... cells) {
-    List<String> safe = new ArrayList<>(cells.length);
-    for (String cell : cells) {
-      safe.add(Printable.line(cell));
-    }
-    rows.add(safe);
+    rows.add(Stream.of(cells).map(Printable::line).toList());
   }
 
-  /** Each row a line. */
-  String render() {
-    return String.join("\n", lines()) + "\n";
+  /** Each row a line; empty if it has none but the header. */
+  Optional<String> text() {
+    return rows.size() == 1 ? Optional.empty() : Optional.of(String.join("\n", lines()) + "\n");
   }
 
   /** The same, one by one. */

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.console.hostdaemon.DaemonWords;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.daemon.verdict.HostAge;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.run.local.RunRecord;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -13,6 +17,7 @@ import java.util.Optional;
  *
  * @param directory of the leases, safe to show
  * @param hosts those that are there
+ * @param runs of this machine
  * @param held who holds what, by disk
  * @param counts of leases
  * @param changes of this look, oldest first
@@ -23,20 +28,14 @@ import java.util.Optional;
 record TopLook(
     Instant at,
     String directory,
-    List<HostLine> hosts,
+    List<SeenHost> hosts,
+    List<RunRecord> runs,
     List<Held> held,
     Counts counts,
     List<Change> changes,
     Optional<Daemon> daemon,
     List<Duration> reads,
     Optional<String> fault) {
-  /** Keeps the lists from being changed. */
-  TopLook {
-    hosts = List.copyOf(hosts);
-    held = List.copyOf(held);
-    changes = List.copyOf(changes);
-    reads = List.copyOf(reads);
-  }
 
   /**
    * Leases by what is known of them.
@@ -87,10 +86,6 @@ record TopLook(
    * @param renewals the last ones, oldest first
    */
   record Daemon(long hostId, List<Renewal> renewals) {
-    /** Keeps the list from being changed. */
-    Daemon {
-      renewals = List.copyOf(renewals);
-    }
 
     private Json json(long now) {
       Optional<Renewal> last = renewals.stream().reduce((_, next) -> next);
@@ -112,15 +107,25 @@ record TopLook(
    * @param failures between it and the next one
    */
   record Renewal(long timestamp, long readMillis, long writeMillis, long failures) {
-    long millis() {
-      return readMillis + writeMillis;
+    /** From the words of the sanlock socket. */
+    static Renewal of(Map<String, String> words) {
+      long failures = number(words, "next_timeouts") + number(words, "next_errors");
+      return new Renewal(
+          number(words, "timestamp"),
+          number(words, "read_ms"),
+          number(words, "write_ms"),
+          failures);
+    }
+
+    private static long number(Map<String, String> words, String name) {
+      return Math.max(0, DaemonWords.number(words, name, 0));
     }
   }
 
   /** The same after a look that failed. */
   TopLook failed(Instant when, String words) {
     return new TopLook(
-        when, directory, hosts, held, counts, List.of(), daemon, reads, Optional.of(words));
+        when, directory, hosts, runs, held, counts, List.of(), daemon, reads, Optional.of(words));
   }
 
   /**
@@ -129,13 +134,14 @@ record TopLook(
    * @param monotonicSeconds now
    */
   Json json(long monotonicSeconds) {
+    Optional<Duration> lastRead = reads.reversed().stream().findFirst();
     return new Json()
-        .put("time", at.toString())
+        .put("time", at)
         .put("lease_dir", directory)
         .put("fault", fault)
-        .put("read_us", reads.stream().reduce((_, next) -> next).map(read -> read.toNanos() / 1000))
+        .put("read_us", lastRead.map(read -> read.toNanos() / 1000))
         .put("daemon", daemon.map(known -> known.json(monotonicSeconds)))
-        .put("hosts", hosts, TopLook::host)
+        .put("hosts", hosts, this::json)
         .put(
             "leases",
             new Json()
@@ -147,12 +153,10 @@ record TopLook(
         .put("changes", changes, Change::json);
   }
 
-  private static Json host(HostLine host) {
-    HostAge age = host.seen().age();
-    return ViewJson.host(host)
-        .put("lost_after_seconds", age.lostAfter())
-        .put(
-            "dead_after_seconds",
-            Optional.of(age.deadAfter()).filter(seconds -> seconds != HostAge.NEVER));
+  private Json json(SeenHost host) {
+    long dead = host.age().deadAfter();
+    return ViewJson.host(host, View.run(host.signed(), runs))
+        .put("lost_after_seconds", host.age().lostAfter())
+        .put("dead_after_seconds", dead == HostAge.NEVER ? Optional.empty() : dead);
   }
 }

@@ -6,7 +6,6 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonReader;
-import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.sanlock.client.SanlockException;
 import java.io.IOException;
 import java.time.Duration;
@@ -14,7 +13,6 @@ import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 
 /** Looks at a lease directory, and at this host's daemon, again and again. Not thread-safe. */
@@ -57,11 +55,12 @@ final class TopSampler {
           new TopLook(
               now,
               directory.shown(),
-              HostsCommand.shown(view.hosts(), false),
+              view.hosts(false),
+              view.runs(),
               leases.held(view::holding),
               leases.counts(view::holding),
               changes,
-              host.daemon().here().map(space -> daemon(host, space)),
+              host.daemon().here().map(space -> new TopLook.Daemon(space.hostId(), renewals(host))),
               List.copyOf(reads),
               Optional.empty());
       last = Optional.of(look);
@@ -78,27 +77,12 @@ final class TopSampler {
     }
   }
 
-  private static TopLook.Daemon daemon(LocalHost host, DaemonSpace space) {
+  private static List<TopLook.Renewal> renewals(LocalHost host) {
     try {
-      List<Map<String, String>> renewals =
-          new DaemonReader(host.daemon().socket(), LIMIT).renewals();
-      return new TopLook.Daemon(
-          space.hostId(), renewals.stream().map(TopSampler::renewal).toList());
+      DaemonReader reader = new DaemonReader(host.daemon().socket(), LIMIT);
+      return reader.renewals().stream().map(TopLook.Renewal::of).toList();
     } catch (IOException | SanlockException e) {
-      return new TopLook.Daemon(space.hostId(), List.of());
+      return List.of();
     }
-  }
-
-  private static TopLook.Renewal renewal(Map<String, String> words) {
-    return new TopLook.Renewal(
-        number(words, "timestamp"),
-        number(words, "read_ms"),
-        number(words, "write_ms"),
-        number(words, "next_timeouts") + number(words, "next_errors"));
-  }
-
-  private static long number(Map<String, String> words, String name) {
-    String text = words.getOrDefault(name, "");
-    return text.matches("[0-9]{1,18}") ? Long.parseLong(text) : 0;
   }
 }

@@ -5,6 +5,7 @@ import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Printable;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostAge.Known;
+import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.SeenHost.State;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -58,7 +59,11 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
   private record Line(String text, Look look) {}
 
   /** A value of the plot; of a bad one something failed. */
-  private record Point(double millis, boolean bad) {}
+  private record Point(double millis, boolean bad) {
+    static Point of(TopLook.Renewal renewal) {
+      return new Point(renewal.readMillis() + renewal.writeMillis(), renewal.failures() > 0);
+    }
+  }
 
   /**
    * The lines.
@@ -102,27 +107,21 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     String hosts =
         Stream.of(State.ALIVE, State.UNKNOWN, State.SILENT, State.DEAD, State.DAMAGED)
             .filter(state -> state == State.ALIVE || count(look, state) > 0)
-            .map(
-                state ->
-                    count(look, state)
-                        + " "
-                        + (state == State.UNKNOWN ? "not seen yet" : state.text()))
+            .map(state -> count(look, state) + " " + words(state))
             .collect(Collectors.joining(", "));
     TopLook.Counts counts = look.counts();
     return new Line(
-        "hosts "
-            + hosts
-            + "   leases "
-            + counts.held()
-            + " held, "
-            + counts.free()
-            + " free"
+        "hosts %s   leases %s held, %s free".formatted(hosts, counts.held(), counts.free())
             + (counts.damaged() > 0 ? ", " + counts.damaged() + " damaged" : "")
             + (counts.unread() > 0 ? ", " + counts.unread() + " not read yet" : "")
             + look.daemon().map(one -> "   daemon host id " + one.hostId()).orElse("   no daemon"),
         count(look, State.DEAD) + count(look, State.DAMAGED) + counts.damaged() > 0
             ? Look.BAD
             : count(look, State.SILENT) > 0 ? Look.WARNING : Look.PLAIN);
+  }
+
+  private static String words(State state) {
+    return state == State.UNKNOWN ? "not seen yet" : state.text();
   }
 
   private static long count(TopLook look, State state) {
@@ -135,32 +134,15 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     if (height == 0 || (look.daemon().isEmpty() && look.reads().size() < 2)) {
       return;
     }
+    List<TopLook.Renewal> renewals = look.daemon().map(TopLook.Daemon::renewals).orElse(List.of());
     List<Point> points =
-        look.daemon()
-            .map(
-                daemon ->
-                    daemon.renewals().stream()
-                        .map(one -> new Point(one.millis(), one.failures() > 0))
-                        .toList())
-            .orElseGet(
-                () ->
-                    look.reads().stream()
-                        .map(one -> new Point(one.toNanos() / 1e6, false))
-                        .toList());
+        look.daemon().isPresent()
+            ? renewals.stream().map(Point::of).toList()
+            : look.reads().stream().map(one -> new Point(one.toNanos() / 1e6, false)).toList();
     double worst = points.stream().mapToDouble(Point::millis).max().orElse(0);
+    String title = look.daemon().isPresent() ? renewals(renewals, worst) : reads(points, worst);
     lines.add(new Line("", Look.PLAIN));
-    lines.add(
-        new Line(
-            look.daemon()
-                .map(daemon -> renewals(daemon.renewals(), worst))
-                .orElseGet(
-                    () ->
-                        String.format(
-                            Locale.ROOT,
-                            "READS OF THE LOCKSPACE  %.1f ms, worst %.1f ms",
-                            points.getLast().millis(),
-                            worst)),
-            Look.STRONG));
+    lines.add(new Line(title, Look.STRONG));
     double top = Math.max(10, worst);
     String scale = Math.round(top) + " ms ";
     int room = Math.max(1, columns - scale.length());
@@ -178,22 +160,23 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     }
   }
 
+  private static String reads(List<Point> points, double worst) {
+    double last = points.getLast().millis();
+    return String.format(
+        Locale.ROOT, "READS OF THE LOCKSPACE  %.1f ms, worst %.1f ms", last, worst);
+  }
+
   private static String renewals(List<TopLook.Renewal> renewals, double worst) {
     if (renewals.isEmpty()) {
       return "RENEWALS OF THIS HOST  none yet";
     }
-    TopLook.Renewal last = renewals.getLast();
-    return "RENEWALS OF THIS HOST  read "
-        + millis(last.readMillis())
-        + ", write "
-        + millis(last.writeMillis())
-        + ", worst of the last "
-        + renewals.size()
-        + " "
-        + millis((long) worst)
-        + "; "
-        + renewals.stream().mapToLong(TopLook.Renewal::failures).sum()
-        + " failed";
+    return "RENEWALS OF THIS HOST  read %s, write %s, worst of the last %s %s; %s failed"
+        .formatted(
+            millis(renewals.getLast().readMillis()),
+            millis(renewals.getLast().writeMillis()),
+            renewals.size(),
+            millis((long) worst),
+            renewals.stream().mapToLong(TopLook.Renewal::failures).sum());
   }
 
   private static String millis(long number) {
@@ -205,12 +188,12 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     int bar = columns < NARROW ? 0 : Math.clamp((columns - HOST_WIDTH) / 2L, 8, 40);
     Table table = new Table("HOST", "STATE", "AGE", "DEADLINE", "NAME");
     // The worst come first, so that what does not fit is what is well.
-    List<HostLine> hosts =
+    List<SeenHost> hosts =
         look.hosts().stream()
-            .sorted(Comparator.comparingInt(TopScreen::urgency).thenComparingLong(HostLine::hostId))
+            .sorted(Comparator.comparingInt(TopScreen::urgency).thenComparingLong(SeenHost::hostId))
             .limit(fitting(look.hosts().size(), look.held().isEmpty() ? left : left / 2))
             .toList();
-    hosts.forEach(host -> row(table, host, look.at(), bar));
+    hosts.forEach(host -> row(table, host, look, bar));
     add(lines, table, hosts.stream().map(TopScreen::look).toList(), look.hosts().size());
     if (hosts.isEmpty()) {
       lines.add(new Line("no host uses this directory", Look.FAINT));
@@ -233,7 +216,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     }
   }
 
-  private static int urgency(HostLine host) {
+  private static int urgency(SeenHost host) {
     return switch (host.state()) {
       case DAMAGED -> 0;
       case SILENT, DEAD -> 1;
@@ -243,22 +226,25 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     };
   }
 
-  private static void row(Table table, HostLine host, Instant now, int bar) {
-    HostAge age = host.seen().age();
+  private static void row(Table table, SeenHost host, TopLook look, int bar) {
+    HostAge age = host.age();
     boolean damaged = host.state() == State.DAMAGED;
     table.row(
         Long.toString(host.hostId()),
         host.state() == State.SILENT && age.isLost() ? "lost" : host.state().text(),
         damaged ? "-" : (age.known() == Known.AT_LEAST ? "≥ " : "") + age.age() + " s",
-        damaged ? "cannot be taken" : bar(age, bar) + age.words(now),
-        host.seen().name() + host.run().map(run -> " (" + run.commandLine() + ")").orElse(""));
+        damaged ? "cannot be taken" : bar(age, bar) + age.words(look.at()),
+        host.name()
+            + View.run(host.signed(), look.runs())
+                .map(run -> " (" + run.commandLine() + ")")
+                .orElse(""));
   }
 
-  private static Look look(HostLine host) {
+  private static Look look(SeenHost host) {
     return switch (host.state()) {
       case ALIVE -> Look.GOOD;
       case UNKNOWN, LEFT -> Look.FAINT;
-      case SILENT, DEAD -> host.seen().age().isLost() ? Look.BAD : Look.WARNING;
+      case SILENT, DEAD -> host.age().isLost() ? Look.BAD : Look.WARNING;
       case DAMAGED -> Look.BAD;
     };
   }
@@ -291,7 +277,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
           holding.holder().shared() ? "shared" : "exclusive",
           holding.hostName().orElse("id " + holding.holder().hostId()),
           holding.pid().map(Object::toString).orElse("-"),
-          holding.sinceText(look.at()),
+          holding.sinceText(),
           one.title() + "  " + holding.who().orElse(""));
     }
     List<Look> looks =
@@ -310,8 +296,8 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
       lines.add(new Line("nothing since " + ClockTime.of(since, look.at()), Look.FAINT));
     }
     for (TopLook.Change change : recent) {
-      String what =
-          ClockTime.of(change.at(), look.at()) + "  " + change.disk().orElse(change.lease()) + "  ";
+      String disk = change.disk().orElse(change.lease());
+      String what = ClockTime.of(change.at(), look.at()) + "  " + disk + "  ";
       lines.add(
           switch (change.kind()) {
             case TAKEN -> new Line("+ " + what + change.who().orElse(""), Look.GOOD);

@@ -11,14 +11,15 @@ import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.area.LeaseReader;
 import dev.leasehold.console.area.LockspaceAreaReader;
 import dev.leasehold.console.area.LockspaceImage;
+import dev.leasehold.console.area.LockspaceImage.Slot;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonAnswer;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
-import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.SeenHost.State;
+import dev.leasehold.lease.Member;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Duration;
@@ -29,7 +30,8 @@ import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.LongPredicate;
+import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -40,16 +42,23 @@ final class View implements AutoCloseable {
   private final LocalHost host;
   private final Terminal terminal;
   private final List<String> files;
+
+  /** Of this boot of this machine. */
   private final List<RunRecord> runs;
+
   private final Optional<LockspaceAreaReader> lockspace;
   private final LeaseReader leases;
   private final HostWatch watch;
   private final List<LeaseLine> locals;
   private Optional<String> cluster = Optional.empty();
   private Optional<Duration> readTime = Optional.empty();
-  private List<HostLine> hosts = List.of();
+  private List<SeenHost> hosts = List.of();
   private List<LeaseLine> all = List.of();
 
+  /**
+   * @param files of the directory; none if it is not read
+   * @param locals leases that have no file
+   */
   private View(
       LocalHost host,
       Terminal terminal,
@@ -62,12 +71,11 @@ final class View implements AutoCloseable {
     this.terminal = terminal;
     this.locals = locals;
     this.files = files;
-    this.runs = runs;
+    String boot = HostPorts.processes().bootId();
+    this.runs = runs.stream().filter(run -> run.origin().bootId().equals(boot)).toList();
     this.watch = watch;
     Map<String, String> disks = new HashMap<>();
-    for (RunRecord run : runs) {
-      run.disks().forEach(disk -> disks.put(Disk.leaseName(disk.path()), disk.path()));
-    }
+    runs.forEach(run -> run.disks().forEach(disk -> disks.put(disk.leaseName(), disk.path())));
     this.leases = new LeaseReader(host.directory(), HostPorts.storage(), disks);
     this.lockspace =
         files.contains(LeaseDirectory.LOCKSPACE)
@@ -77,12 +85,9 @@ final class View implements AutoCloseable {
 
   /** What the daemon of this host tells, where the lease directory cannot be read. */
   static View ofDaemon(LocalHost host, Terminal terminal) throws Failure {
-    Optional<DaemonReport> facts = host.daemon().joined();
-    List<LeaseLine> held = facts.map(known -> LeasesHere.ofDaemon(host, known)).orElse(List.of());
     HostWatch nobody = new HostWatch(HostPorts.clock());
-    View view = new View(host, terminal, held, List.of(), List.of(), nobody);
-    view.hosts =
-        facts.stream().map(known -> LeasesHere.host(known, known.here().orElseThrow())).toList();
+    View view = new View(host, terminal, LeasesHere.ofDaemon(host), List.of(), List.of(), nobody);
+    view.hosts = host.daemon().joined().map(LeasesHere::host).stream().toList();
     return view;
   }
 
@@ -110,16 +115,10 @@ final class View implements AutoCloseable {
     loadMeanwhile();
     List<LeaseLine> locals =
         directory.origin() == LeaseDirectory.Origin.NAMED ? List.of() : LeasesHere.ofRuns();
-    View view =
-        directory.isDefault()
-            ? new View(host, terminal, locals, List.of(), List.of(), watch)
-            : new View(
-                host,
-                terminal,
-                locals,
-                LeaseDirectories.list(directory, HostPorts.storage()),
-                LocalRuns.HERE.in(directory),
-                watch);
+    List<String> files =
+        directory.isDefault() ? List.of() : LeaseDirectories.list(directory, HostPorts.storage());
+    List<RunRecord> runs = directory.isDefault() ? List.of() : LocalRuns.HERE.in(directory);
+    View view = new View(host, terminal, locals, files, runs, watch);
     try {
       view.look();
       return view;
@@ -151,16 +150,31 @@ final class View implements AutoCloseable {
       long start = HostPorts.clock().bootNanos();
       LockspaceImage image = lockspace.get().read();
       readTime = Optional.of(Duration.ofNanos(HostPorts.clock().bootNanos() - start));
-      String boot = HostPorts.processes().bootId();
       cluster = image.cluster(HostPorts.clock().wallTime());
-      hosts =
-          watch.look(
-              image,
-              runs.stream().filter(run -> run.origin().bootId().equals(boot)).toList(),
-              host::hasWritten,
-              daemon().joined(),
-              daemon().fireTimeout());
+      hosts = image.used().stream().map(this::look).toList();
     }
+  }
+
+  private SeenHost look(Slot slot) {
+    boolean isOwn =
+        run(slot.record().resourceName().toString(), runs).isPresent()
+            || host.hasWritten(new Member(slot.hostId(), slot.record().ownerGeneration()));
+    return watch.look(slot, isOwn, daemon().joined(), daemon().fireTimeout());
+  }
+
+  /** The run that signs with a name. */
+  static Optional<RunRecord> run(String signed, List<RunRecord> runs) {
+    return runs.stream().filter(run -> run.owner().equals(signed)).findFirst();
+  }
+
+  /** What the journal of this machine says of a host, if that is a run of this user here. */
+  Optional<RunRecord> run(SeenHost seen) {
+    return run(seen.signed(), runs);
+  }
+
+  /** All of them. */
+  List<RunRecord> runs() {
+    return runs;
   }
 
   /**
@@ -191,11 +205,6 @@ final class View implements AutoCloseable {
     return host.daemon();
   }
 
-  /** Whether a host's record is that of this host's daemon. */
-  boolean isDaemons(HostLine line) {
-    return daemon().said().filter(facts -> facts.isOwn(line.seen().member())).isPresent();
-  }
-
   /** Empty if no lockspace was made yet. */
   Optional<LockspaceAreaReader> lockspace() {
     return lockspace;
@@ -222,33 +231,32 @@ final class View implements AutoCloseable {
   }
 
   /** Every host id that was ever used. */
-  List<HostLine> hosts() {
+  List<SeenHost> hosts() {
     return hosts;
   }
 
-  /** The same without the runs of this machine. */
-  List<SeenHost> seen() {
-    return hosts.stream().map(HostLine::seen).toList();
+  /** Those that have not left; with {@code all} the others, too. */
+  List<SeenHost> hosts(boolean all) {
+    return hosts.stream().filter(seen -> all || seen.state() != State.LEFT).toList();
   }
 
-  /** Watches all hosts until it is known which are alive. */
-  void observeAll() throws Failure {
-    observe(_ -> true);
-  }
-
-  /** Watches the hosts of these holders. */
-  void observeHostsOf(List<HolderLine> holders) throws Failure {
-    observe(holders.stream().map(HolderLine::hostId).collect(Collectors.toSet())::contains);
+  /** Watches the hosts that these leases name. */
+  void observeHostsOf(Stream<LeaseLine> named) throws Failure {
+    Set<Long> ids =
+        named
+            .flatMap(one -> one.holders().stream())
+            .map(HolderLine::hostId)
+            .collect(Collectors.toSet());
+    observe(seen -> ids.contains(seen.hostId()));
   }
 
   /** Watches hosts until it is known whether they are alive. */
-  void observe(LongPredicate hostIds) throws Failure {
+  void observe(Predicate<SeenHost> which) throws Failure {
     while (true) {
       LongSummaryStatistics left =
           hosts.stream()
-              .filter(line -> line.state() == State.UNKNOWN && hostIds.test(line.hostId()))
-              .map(line -> line.seen().age())
-              .mapToLong(age -> age.silentAfter() + 1 - age.age())
+              .filter(seen -> seen.state() == State.UNKNOWN && which.test(seen))
+              .mapToLong(seen -> seen.age().silentAfter() + 1 - seen.age().age())
               .summaryStatistics();
       if (left.getCount() == 0) {
         terminal.endProgress();
@@ -293,13 +301,15 @@ final class View implements AutoCloseable {
 
   /** A holder with its host. */
   Holding holding(HolderLine holder) {
-    Optional<HostLine> line =
+    Optional<SeenHost> seen =
         hosts.stream().filter(one -> one.hostId() == holder.hostId()).findFirst();
-    Holding holding = Holding.of(holder, line, HostPorts.clock().wallTime());
-    boolean ended =
-        holding.holds()
-            && line.filter(its -> host.hasEnded(holder, its.seen().member())).isPresent();
-    return ended ? holding.ended() : holding;
+    boolean hasEnded = seen.isPresent() && host.hasEnded(holder, seen.get().member());
+    return new Holding(holder, seen, hasEnded, HostPorts.clock().wallTime());
+  }
+
+  /** Those who have a lease now. */
+  List<Holding> holders(LeaseLine lease) {
+    return lease.holders().stream().map(this::holding).filter(Holding::holds).toList();
   }
 
   @Override

@@ -15,6 +15,7 @@ import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.run.local.RunRecord;
 import java.util.List;
 import java.util.Optional;
 
@@ -37,7 +38,7 @@ final class ViewJson {
         .put("lockspace_exists", view.lockspace().isPresent() || fault.isPresent())
         .put("watchdog", watchdog(directory, host.daemon()))
         .put("daemon", daemon(host.daemon(), directory))
-        .put("hosts", HostsCommand.shown(view.hosts(), all), ViewJson::host)
+        .put("hosts", hosts(view, all))
         .put("leases", leases(view, all))
         .put("loss", host.openLoss().map(loss -> loss(loss, host)))
         .put("fault", fault);
@@ -45,50 +46,46 @@ final class ViewJson {
 
   private static Json loss(LossReport loss, LocalHost host) {
     return new Json()
-        .put("at", loss.at().toString())
+        .put("at", loss.at())
         .put("why", loss.why())
-        .put(
-            "stopped",
-            loss.holders(),
-            holder ->
-                new Json()
-                    .put("pid", holder.process().pid())
-                    .put("name", holder.label().name())
-                    .put("guest", holder.label().guest())
-                    .put("state", host.outcome(holder).text())
-                    .put("ended", holder.ended()));
+        .put("stopped", loss.holders(), holder -> stopped(holder, host));
+  }
+
+  private static Json stopped(LossReport.Stopped holder, LocalHost host) {
+    return new Json()
+        .put("pid", holder.process().pid())
+        .put("name", holder.label().name())
+        .put("guest", holder.label().guest())
+        .put("state", host.outcome(holder).text())
+        .put("ended", holder.ended());
   }
 
   private static Json watchdog(LeaseDirectory directory, DaemonAnswer daemon) {
     Optional<DaemonWatchdog> watchdog = daemon.joined().map(DaemonReport::watchdog);
+    boolean protects = watchdog.filter(DaemonWatchdog::isSound).isPresent();
+    boolean isKnown = StatusText.isWatchdogKnown(directory, daemon);
     return new Json()
         .put("configured", watchdog.filter(DaemonWatchdog::configured).isPresent())
         .put("words", StatusText.watchdog(directory, daemon))
-        .put(
-            "protects",
-            StatusText.isWatchdogKnown(directory, daemon)
-                ? Optional.of(watchdog.filter(DaemonWatchdog::isSound).isPresent())
-                : Optional.empty())
+        .put("protects", isKnown ? protects : Optional.empty())
         .put("armed", watchdog.flatMap(DaemonWatchdog::armed))
         .put("fire_timeout", watchdog.map(DaemonWatchdog::fireTimeout));
   }
 
   private static Json daemon(DaemonAnswer daemon, LeaseDirectory directory) {
+    String state =
+        switch (daemon) {
+          case DaemonAnswer.Absent _ -> "absent";
+          case DaemonAnswer.Mute _ -> "mute";
+          case DaemonAnswer.Told told -> told.here().isPresent() ? "joined" : "not_joined";
+        };
+    List<DaemonSpace> spaces = daemon.said().map(DaemonReport::lockspaces).orElse(List.of());
     return new Json()
-        .put("socket", daemon.socket().toString())
-        .put(
-            "state",
-            switch (daemon) {
-              case DaemonAnswer.Absent _ -> "absent";
-              case DaemonAnswer.Mute _ -> "mute";
-              case DaemonAnswer.Told told -> told.here().isPresent() ? "joined" : "not_joined";
-            })
+        .put("socket", daemon.socket())
+        .put("state", state)
         .put("words", StatusText.daemon(daemon, directory))
         .put("host_id", daemon.here().map(DaemonSpace::hostId))
-        .put(
-            "lockspaces",
-            daemon.said().map(DaemonReport::lockspaces).orElse(List.of()),
-            space -> space(space, daemon));
+        .put("lockspaces", spaces, space -> space(space, daemon));
   }
 
   private static Json space(DaemonSpace space, DaemonAnswer daemon) {
@@ -101,25 +98,27 @@ final class ViewJson {
         .put("host_id", space.hostId())
         .putUnsigned("generation", space.generation())
         .put("io_timeout", space.ioTimeout())
-        .put("health", space.health().text())
+        .put("health", space.health())
         .put("at_risk", space.isAtRisk())
         .put("renewed_seconds_ago", renewed.map(one -> one.unrenewed().toSeconds()))
         .put("lost_in_seconds", renewed.map(one -> one.lostIn().toSeconds()));
   }
 
-  static Json host(HostLine host) {
-    return host.seen()
-        .json(HostPorts.clock().wallTime())
-        .put(
-            "run",
-            host.run()
-                .map(
-                    run ->
-                        new Json()
-                            .put("supervisor_pid", run.supervisor().pid())
-                            .put("command_pid", run.command().map(ProcessId::pid))
-                            .put("command", run.commandLine())))
-        .put("fault", host.seen().fault());
+  static List<Json> hosts(View view, boolean all) {
+    return view.hosts(all).stream().map(host -> host(host, view.run(host))).toList();
+  }
+
+  static Json host(SeenHost host, Optional<RunRecord> run) {
+    return host.json(HostPorts.clock().wallTime())
+        .put("run", run.map(ViewJson::run))
+        .put("fault", host.fault());
+  }
+
+  private static Json run(RunRecord run) {
+    return new Json()
+        .put("supervisor_pid", run.supervisor().pid())
+        .put("command_pid", run.command().map(ProcessId::pid))
+        .put("command", run.commandLine());
   }
 
   static List<Json> leases(View view, boolean all) {
@@ -141,16 +140,16 @@ final class ViewJson {
     HolderLine line = holding.holder();
     SeenHost.State nobody = line.isLocal() ? SeenHost.State.ALIVE : SeenHost.State.LEFT;
     return new Json()
-        .put("mode", line.shared() ? "shared" : "exclusive")
+        .put("mode", holding.mode())
         .put("holds", holding.holds())
         .putUnsigned("host_id", line.hostId())
         .putUnsigned("generation", line.generation())
         .put("host_name", holding.hostName())
-        .put("host_state", holding.host().map(HostLine::state).orElse(nobody).text())
+        .put("host_state", holding.host().map(SeenHost::state).orElse(nobody))
         .put("holder", holding.who())
         .put("guest", line.note().filter(note -> note.guest()).isPresent())
         .put("pid", holding.pid())
         .put("since", holding.since())
-        .put("since_exact", holding.sinceExact());
+        .put("since_exact", holding.noted().isPresent());
   }
 }

@@ -15,7 +15,6 @@ import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.ondisk.ShellWord;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -94,18 +93,11 @@ public final class WhoCommand implements Command {
       List<LeaseLine> guests = subject.ofGuest(view);
       Optional<LeaseLine> lease = view.lease(subject.lease());
       if (!arguments.flag("no-wait")) {
-        view.observeHostsOf(
-            Stream.concat(guests.stream(), lease.stream())
-                .flatMap(one -> one.holders().stream())
-                .toList());
+        view.observeHostsOf(Stream.concat(guests.stream(), lease.stream()));
       }
       boolean json = arguments.flag("json");
       Answer answer =
-          guests.isEmpty()
-              ? new Answer(
-                  exitCode(lease, view),
-                  json ? json(subject, lease, view) : text(subject, lease, view))
-              : guest(subject, guests, view, json);
+          guests.isEmpty() ? disk(subject, lease, view, json) : guest(subject, guests, view, json);
       // A guest may use it without a lease, or what it wrote may still arrive.
       StatusVerdict here = HostVerdict.of(view.host());
       return !json && here.level() == StatusVerdict.Level.CRITICAL
@@ -116,13 +108,10 @@ public final class WhoCommand implements Command {
 
   /** Each disk that it has. */
   private static Answer guest(Subject subject, List<LeaseLine> leases, View view, boolean json) {
+    String name = subject.operand();
     List<LeaseLine> held =
         leases.stream()
-            .filter(
-                lease ->
-                    lease.holders().stream()
-                        .map(view::holding)
-                        .anyMatch(one -> one.holds() && one.isGuest(subject.operand())))
+            .filter(lease -> view.holders(lease).stream().anyMatch(one -> one.isGuest(name)))
             .toList();
     ExitCode code = held.isEmpty() ? ExitCode.NO : ExitCode.OK;
     if (json) {
@@ -153,12 +142,14 @@ public final class WhoCommand implements Command {
         .formatted(guest, subject.home(HostPorts.clock().wallTime()), ShellWord.of(guest));
   }
 
-  private static ExitCode exitCode(Optional<LeaseLine> lease, View view) {
-    return switch (lease.map(view::state).orElse(LeaseState.FREE)) {
-      case EXCLUSIVE, SHARED -> ExitCode.OK;
-      case FREE, KEPT, CLEARED -> ExitCode.NO;
-      case DAMAGED -> ExitCode.BAD_DATA;
-    };
+  private static Answer disk(Subject subject, Optional<LeaseLine> lease, View view, boolean json) {
+    ExitCode code =
+        switch (lease.map(view::state).orElse(LeaseState.FREE)) {
+          case EXCLUSIVE, SHARED -> ExitCode.OK;
+          case FREE, KEPT, CLEARED -> ExitCode.NO;
+          case DAMAGED -> ExitCode.BAD_DATA;
+        };
+    return new Answer(code, json ? json(subject, lease, view) : text(subject, lease, view));
   }
 
   private static String json(Subject subject, Optional<LeaseLine> lease, View view) {
@@ -169,7 +160,7 @@ public final class WhoCommand implements Command {
             .put("disk", subject.disk().or(() -> lease.flatMap(LeaseLine::disk)));
     lease.ifPresentOrElse(
         known -> ViewJson.withState(answer, known, view),
-        () -> answer.put("state", LeaseState.FREE.text()).put("holders", List.of()));
+        () -> answer.put("state", LeaseState.FREE).put("holders", List.of()));
     return JsonWriter.render(answer) + "\n";
   }
 
@@ -198,11 +189,8 @@ public final class WhoCommand implements Command {
   }
 
   private static String holders(String subject, LeaseLine lease, View view) {
-    Instant now = HostPorts.clock().wallTime();
-    return lease.holders().stream()
-        .map(view::holding)
-        .filter(Holding::holds)
-        .map(holding -> holding.use(subject, now) + holding.ofHost(view, now) + "\n")
+    return view.holders(lease).stream()
+        .map(holding -> holding.use(subject, view) + "\n")
         .collect(Collectors.joining());
   }
 }

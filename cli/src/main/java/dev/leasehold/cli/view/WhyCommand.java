@@ -8,7 +8,6 @@ import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
@@ -16,6 +15,7 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.HostStanding;
+import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.daemon.verdict.StopOutcome;
 import dev.leasehold.libvirt.check.LeaseStorage;
@@ -30,6 +30,8 @@ import java.util.stream.Stream;
 
 /** {@code leasehold why GUEST}. */
 public final class WhyCommand implements Command {
+
+  private static final String RUNS = " runs";
 
   @Override
   public CommandSpec spec() {
@@ -52,13 +54,13 @@ public final class WhyCommand implements Command {
         Subject.ask(
             Subject.all(arguments, terminal),
             subject -> inAllPlaces(subject, arguments, terminal),
-            one -> one.level() != StatusVerdict.Level.OK);
+            one -> !one.isOk());
     if (arguments.flag("json")) {
       terminal.print(JsonWriter.render(answer.json()) + "\n");
     } else {
       terminal.tell(answer.lines());
     }
-    return (answer.level() == StatusVerdict.Level.OK ? ExitCode.OK : ExitCode.NO).number();
+    return (answer.isOk() ? ExitCode.OK : ExitCode.NO).number();
   }
 
   /** The worst that any place says; that the guest runs is said before that it could start. */
@@ -73,10 +75,7 @@ public final class WhyCommand implements Command {
           .move(subject.directory())
           .ifPresent(words -> all.add(StatusVerdict.critical(words, "")));
       try {
-        all.add(
-            host.storageHangs()
-                ? ofHost(subject, host)
-                : looked(subject, host, arguments, terminal));
+        all.add(looked(subject, host, arguments, terminal));
       } catch (Failure e) {
         if (unread.isEmpty()) {
           throw e;
@@ -85,7 +84,7 @@ public final class WhyCommand implements Command {
       }
     }
     Optional<StatusVerdict> runs =
-        all.stream().filter(one -> one.words().startsWith(runs(asked))).findFirst();
+        all.stream().filter(one -> one.words().startsWith(asked.guest() + RUNS)).findFirst();
     if (runs.isPresent() || (all.size() == 1 && unread.isEmpty())) {
       return runs.orElse(all.getFirst());
     }
@@ -94,30 +93,29 @@ public final class WhyCommand implements Command {
     }
     List<StatusVerdict> reasons =
         all.stream()
-            .filter(one -> one.level() != StatusVerdict.Level.OK)
+            .filter(one -> !one.isOk())
             .flatMap(one -> Stream.concat(Stream.of(one.with(List.of())), one.also().stream()))
             .distinct()
             .toList();
     return reasons.isEmpty() ? all.getFirst() : StatusVerdict.worstFirst(reasons);
   }
 
-  private static String runs(Subject guest) {
-    return "guest " + Printable.line(guest.operand()) + " runs";
-  }
-
   private static StatusVerdict looked(
       Subject subject, LocalHost host, Arguments arguments, Terminal terminal) throws Failure {
+    if (host.storageHangs()) {
+      return ofHost(subject, host);
+    }
     try (View view = View.open(host, terminal)) {
       List<LeaseLine> guests = subject.ofGuest(view);
       List<LeaseLine> leases =
           guests.isEmpty() ? view.lease(subject.lease()).stream().toList() : guests;
       if (!arguments.flag("no-wait")) {
-        view.observeHostsOf(leases.stream().flatMap(one -> one.holders().stream()).toList());
+        view.observeHostsOf(leases.stream());
       }
       return of(subject, leases, !guests.isEmpty() || subject.isDefinedGuest(), view);
     } catch (Failure e) {
       StatusVerdict known = ofHost(subject, host);
-      if (known.level() == StatusVerdict.Level.OK) {
+      if (known.isOk()) {
         throw e;
       }
       List<StatusVerdict> all = new ArrayList<>(known.also());
@@ -130,51 +128,37 @@ public final class WhyCommand implements Command {
   private static StatusVerdict of(
       Subject subject, List<LeaseLine> leases, boolean isGuest, View view) throws Failure {
     if (leases.isEmpty() && !isGuest && !subject.isPath() && subject.isMissing()) {
+      String where =
+          view.directory().isDefault()
+              ? "No run of this machine uses a disk of this name."
+              : "No lease in %s is, or was, that of a guest or disk of this name."
+                  .formatted(view.directory().shown());
       throw new Failure(
           ExitCode.NO_INPUT,
-          "guest %s is not known%n%s Give the path of its disk."
-              .formatted(
-                  Printable.line(subject.operand()),
-                  view.directory().isDefault()
-                      ? "No run of this machine uses a disk of this name."
-                      : "No lease in %s is, or was, that of a guest or disk of this name."
-                          .formatted(view.directory().shown())));
+          subject.guest() + " is not known\n" + where + " Give the path of its disk.");
     }
     Instant now = HostPorts.clock().wallTime();
-    String who = isGuest ? "guest " + Printable.line(subject.operand()) : subject.words();
-    Optional<StatusVerdict> newer =
-        isGuest
-            ? subject
-                .olderThanLastRun()
-                .map(words -> StatusVerdict.critical(Printable.line(words), ""))
-                .or(() -> subject.newer(leases).map(image -> image.verdict(now)))
-            : Optional.empty();
-    String start =
-        isGuest && newer.isEmpty()
-            ? "start it: virsh start " + ShellWord.of(Printable.line(subject.operand()))
-            : "";
+
+    Optional<StatusVerdict> newer = isGuest ? subject.outdated(leases, now) : Optional.empty();
+    String start = isGuest && newer.isEmpty() ? start(subject) : "";
     StatusVerdict here = HostVerdict.of(view.host());
     List<StatusVerdict> reasons = new ArrayList<>();
     if (here.isAlarming()) {
       reasons.add(here);
     }
     for (LeaseLine lease : leases) {
-      unreadable(lease, isGuest ? "disk " + Printable.line(lease.title()) : subject.words(), view)
-          .ifPresent(reasons::add);
-      for (HolderLine line : lease.holders()) {
-        Holding holding = view.holding(line);
-        if (!holding.holds()) {
-          continue;
-        }
+      String disk = "disk " + Printable.line(lease.title());
+      if (lease.fault().isPresent()) {
+        reasons.add(unreadable(lease, isGuest ? disk : subject.words(), view));
+      }
+      for (Holding holding : view.holders(lease)) {
         boolean itself = isGuest && holding.isGuest(subject.operand());
-        if (itself && holding.host().filter(host -> host.seen().isSilent()).isEmpty()) {
-          return StatusVerdict.ok(
-                  runs(subject) + holding.inWords().place(now, ZoneId.systemDefault()), "")
-              .with(reasons);
+        if (itself && holding.host().filter(SeenHost::isSilent).isEmpty()) {
+          String where = holding.inWords().place(now, ZoneId.systemDefault());
+          return StatusVerdict.ok(subject.guest() + RUNS + where, "").with(reasons);
         }
-        if (!isGuest || itself || subject.isKeptOut(lease, line)) {
-          String disk = "disk " + Printable.line(lease.title());
-          reasons.add(holding.inTheWay(disk, start, view, now));
+        if (!isGuest || itself || subject.isKeptOut(lease, holding.holder())) {
+          reasons.add(holding.inTheWay(disk, start, view));
         }
       }
     }
@@ -197,24 +181,21 @@ public final class WhyCommand implements Command {
     }
     if (isGuest) {
       return StatusVerdict.ok(
-              who + " can start: nobody keeps it from its disks" + subject.home(now), start)
-          .with(here.level() == StatusVerdict.Level.OK ? List.of() : List.of(here));
+              subject.guest() + " can start: nobody keeps it from its disks" + subject.home(now),
+              start)
+          .with(here.isOk() ? List.of() : List.of(here));
     }
     return StatusVerdict.ok(
-        who + (leases.isEmpty() ? " can be used: " + subject.nobody() : " is free"), "");
+        subject.words() + (leases.isEmpty() ? " can be used: " + subject.nobody() : " is free"),
+        "");
   }
 
   /** Who holds it cannot be said. */
-  private static Optional<StatusVerdict> unreadable(LeaseLine lease, String disk, View view) {
-    return lease
-        .fault()
-        .map(
-            fault ->
-                StatusVerdict.unknown(
-                    "NOT KNOWN: who has %s: its lease file cannot be used: %s"
-                        .formatted(disk, Printable.line(fault)),
-                    "look at %s and its storage"
-                        .formatted(Printable.line(view.directory().leasePath(lease.name())))));
+  private static StatusVerdict unreadable(LeaseLine lease, String disk, View view) {
+    String fault = Printable.line(lease.fault().orElseThrow());
+    return StatusVerdict.unknown(
+        "NOT KNOWN: who has %s: its lease file cannot be used: %s".formatted(disk, fault),
+        "look at " + Printable.line(view.directory().leasePath(lease.name())) + " and its storage");
   }
 
   /** What can be said without the lease directory. */
@@ -222,7 +203,7 @@ public final class WhyCommand implements Command {
     Instant now = HostPorts.clock().wallTime();
     StatusVerdict here = HostVerdict.of(host);
     Optional<StatusVerdict> stopped = stopped(subject, host, List.of(), now);
-    return here.level() == StatusVerdict.Level.OK && stopped.isPresent()
+    return here.isOk() && stopped.isPresent()
         ? stopped.get()
         : here.with(stopped.stream().map(past -> StatusVerdict.warning(past.words(), "")).toList());
   }
@@ -237,37 +218,40 @@ public final class WhyCommand implements Command {
     if (host.runs(subject.operand())) {
       return Optional.empty();
     }
-    String guest = "guest " + Printable.line(subject.operand());
     for (LossReport loss : host.losses().reversed()) {
       for (LossReport.Stopped holder : loss.holders()) {
-        if (holder.label().guest() && subject.isNamed(holder.label().name())) {
+        if (holder.label().guest() && holder.label().name().equals(subject.operand())) {
           StopOutcome fate = host.outcome(holder);
           // One that has not ended may write here, wherever else it runs.
-          if (fate == StopOutcome.ENDED
-              && leases.stream()
-                  .flatMap(lease -> lease.lastNoteOf(subject.operand()).stream())
-                  .anyMatch(note -> note.acquiredAt() >= loss.at().getEpochSecond())) {
-            return Optional.empty();
-          }
+          boolean isOver =
+              fate == StopOutcome.ENDED
+                  && leases.stream()
+                      .flatMap(lease -> lease.lastNoteOf(subject.operand()).stream())
+                      .anyMatch(note -> note.acquiredAt() >= loss.at().getEpochSecond());
           String since = ClockTime.of(loss.at(), now) + ": " + loss.why();
-          String name = Printable.line(subject.operand());
-          return Optional.of(
-              switch (fate) {
-                case RUNS ->
-                    StatusVerdict.critical(
-                        guest + " STILL RUNS, and its leases are lost since " + since,
-                        "do not start it on another host before it has ended");
-                case PAUSED ->
-                    StatusVerdict.warning(
-                        guest + " is paused since " + since, HostStanding.resume(true, name));
-                case ENDED ->
-                    StatusVerdict.warning(
-                        guest + " was stopped at " + since,
-                        "start it: virsh start " + ShellWord.of(name));
-              });
+          return isOver ? Optional.empty() : Optional.of(stopped(subject, fate, since));
         }
       }
     }
     return Optional.empty();
+  }
+
+  private static StatusVerdict stopped(Subject subject, StopOutcome fate, String since) {
+    String guest = subject.guest();
+    return switch (fate) {
+      case RUNS ->
+          StatusVerdict.critical(
+              guest + " STILL RUNS, and its leases are lost since " + since,
+              "do not start it on another host before it has ended");
+      case PAUSED ->
+          StatusVerdict.warning(
+              guest + " is paused since " + since,
+              HostStanding.resume(true, Printable.line(subject.operand())));
+      case ENDED -> StatusVerdict.warning(guest + " was stopped at " + since, start(subject));
+    };
+  }
+
+  private static String start(Subject guest) {
+    return "start it: virsh start " + ShellWord.of(Printable.line(guest.operand()));
   }
 }

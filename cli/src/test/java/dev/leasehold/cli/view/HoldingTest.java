@@ -21,10 +21,13 @@ class HoldingTest {
     HostAge age = HostAge.of(Duration.ofSeconds(3), Known.EXACTLY, 10, 60);
     SeenHost host =
         new SeenHost(7, "kvm7", 1, 1000, 10, SeenHost.State.ALIVE, age, Optional.empty());
-    Optional<HostLine> line = Optional.of(new HostLine(host, Optional.empty()));
-    assertThat(Holding.of(new HolderLine(7, 1, false, 900, Optional.empty()), line, NOW).since())
+    Optional<SeenHost> line = Optional.of(host);
+    assertThat(
+            new Holding(new HolderLine(7, 1, false, 900, Optional.empty()), line, false, NOW)
+                .since())
         .contains(NOW.minusSeconds(103));
-    assertThat(Holding.of(new HolderLine(7, 1, false, 0, Optional.empty()), line, NOW).since())
+    assertThat(
+            new Holding(new HolderLine(7, 1, false, 0, Optional.empty()), line, false, NOW).since())
         .isEmpty();
   }
 }

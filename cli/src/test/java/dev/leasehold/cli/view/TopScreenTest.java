@@ -27,18 +27,18 @@ import org.junit.jupiter.params.provider.CsvSource;
 class TopScreenTest {
   private static final Instant NOW = Instant.parse("2026-11-22T10:21:07Z");
 
-  private static HostLine host(long id, State state, long age, boolean exact) {
+  private static SeenHost host(long id, State state, long age, boolean exact) {
     Known known = exact ? Known.EXACTLY : Known.AT_LEAST;
     HostAge time = HostAge.of(Duration.ofSeconds(age), known, 10, 60);
-    return new HostLine(
-        new SeenHost(id, "kvm" + id, 1, 1000, 10, state, time, Optional.empty()), Optional.empty());
+    return new SeenHost(id, "kvm" + id, 1, 1000, 10, state, time, Optional.empty());
   }
 
-  private static TopLook look(List<HostLine> hosts, List<Renewal> renewals) {
+  private static TopLook look(List<SeenHost> hosts, List<Renewal> renewals) {
     return new TopLook(
         NOW,
         "/mnt/leases",
         hosts,
+        List.of(),
         List.of(),
         new Counts(12, 9, 2, 1, 0),
         List.of(),
@@ -98,19 +98,20 @@ class TopScreenTest {
             "kvm2",
             "");
     HolderLine line = new HolderLine(2, 1, false, 1, Optional.of(note));
-    return new TopLook.Held("/srv/" + number, Holding.of(line, Optional.empty(), NOW));
+    return new TopLook.Held("/srv/" + number, new Holding(line, Optional.empty(), false, NOW));
   }
 
   /** All that fit, and how many more there are. */
   @Test
   void whoHoldsWhatIsListed() {
-    List<HostLine> hosts = List.of(host(2, State.ALIVE, 3, true));
+    List<SeenHost> hosts = List.of(host(2, State.ALIVE, 3, true));
     List<TopLook.Held> held = IntStream.rangeClosed(10, 49).mapToObj(TopScreenTest::held).toList();
     TopLook look =
         new TopLook(
             NOW,
             "/mnt/leases",
             hosts,
+            List.of(),
             held,
             new Counts(40, 40, 0, 0, 0),
             List.of(),
@@ -164,7 +165,7 @@ class TopScreenTest {
   @ParameterizedTest
   @CsvSource({"24,80", "10,40", "5,20", "1,10", "60,200", "15,79"})
   void itFitsEveryScreen(int rows, int columns) {
-    List<HostLine> hosts =
+    List<SeenHost> hosts =
         IntStream.rangeClosed(1, 40).mapToObj(id -> host(id, State.ALIVE, id % 20, true)).toList();
     List<Renewal> renewals = new ArrayList<>();
     for (int i = 0; i < 180; i++) {

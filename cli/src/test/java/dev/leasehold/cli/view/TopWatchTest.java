@@ -84,15 +84,7 @@ class TopWatchTest {
             Optional.empty(),
             List.of(),
             Duration.ofSeconds(5000).toNanos());
-    return hosts
-        .look(
-            image,
-            List.of(),
-            member -> own.stream().anyMatch(id -> id == member.hostId()),
-            Optional.of(daemon),
-            60)
-        .getFirst()
-        .seen();
+    return hosts.look(image.used().getFirst(), own.isPresent(), Optional.of(daemon), 60);
   }
 
   private SeenHost look() {
@@ -178,22 +170,20 @@ class TopWatchTest {
   }
 
   private Holding holding(HolderLine holder) {
-    return Holding.of(holder, held(holder), NOW);
+    return new Holding(holder, held(holder), false, NOW);
   }
 
-  private Optional<HostLine> held(HolderLine holder) {
+  private Optional<SeenHost> held(HolderLine holder) {
     HostAge age = HostAge.of(Duration.ZERO, Known.AT_LEAST, 10, 60);
     return Optional.of(
-        new HostLine(
-            new SeenHost(
-                holder.hostId(),
-                "kvm",
-                holder.generation(),
-                1,
-                10,
-                State.ALIVE,
-                age,
-                Optional.empty()),
+        new SeenHost(
+            holder.hostId(),
+            "kvm",
+            holder.generation(),
+            1,
+            10,
+            State.ALIVE,
+            age,
             Optional.empty()));
   }
 

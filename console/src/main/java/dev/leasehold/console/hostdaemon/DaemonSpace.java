@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.hostdaemon;
 
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ErrorCode;
 import java.time.Duration;
+import java.time.Instant;
 
 /**
  * A lockspace of the daemon (docs/spec/algorithms.md 2.4: after 8N without a renewal it is lost).
@@ -29,30 +31,19 @@ public record DaemonSpace(
   /** How well it is. */
   public enum Health {
     /** It is being joined. */
-    JOINING("joining"),
+    JOINING,
     /** It is renewed in time. */
-    WELL("well"),
+    WELL,
     /** It is renewed, but its file is not there any more: no new lease is granted in it. */
-    MISSING("missing"),
+    MISSING,
     /** The last renewal failed; there is time. */
-    FAILING("failing"),
+    FAILING,
     /** More than half of the time is over. */
-    AT_RISK("at_risk"),
+    AT_RISK,
     /** The time is over, or its record was destroyed: holders are being ended. */
-    LOST("lost"),
+    LOST,
     /** It is being left. */
-    LEAVING("leaving");
-
-    private final String text;
-
-    Health(String text) {
-      this.text = text;
-    }
-
-    /** In JSON. */
-    public String text() {
-      return text;
-    }
+    LEAVING
   }
 
   /**
@@ -107,6 +98,11 @@ public record DaemonSpace(
   public Duration lostIn() {
     Duration left = limit(ioTimeout).minus(unrenewed);
     return left.isNegative() ? Duration.ZERO : left;
+  }
+
+  /** The same as a time of day. */
+  public String lostAt(Instant now) {
+    return ClockTime.of(now.plus(lostIn()), now);
   }
 
   static Duration limit(int ioTimeout) {

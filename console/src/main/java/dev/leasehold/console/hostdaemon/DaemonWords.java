@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.hostdaemon;
 
+import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.libvirt.disklease.Obstacle;
@@ -218,9 +219,8 @@ public final class DaemonWords {
         .map(Name::toString)
         .filter(name -> !name.isEmpty())
         .findFirst()
-        .or(() -> ProcessHandle.of(pid).flatMap(process -> process.info().command()))
-        .map(command -> command.substring(command.lastIndexOf('/') + 1))
-        .orElse("");
+        .map(name -> name.substring(name.lastIndexOf('/') + 1))
+        .orElseGet(() -> HolderNames.program(pid));
   }
 
   private static Duration ago(long now, long then) {
@@ -239,7 +239,8 @@ public final class DaemonWords {
     }
   }
 
-  private static long number(Map<String, String> words, String name, long otherwise) {
+  /** The number that a word has, if it has one. */
+  public static long number(Map<String, String> words, String name, long otherwise) {
     try {
       String text = words.getOrDefault(name, "");
       return text.startsWith("-") ? Long.parseLong(text) : Long.parseUnsignedLong(text);

@@ -176,7 +176,7 @@ final class StatusPage {
         .put("name", space.name())
         .put("path", space.path())
         .put("host_id", space.hostId())
-        .put("health", space.health().text())
+        .put("health", space.health())
         .put("io_timeout", space.ioTimeout())
         .put("remaining_seconds", view.remaining().toMillis() / 1000.0)
         .put("renewed_seconds_ago", space.unrenewed().toSeconds())

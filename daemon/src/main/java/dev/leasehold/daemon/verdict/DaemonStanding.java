@@ -33,13 +33,6 @@ public record DaemonStanding(
     Optional<Finding> unasked) {
   private static final String NO_GUEST = StatusVerdict.NOT_PROTECTED + "no guest can be started: ";
 
-  /** Copies the lists. */
-  public DaemonStanding {
-    troubles = List.copyOf(troubles);
-    others = List.copyOf(others);
-    losses = List.copyOf(losses);
-  }
-
   /**
    * Looks at all lockspaces.
    *
@@ -79,29 +72,28 @@ public record DaemonStanding(
       }
     }
     losses.stream()
-        .filter(loss -> loss.over().isEmpty() && disks.stillRuns(loss))
+        .filter(loss -> loss.over().isEmpty() && outcomes.stillRuns(loss))
         .forEach(loss -> found.putIfAbsent(loss.path(), Optional.empty()));
     found.remove(path);
     List<HostStanding> others = new ArrayList<>();
-    found.forEach(
-        (other, space) ->
-            others.add(
-                new HostStanding(
-                    facts.watchdog(),
-                    space,
-                    Optional.empty(),
-                    Optional.empty(),
-                    false,
-                    holders.apply(other),
-                    LossReport.in(other, losses),
-                    outcomes)));
-    return new DaemonStanding(disks, others, losses, facts.troubles(), unasked);
+    for (Map.Entry<String, Optional<DaemonSpace>> other : found.entrySet()) {
+      others.add(
+          new HostStanding(
+              facts.watchdog(),
+              other.getValue(),
+              Optional.empty(),
+              Optional.empty(),
+              false,
+              holders.apply(other.getKey()),
+              LossReport.in(other.getKey(), losses),
+              outcomes));
+    }
+    return new DaemonStanding(disks, List.copyOf(others), losses, facts.troubles(), unasked);
   }
 
   /** Whether nothing is to be said of the lockspaces of others. */
   public boolean othersAreWell(Instant now) {
-    return troubles.isEmpty()
-        && others.stream().allMatch(one -> one.verdict(now).level() == StatusVerdict.Level.OK);
+    return troubles.isEmpty() && others.stream().allMatch(one -> one.verdict(now).isOk());
   }
 
   /** The worst of all, with the others that are not well behind it. */
@@ -134,12 +126,7 @@ public record DaemonStanding(
     }
     HostStanding.unguarded(disks.watchdog()).ifPresent(matters::add);
     StatusVerdict worst = StatusVerdict.worstFirst(all);
-    return worst
-        .with(
-            worst.also().stream()
-                .filter(matter -> matter.level() != StatusVerdict.Level.OK)
-                .toList())
-        .amid(matters);
+    return worst.with(worst.also().stream().filter(one -> !one.isOk()).toList()).amid(matters);
   }
 
   /** If all is well in the lease directory, guests in further places are named with its own. */
@@ -149,7 +136,7 @@ public record DaemonStanding(
     boolean anyIsWell = false;
     for (HostStanding other : others) {
       if (other.here().filter(space -> Place.isFurther(space.name())).isPresent()
-          && other.verdict(now).level() == StatusVerdict.Level.OK) {
+          && other.verdict(now).isOk()) {
         all.addAll(other.holders());
         anyIsWell = true;
       }
@@ -161,7 +148,7 @@ public record DaemonStanding(
               + first.words().substring(NO_GUEST.length()),
           first.remedy());
     }
-    if (all.isEmpty() || first.level() != StatusVerdict.Level.OK) {
+    if (all.isEmpty() || !first.isOk()) {
       return first;
     }
     all.addAll(disks.holders());

@@ -44,11 +44,6 @@ public record HostStanding(
   /** After so long nobody waits for a guest that was stopped, or for a host that is gone. */
   public static final Duration NEWS = Duration.ofDays(1);
 
-  /** Copies the list. */
-  public HostStanding {
-    losses = List.copyOf(losses);
-  }
-
   /** Whether a daemon has found out that the storage of its directory does not answer. */
   public static boolean hangs(Optional<DaemonSpace> here, Optional<Obstacle> obstacle) {
     return here.filter(space -> space.hangs() && space.health() != Health.WELL).isPresent()
@@ -98,13 +93,14 @@ public record HostStanding(
               + obstacle.get().words(),
           "");
     }
-    return slow
-        ? StatusVerdict.warning(
-            StatusVerdict.PROTECTED
-                + ", but the storage is slow: a read takes longer than some seconds",
-            "look at the storage")
-        : StatusVerdict.ok(
-            StatusVerdict.PROTECTED + (holders.isEmpty() ? "" : ": " + holders.words()), "");
+    if (slow) {
+      return StatusVerdict.warning(
+          StatusVerdict.PROTECTED
+              + ", but the storage is slow: a read takes longer than some seconds",
+          "look at the storage");
+    }
+    return StatusVerdict.ok(
+        StatusVerdict.PROTECTED + (holders.isEmpty() ? "" : ": " + holders.words()), "");
   }
 
   /**
@@ -114,30 +110,21 @@ public record HostStanding(
    */
   StatusVerdict verdictByName(Instant now, boolean besideFurther) {
     StatusVerdict verdict = verdict(now);
-    if (verdict.level() == StatusVerdict.Level.OK) {
+    if (verdict.isOk()) {
       return verdict;
     }
     Optional<LossReport> loss = openLoss(losses);
     String name = here.map(DaemonSpace::name).or(() -> loss.map(LossReport::lockspace)).orElse("");
-    boolean isOver = loss.filter(lost -> !stillRuns(lost)).isPresent();
+    boolean isOver = loss.filter(lost -> !outcomes.stillRuns(lost)).isPresent();
+    String where = " (lockspace " + Printable.line(name) + ")";
+    String again = "whoever has joined it must do so again";
     if (Place.isFurther(name) || (besideFurther && Place.isOfDisks(name))) {
       String path = here.map(DaemonSpace::path).or(() -> loss.map(LossReport::path)).orElse("");
-      return new StatusVerdict(
-          verdict.level(),
-          verdict.words() + " (in " + Printable.line(Place.of(path, name).path()) + " only)",
-          isOver ? "look at that storage: this host joins again by itself" : verdict.remedy(),
-          List.of());
+      where = " (in " + Printable.line(Place.of(path, name).path()) + " only)";
+      again = "look at that storage: this host joins again by itself";
     }
     return new StatusVerdict(
-        verdict.level(),
-        verdict.words() + " (lockspace " + Printable.line(name) + ")",
-        isOver ? "whoever has joined it must do so again" : verdict.remedy(),
-        List.of());
-  }
-
-  /** Whether somebody who had leases then has not stopped yet. */
-  boolean stillRuns(LossReport loss) {
-    return outcomes.of(loss.holders()).containsKey(StopOutcome.RUNS);
+        verdict.level(), verdict.words() + where, isOver ? again : verdict.remedy(), List.of());
   }
 
   /** The last loss, if the host has not joined again since. */
@@ -150,14 +137,13 @@ public record HostStanding(
     words.append(ClockTime.of(loss.at(), now)).append(": ").append(loss.why());
     Map<StopOutcome, HolderNames> all = outcomes.of(loss.holders());
     all.forEach((fate, those) -> words.append("; ").append(fate.words(those)));
+    HolderNames running = all.get(StopOutcome.RUNS);
     String then =
-        Optional.ofNullable(all.get(StopOutcome.RUNS))
-            .map(
-                running ->
-                    running.isOne()
-                        ? "do not start it on another host before it has ended"
-                        : "do not start them on another host before they have ended")
-            .orElseGet(() -> afterLoss(now));
+        running == null
+            ? afterLoss(now)
+            : running.isOne()
+                ? "do not start it on another host before it has ended"
+                : "do not start them on another host before they have ended";
     return StatusVerdict.critical(words.toString(), then);
   }
 
@@ -165,15 +151,13 @@ public record HostStanding(
     if (joinedBy.isPresent()) {
       return "this host is joining again, by " + ClockTime.of(joinedBy.get(), now);
     }
-    return obstacle
-        .map(
-            known ->
-                known.hangs()
-                    ? "look at the storage: this host joins again by itself when that answers"
-                    : known.words())
-        .orElse(
-            "whoever joined it must do so again: libvirt's sanlock plugin does when libvirt is"
-                + " restarted");
+    if (obstacle.isEmpty()) {
+      return "whoever joined it must do so again: libvirt's sanlock plugin does when libvirt is"
+                 + " restarted";
+    }
+    return obstacle.get().hangs()
+        ? "look at the storage: this host joins again by itself when that answers"
+        : obstacle.get().words();
   }
 
   private StatusVerdict notJoined(Instant now) {
@@ -193,14 +177,11 @@ public record HostStanding(
   }
 
   private StatusVerdict missing(DaemonSpace space) {
+    String others = holders.isEmpty() ? "" : "; " + holders.words("runs on", "run on");
     return StatusVerdict.critical(
         ("NOT PROTECTED: no guest can be started: %s is not there any more (removed, or its"
                 + " directory unmounted)%s")
-            .formatted(
-                space.path(),
-                holders.isEmpty()
-                    ? ""
-                    : "; " + holders.words() + (holders.isOne() ? " runs on" : " run on")),
+            .formatted(space.path(), others),
         "mount the directory again; if its files are lost, end all guests that have leases there,"
             + " on all hosts");
   }
@@ -209,13 +190,12 @@ public record HostStanding(
     String then =
         holders.isEmpty()
             ? "the leases of this host are lost"
-            : holders.words() + (holders.isOne() ? " is stopped" : " are stopped");
+            : holders.words("is stopped", "are stopped");
     String words =
         (space.hangs()
                 ? "AT RISK: the storage has not answered for %d s; %s at %s unless it does"
                 : "AT RISK: no renewal has succeeded for %d s; %s at %s unless one does")
-            .formatted(
-                space.unrenewed().toSeconds(), then, ClockTime.of(now.plus(space.lostIn()), now));
+            .formatted(space.unrenewed().toSeconds(), then, space.lostAt(now));
     String remedy = "look at the storage now";
     return space.health() == Health.AT_RISK
         ? StatusVerdict.critical(words, remedy)
@@ -306,10 +286,10 @@ public record HostStanding(
   private static StatusVerdict stopped(
       StopOutcome fate, HolderNames guests, Instant at, Instant now) {
     boolean hasEnded = fate == StopOutcome.ENDED;
-    String them = guests.isOne() ? "it" : "them";
+
     return StatusVerdict.warning(
         "%s %s %s, when the leases of this host were lost"
             .formatted(fate.words(guests), hasEnded ? "at" : "since", ClockTime.of(at, now)),
-        hasEnded ? "start " + them + " again" : resume(guests.isOne(), "GUEST"));
+        hasEnded ? "start " + guests.them() + " again" : resume(guests.isOne(), "GUEST"));
   }
 }

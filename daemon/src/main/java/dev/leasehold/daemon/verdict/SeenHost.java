@@ -168,6 +168,21 @@ public record SeenHost(
     return state == State.SILENT || state == State.DEAD;
   }
 
+  /** When it was last renewed, in words. */
+  public String renewed(String moreThan) {
+    String ago = age.age() + " s ago";
+    return switch (state) {
+      case LEFT, DAMAGED -> "-";
+      case UNKNOWN -> "not known";
+      case ALIVE, SILENT, DEAD ->
+          switch (age.known()) {
+            case EXACTLY -> ago;
+            case SEEN -> "seen " + ago;
+            case AT_LEAST -> moreThan + ago;
+          };
+    };
+  }
+
   /**
    * Since when, and until when, it shows no sign of life.
    *
@@ -265,14 +280,14 @@ public record SeenHost(
    * and whoever looks after them has nothing more urgent to do.
    */
   private StatusVerdict gone(HolderNames guests, List<SeenHost> hosts, String remedy, Instant now) {
-    String them = guests.isOne() ? "it" : "them";
+
     String words =
         "host "
             + Printable.line(name())
             + " "
             + silence("the disks of " + guests.words() + " are free", hosts, now);
     boolean isBack = successor(hosts).isPresent();
-    String start = "start " + them + (isBack ? "" : " on another host");
+    String start = "start " + guests.them() + (isBack ? "" : " on another host");
     String then = age.isDead() ? afterDeath(start, hosts) : isBack ? "" : remedy;
     return age.isLost()
         ? StatusVerdict.critical("GUESTS DOWN: " + words, then)
@@ -287,15 +302,13 @@ public record SeenHost(
         .put("host_id", hostId)
         .put("name", name())
         .put("raw_name", signed)
-        .put("state", state.text())
+        .put("state", state)
         .put("renewed_seconds_ago", seconds(Known.EXACTLY))
         .put("seen_seconds_ago", seconds(Known.SEEN))
         .put("silent_seconds", isWatched ? age.age() : 0)
         .put(
             "free_at",
-            Optional.of(age)
-                .filter(_ -> isByTime)
-                .map(one -> one.deadAt(now).truncatedTo(ChronoUnit.SECONDS).toString()))
+            isByTime ? age.deadAt(now).truncatedTo(ChronoUnit.SECONDS) : Optional.empty())
         .putUnsigned("generation", generation)
         .putUnsigned("timestamp", timestamp)
         .put("io_timeout", ioTimeout);

@@ -50,28 +50,24 @@ public record StatusVerdict(Level level, String words, String remedy, List<Statu
     also = List.copyOf(also);
   }
 
-  private StatusVerdict(Level level, String words, String remedy) {
-    this(level, words, remedy, List.of());
-  }
-
   /** Something is to be done at once. */
   public static StatusVerdict critical(String words, String remedy) {
-    return new StatusVerdict(Level.CRITICAL, words, remedy);
+    return new StatusVerdict(Level.CRITICAL, words, remedy, List.of());
   }
 
   /** Something is to be done. */
   public static StatusVerdict warning(String words, String remedy) {
-    return new StatusVerdict(Level.WARNING, words, remedy);
+    return new StatusVerdict(Level.WARNING, words, remedy, List.of());
   }
 
   /** All is well. */
   public static StatusVerdict ok(String words, String remedy) {
-    return new StatusVerdict(Level.OK, words, remedy);
+    return new StatusVerdict(Level.OK, words, remedy, List.of());
   }
 
   /** It cannot be found out. */
   public static StatusVerdict unknown(String words, String remedy) {
-    return new StatusVerdict(Level.UNKNOWN, words, remedy);
+    return new StatusVerdict(Level.UNKNOWN, words, remedy, List.of());
   }
 
   /** In one line. */
@@ -84,6 +80,11 @@ public record StatusVerdict(Level level, String words, String remedy, List<Statu
     StringBuilder text = new StringBuilder(line()).append('\n');
     also.forEach(matter -> text.append("also: ").append(matter.line()).append('\n'));
     return text.toString();
+  }
+
+  /** Whether nothing is to be done. */
+  public boolean isOk() {
+    return level == Level.OK;
   }
 
   /** Whether guests are in danger, or none can be started, or that is not known. */

@@ -29,6 +29,6 @@ public enum StopOutcome {
 
   /** For example {@code guests db2 and web1 were stopped}. */
   public String words(HolderNames those) {
-    return those.words() + " " + (those.isOne() ? one : more);
+    return those.words(one, more);
   }
 }

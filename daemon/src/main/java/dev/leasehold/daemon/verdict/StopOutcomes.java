@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.verdict;
 
 import dev.leasehold.console.HolderNames;
+import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.journal.LossReport.Stopped;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import java.util.EnumMap;
@@ -23,6 +24,11 @@ public record StopOutcomes(Predicate<ProcessId> lives, Predicate<ProcessId> hold
       return StopOutcome.ENDED;
     }
     return holds.test(holder.process()) ? StopOutcome.RUNS : StopOutcome.PAUSED;
+  }
+
+  /** Whether somebody who had leases then has not stopped yet. */
+  public boolean stillRuns(LossReport loss) {
+    return loss.holders().stream().anyMatch(holder -> of(holder) == StopOutcome.RUNS);
   }
 
   /** Of several, the most dangerous first. */
