@@ -8,6 +8,7 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
+import dev.leasehold.console.hostdaemon.DaemonSocket;
 import dev.leasehold.daemon.DaemonProcess;
 import dev.leasehold.daemon.Door;
 import dev.leasehold.daemon.Environment;
@@ -29,9 +30,7 @@ import dev.leasehold.libvirt.disklease.DiskLeases;
 import dev.leasehold.sanlockcommand.ServiceOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.UnaryOperator;
@@ -98,7 +97,7 @@ final class DaemonCommand implements Command {
             files.remarks().forEach(terminal::say);
             return new Settings(
                 options(arguments, terminal, files, place.apply(sanlock)),
-                environment(files.config()),
+                Environment.of(DaemonSocket.environment(files.config())),
                 leastUrgent,
                 doors(files.config(), arguments.value("metrics-listen")));
           },
@@ -141,16 +140,6 @@ final class DaemonCommand implements Command {
     } catch (ConfException e) {
       throw new BadOption(e.words());
     }
-  }
-
-  /** The sanlock socket may have another place; the original's variable has the last word. */
-  private static Environment environment(LeaseholdConfig leases) {
-    Map<String, String> variables = new HashMap<>(System.getenv());
-    leases
-        .sanlockSocket()
-        .map(socket -> Path.of(socket).getParent())
-        .ifPresent(place -> variables.putIfAbsent("SANLOCK_RUN_DIR", place.toString()));
-    return Environment.of(variables);
   }
 
   /** What is served, in the order in which it is opened. */

@@ -6,13 +6,13 @@ import dev.leasehold.cli.demo.DemoHostCommand;
 import dev.leasehold.cli.dump.DumpCommand;
 import dev.leasehold.cli.libvirt.CheckCommand;
 import dev.leasehold.cli.libvirt.CleanupCommand;
+import dev.leasehold.cli.libvirt.GuestsCommand;
 import dev.leasehold.cli.libvirt.PlacesCommand;
 import dev.leasehold.cli.libvirt.SetupCommand;
 import dev.leasehold.cli.libvirt.VirtSanlockCleanup;
 import dev.leasehold.cli.verify.VerifyStorageCommand;
 import dev.leasehold.cli.view.EventsCommand;
 import dev.leasehold.cli.view.FencedCommand;
-import dev.leasehold.cli.view.GuestsCommand;
 import dev.leasehold.cli.view.HostsCommand;
 import dev.leasehold.cli.view.StatusCommand;
 import dev.leasehold.cli.view.TopCommand;
@@ -88,9 +88,11 @@ public final class Main {
 
   private static int carriedOut(List<String> args, Terminal terminal) throws Failure {
     List<CommandSpec> specs = specs();
+    List<String> known = specs.stream().map(CommandSpec::name).toList();
+    String names = String.join(", ", known);
     if (args.isEmpty()) {
       throw new UsageException(
-          "which command? One of " + names(specs) + "; \"leasehold --help\" explains them");
+          "which command? One of " + names + "; \"leasehold --help\" explains them");
     }
     checkEncoding(args);
     String name = args.getFirst();
@@ -119,17 +121,9 @@ public final class Main {
         return Program.run(command, rest, terminal);
       }
     }
-    List<String> known = specs.stream().map(CommandSpec::name).toList();
+    String guess = Nearest.of(name, known).map(word -> "; did you mean " + word + "?").orElse("");
     throw new UsageException(
-        "there is no command \"%s\"%s\nThe commands are %s."
-            .formatted(
-                name,
-                Nearest.of(name, known).map(word -> "; did you mean " + word + "?").orElse(""),
-                names(specs)));
-  }
-
-  private static String names(List<CommandSpec> specs) {
-    return String.join(", ", specs.stream().map(CommandSpec::name).toList());
+        "there is no command \"%s\"%s\nThe commands are %s.".formatted(name, guess, names));
   }
 
   /**

@@ -2,6 +2,7 @@
 package dev.leasehold.console;
 
 import java.time.Instant;
+import java.time.LocalDate;
 import java.time.LocalDateTime;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
@@ -10,6 +11,11 @@ import java.time.temporal.ChronoUnit;
 /** Moments as people read them. */
 public final class ClockTime {
   private ClockTime() {}
+
+  /** The date and the time of day on this host. */
+  public static String withDate(Instant at) {
+    return LocalDate.ofInstant(at, ZoneId.systemDefault()) + " " + of(at, at);
+  }
 
   /** The time of day on this host, with the date if that is not today's. */
   public static String of(Instant at, Instant now) {

@@ -76,12 +76,9 @@ public final class Terminal {
 
   /** The same for people: where their terminal is narrower, lines are broken between words. */
   public void tell(String text) {
-    int width =
-        Optional.of(1)
-            .filter(descriptor -> out.equals(System.out) && isTerminal(descriptor))
-            .flatMap(_ -> LiveTerminal.size())
-            .map(LiveTerminal.Size::columns)
-            .orElse(Integer.MAX_VALUE);
+    Optional<LiveTerminal.Size> size =
+        out.equals(System.out) && isTerminal(1) ? LiveTerminal.size() : Optional.empty();
+    int width = size.map(LiveTerminal.Size::columns).orElse(Integer.MAX_VALUE);
     text.lines().forEach(line -> print(Help.broken(line, width, INDENT) + "\n"));
   }
 

@@ -36,16 +36,9 @@ record AreaDump(AreaReader reader, long offset) {
     Json dump = new Json().put("file", reader.name()).put("offset", offset);
     try {
       switch (leader.magic()) {
-        case LeaderRecord.DELTA_MAGIC -> {
-          Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());
-          lockspace(dump, area(geometry), geometry);
-        }
-        case LeaderRecord.PAXOS_MAGIC, LeaderRecord.CLEARED_MAGIC -> {
-          Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());
-          lease(dump, area(geometry), geometry);
-        }
-        case RindexHeader.MAGIC ->
-            index(dump, area(RindexHeader.decode(head, 0).geometry()), offset);
+        case LeaderRecord.DELTA_MAGIC -> lockspace(dump, geometry(leader));
+        case LeaderRecord.PAXOS_MAGIC, LeaderRecord.CLEARED_MAGIC -> lease(dump, geometry(leader));
+        case RindexHeader.MAGIC -> index(dump, RindexHeader.decode(head, 0).geometry());
         default ->
             throw new Failure(
                 ExitCode.BAD_DATA,
@@ -65,10 +58,14 @@ record AreaDump(AreaReader reader, long offset) {
     return reader.name() + (offset == 0 ? "" : " at " + offset);
   }
 
+  private static Geometry geometry(LeaderRecord leader) throws LeaseException {
+    return Geometry.ofLeader(leader.flags(), leader.sectorSize());
+  }
+
   /** The first sector; on storage with small sectors also of a file that ends right after it. */
   private MemorySegment head() throws Failure {
     var head = reader.read(offset, SECTOR_4K);
-    if (head.isEmpty() && reader.ioUnit() == SMALLEST) {
+    if (head.isEmpty() && reader.store().ioUnit() == SMALLEST) {
       head = reader.read(offset, SMALLEST);
     }
     return head.orElseThrow(() -> truncated("has no whole sector"));
@@ -129,7 +126,8 @@ record AreaDump(AreaReader reader, long offset) {
 
   // ---- a lockspace: the host leases that are or were in use (section 5) ----
 
-  private static void lockspace(Json dump, MemorySegment area, Geometry geometry) {
+  private void lockspace(Json dump, Geometry geometry) throws Failure {
+    MemorySegment area = area(geometry);
     Name space = LeaderRecord.decode(area, 0).spaceName();
     List<Json> hosts = new ArrayList<>();
     for (long id = 1; id <= geometry.maxHosts(); id++) {
@@ -177,7 +175,8 @@ record AreaDump(AreaReader reader, long offset) {
 
   // ---- a resource's lease (section 6, docs/holder-note.md) ----
 
-  private static void lease(Json dump, MemorySegment area, Geometry geometry) {
+  private void lease(Json dump, Geometry geometry) throws Failure {
+    MemorySegment area = area(geometry);
     LeaderRecord leader = LeaderRecord.decode(area, 0);
     List<Json> hosts = new ArrayList<>();
     for (long id = 1; id <= geometry.maxHosts(); id++) {
@@ -189,14 +188,10 @@ record AreaDump(AreaReader reader, long offset) {
     List<Json> notes = new ArrayList<>();
     for (int slot = 0; slot < geometry.noteSlots(); slot++) {
       long at = geometry.noteOffset() + (long) slot * geometry.sectorSize();
-      Json described = new Json().put("slot", slot);
-      HolderNote.decode(area, at)
-          .ifPresent(
-              note ->
-                  notes.add(
-                      note(
-                          described.put("current", isCurrent(note, leader, area, geometry)),
-                          note)));
+      Optional<HolderNote> note = HolderNote.decode(area, at);
+      if (note.isPresent()) {
+        notes.add(note(slot, isCurrent(note.get(), leader, area, geometry), note.get()));
+      }
     }
     dump.put("kind", leader.isCleared() ? "cleared lease" : "lease")
         .put("lockspace", leader.spaceName().toString())
@@ -258,8 +253,11 @@ record AreaDump(AreaReader reader, long offset) {
         .putUnsigned("shared_generation", sector.mode().generation());
   }
 
-  private static Json note(Json into, HolderNote note) {
-    return into.put("shared", note.shared())
+  private static Json note(int slot, boolean isCurrent, HolderNote note) {
+    return new Json()
+        .put("slot", slot)
+        .put("current", isCurrent)
+        .put("shared", note.shared())
         .put("host_id", note.hostId())
         .putUnsigned("generation", note.generation())
         .putUnsigned("lver", note.lver())
@@ -268,7 +266,7 @@ record AreaDump(AreaReader reader, long offset) {
         .putUnsigned("pid_start", note.pidStart())
         .put("guest", note.guest())
         .put("holder", note.holderName())
-        .put("guest_uuid", note.guestUuid().map(Object::toString))
+        .put("guest_uuid", note.guestUuid())
         .put("host_name", note.hostName())
         .put("disk", note.diskPath());
   }
@@ -295,7 +293,8 @@ record AreaDump(AreaReader reader, long offset) {
 
   // ---- a resource index (section 7) ----
 
-  private static void index(Json dump, MemorySegment area, long offset) {
+  private void index(Json dump, Geometry geometry) throws Failure {
+    MemorySegment area = area(geometry);
     RindexHeader header = RindexHeader.decode(area, 0);
     dump.put("kind", "resource index")
         .put("fault", fault(() -> header.verify(header.lockspaceName(), offset)))

@@ -30,7 +30,7 @@ public final class DumpCommand implements Command {
                 + " Records that were never used are left out. Nothing is written.")
         .with(
             Option.value("offset", "BYTES", "Where in FILE the area starts; 0 if not given."),
-            Option.flag("json", "Write JSON (its shape is in docs/cli.md)."))
+            Option.JSON)
         .taking("FILE")
         .example(
             "leasehold dump /srv/leases/__LIBVIRT__DISKS__",

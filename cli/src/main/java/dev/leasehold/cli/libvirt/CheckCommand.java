@@ -32,6 +32,7 @@ import dev.leasehold.libvirt.restart.Rehearsal;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.run.WatchdogFire;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
@@ -66,7 +67,7 @@ public final class CheckCommand implements Command {
             Configuration.CONFIG,
             ACCEPT,
             Option.flag("quiet", "Only what is wrong."),
-            Option.flag("json", "Write JSON (its shape is in docs/cli.md)."))
+            Option.JSON)
         .example("leasehold check", "Looks at this host.")
         .example(
             "leasehold check --quiet --accept watchdog",
@@ -77,8 +78,8 @@ public final class CheckCommand implements Command {
     return Arrays.stream(Topic.values()).map(CheckCommand::text).collect(Collectors.joining(", "));
   }
 
-  private static String text(Enum<?> value) {
-    return value.name().toLowerCase(Locale.ROOT).replace('_', '-');
+  private static String text(Topic topic) {
+    return topic.name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
   @Override
@@ -97,16 +98,12 @@ public final class CheckCommand implements Command {
             files,
             directory,
             place -> LocalHost.ask(leases.at(place)).storage() == DaemonInquiry.Answering.SOON);
-    List<Finding> findings =
-        Stream.of(
-                endangered(leases, found),
-                soon(WatchdogFire.of(files)),
-                found.stream(),
-                Rehearsal.of(files.config(), StateDirectory.path(), HostPorts.clock().wallTime())
-                    .stream())
-            .flatMap(some -> some)
-            .map(finding -> accepted.contains(finding.topic()) ? finding.accepted() : finding)
-            .toList();
+    List<Finding> findings = endangered(leases, found);
+    soon(WatchdogFire.of(files)).ifPresent(findings::add);
+    findings.addAll(found);
+    Rehearsal.of(files.config(), StateDirectory.path(), HostPorts.clock().wallTime()).stream()
+        .forEach(findings::add);
+    findings.replaceAll(one -> accepted.contains(one.topic()) ? one.accepted() : one);
     terminal.endProgress();
     if (arguments.flag("json")) {
       terminal.print(json(findings));
@@ -131,32 +128,32 @@ public final class CheckCommand implements Command {
    *
    * @param known what need not be said again
    */
-  private static Stream<Finding> endangered(LeaseDirectory leases, List<Finding> known) {
+  private static List<Finding> endangered(LeaseDirectory leases, List<Finding> known) {
     Instant now = HostPorts.clock().wallTime();
     LocalHost host = LocalHost.ask(leases);
-    Stream<Finding> obstacle =
-        host.daemon().said().flatMap(DaemonReport::obstacle).map(Obstacle::words).stream()
-            .filter(words -> known.stream().noneMatch(finding -> words.equals(finding.words())))
-            .map(words -> Finding.warning(Topic.DAEMON, words, "no guest can be started here"));
-    return Stream.of(
-            obstacle,
-            host.abandoned().stream()
-                .map(found -> Finding.unsafe(Topic.DAEMON, found.words(now), found.remedy(now))),
-            host.daemon().said().stream()
-                .flatMap(facts -> facts.troubles().stream())
-                .filter(words -> words.startsWith(StatusVerdict.NOT_PROTECTED))
-                .map(words -> words.substring(StatusVerdict.NOT_PROTECTED.length()))
-                .filter(
-                    words -> known.stream().noneMatch(finding -> words.startsWith(finding.words())))
-                .map(words -> Finding.unsafe(Topic.LIBVIRT, words, "")))
-        .flatMap(some -> some);
+    Optional<DaemonReport> facts = host.daemon().said();
+    List<Finding> found = new ArrayList<>();
+    facts
+        .flatMap(DaemonReport::obstacle)
+        .map(Obstacle::words)
+        .filter(words -> known.stream().noneMatch(finding -> words.equals(finding.words())))
+        .map(words -> Finding.warning(Topic.DAEMON, words, "no guest can be started here"))
+        .ifPresent(found::add);
+    host.abandoned()
+        .ifPresent(it -> found.add(Finding.unsafe(Topic.DAEMON, it.words(now), it.remedy(now))));
+    facts.map(DaemonReport::troubles).orElse(List.of()).stream()
+        .filter(words -> words.startsWith(StatusVerdict.NOT_PROTECTED))
+        .map(words -> words.substring(StatusVerdict.NOT_PROTECTED.length()))
+        .filter(words -> known.stream().noneMatch(finding -> words.startsWith(finding.words())))
+        .forEach(words -> found.add(Finding.unsafe(Topic.LIBVIRT, words, "")));
+    return found;
   }
 
   /** Each host takes it for granted that the watchdogs of the others fire as soon as its own. */
-  private static Stream<Finding> soon(int fireTimeout) {
+  private static Optional<Finding> soon(int fireTimeout) {
     return fireTimeout >= DaemonWatchdog.USUAL
-        ? Stream.empty()
-        : Stream.of(
+        ? Optional.empty()
+        : Optional.of(
             Finding.unsafe(
                 Topic.WATCHDOG,
                 ("watchdog_fire_timeout = %s: watchdogs usually fire after %s s, and this host"
@@ -169,12 +166,11 @@ public final class CheckCommand implements Command {
   static Set<Topic> accepted(Arguments arguments) throws UsageException {
     Set<Topic> accepted = EnumSet.noneOf(Topic.class);
     for (String word : arguments.values("accept")) {
-      accepted.add(
-          Arrays.stream(Topic.values())
-              .filter(topic -> text(topic).equals(word))
-              .findFirst()
-              .orElseThrow(
-                  () -> new UsageException("--accept " + word + ": expected one of " + topics())));
+      List<Topic> named = Stream.of(Topic.values()).filter(it -> text(it).equals(word)).toList();
+      if (named.isEmpty()) {
+        throw new UsageException("--accept " + word + ": expected one of " + topics());
+      }
+      accepted.addAll(named);
     }
     return accepted;
   }
@@ -218,14 +214,14 @@ public final class CheckCommand implements Command {
     return new Json()
         .put("safe", count(findings, Level.UNSAFE) == 0)
         .put("warnings", count(findings, Level.WARNING))
-        .put(
-            "findings",
-            findings,
-            finding ->
-                new Json()
-                    .put("level", text(finding.level()))
-                    .put("topic", text(finding.topic()))
-                    .put("words", finding.words())
-                    .put("remedy", Optional.of(finding.remedy()).filter(text -> !text.isEmpty())));
+        .put("findings", findings, CheckCommand::json);
+  }
+
+  private static Json json(Finding finding) {
+    return new Json()
+        .put("level", finding.level())
+        .put("topic", text(finding.topic()))
+        .put("words", finding.words())
+        .put("remedy", Optional.of(finding.remedy()).filter(text -> !text.isEmpty()));
   }
 }

@@ -64,7 +64,7 @@ public final class CleanupCommand implements Command {
                 "For joining, in place of io_timeout of the configuration; 1 to 255."),
             Option.flag("verbose", "One line for each lease."),
             Option.flag("quiet", "Only what failed."),
-            Option.flag("json", "Write JSON (its shape is in docs/cli.md)."))
+            Option.JSON)
         .example("leasehold cleanup --dry-run --verbose", "Says what would be removed.")
         .example(
             "leasehold cleanup --older-than 7d", "Removes leases that were not used for a week.");
@@ -80,10 +80,9 @@ public final class CleanupCommand implements Command {
     ConfigFiles files = Configuration.read(arguments);
     files.remarks().forEach(terminal::say);
     int ioTimeout = given == 0 ? files.config().ioTimeout() : given;
+    String path = Configuration.directory(arguments, files);
     LeaseDirectory first =
-        LeaseDirectories.asPlace(
-            new LeaseDirectory(
-                Configuration.directory(arguments, files), LeaseDirectory.Origin.NAMED));
+        LeaseDirectories.asPlace(new LeaseDirectory(path, LeaseDirectory.Origin.NAMED));
     List<LeaseDirectory> places = new ArrayList<>(List.of(first));
     places.addAll(LeaseDirectories.further(first, true));
     List<Json> all = new ArrayList<>();
@@ -110,7 +109,9 @@ public final class CleanupCommand implements Command {
       failed |= report.count(Outcome.FAILED) > 0;
       all.add(json(options, report));
       if (!arguments.flag("json")) {
-        tell(options, report, arguments.flag("verbose"), terminal);
+        report.items().stream()
+            .filter(item -> arguments.flag("verbose") || item.outcome() == Outcome.FAILED)
+            .forEach(item -> terminal.print(line(item, options.dryRun())));
         if (!arguments.flag("quiet")) {
           terminal.print(
               (places.size() > 1 ? place.shown() + ": " : "") + summary(options, report));
@@ -125,15 +126,6 @@ public final class CleanupCommand implements Command {
       terminal.print(answer);
     }
     return (failed ? ExitCode.IO_ERROR : ExitCode.OK).number();
-  }
-
-  private static void tell(
-      CleanupOptions options, CleanupReport report, boolean verbose, Terminal terminal) {
-    for (Item item : report.items()) {
-      if (verbose || item.outcome() == Outcome.FAILED) {
-        terminal.print(line(item, options.dryRun()));
-      }
-    }
   }
 
   private static String line(Item item, boolean dryRun) {

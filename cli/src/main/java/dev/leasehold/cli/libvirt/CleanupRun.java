@@ -10,6 +10,7 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonAnswer;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonSocket;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.daemon.OwnName;
@@ -39,9 +40,7 @@ import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.IntConsumer;
@@ -97,13 +96,7 @@ final class CleanupRun {
   }
 
   private void remove(IntConsumer progress) throws Failure {
-    Map<String, String> environment = new HashMap<>(System.getenv());
-    files
-        .config()
-        .sanlockSocket()
-        .map(socket -> Path.of(socket).getParent())
-        .ifPresent(place -> environment.putIfAbsent("SANLOCK_RUN_DIR", place.toString()));
-    DaemonAnswer daemon = DaemonInquiry.ask(directory, environment);
+    DaemonAnswer daemon = DaemonInquiry.ask(directory, DaemonSocket.environment(files.config()));
     Optional<DaemonSpace> joined =
         daemon
             .here()

@@ -36,6 +36,11 @@ record ConfLine(Path file, String key) {
     }
   }
 
+  /** Whether it is set to this. */
+  boolean is(String value) throws Failure {
+    return value().equals(Optional.of(value));
+  }
+
   /**
    * Sets it; what is set already is kept from the first time.
    *

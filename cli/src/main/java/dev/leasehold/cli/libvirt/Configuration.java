@@ -3,10 +3,14 @@ package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.Option;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.libvirt.check.Surroundings;
 import dev.leasehold.libvirt.conf.ConfException;
 import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.linux.HostName;
 import java.nio.file.Path;
 import java.util.Optional;
 
@@ -47,5 +51,11 @@ final class Configuration {
         .value(LEASE_DIR.name())
         .map(path -> Path.of(path).toAbsolutePath().toString())
         .orElse(files.config().diskLeaseDir());
+  }
+
+  /** This host, for those who look at it before it has joined. */
+  static Surroundings host() {
+    return Surroundings.here(
+        StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> 0);
   }
 }

@@ -14,13 +14,11 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.StateDirectory;
-import dev.leasehold.libvirt.check.Surroundings;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.libvirt.disklease.PlaceChange;
-import dev.leasehold.linux.HostName;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -160,11 +158,8 @@ public final class PlacesCommand implements Command {
     } else if (Place.isBelowDev(path)) {
       terminal.progress("reading " + path + ": a new volume must be all zero");
     } else if (Files.isDirectory(Path.of(path))) {
-      Surroundings host =
-          Surroundings.here(
-              StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> 0);
       SetupCommand.requireGood(
-          host, config, Path.of(path), CheckCommand.accepted(arguments), terminal);
+          Configuration.host(), config, Path.of(path), CheckCommand.accepted(arguments), terminal);
     } else {
       throw new Failure(
           ExitCode.NO_INPUT,

@@ -37,7 +37,6 @@ import dev.leasehold.libvirt.disklease.KnownDirectory;
 import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.linux.ConfiguredMounts;
-import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
@@ -138,9 +137,8 @@ public final class SetupCommand implements Command {
       steps = back();
     } else {
       LeaseholdConfig config = Configuration.read(Optional.empty()).config();
-      Surroundings host =
-          Surroundings.here(
-              StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> 0);
+
+      Surroundings host = Configuration.host();
       requireDriver(host, config, directory);
       List<Step> making;
       if (Place.isBelowDev(leases.path()) || LeaseDevices.isBlockDevice(leases.path())) {
@@ -192,14 +190,11 @@ public final class SetupCommand implements Command {
   }
 
   private static boolean isAgreed(Terminal terminal) throws Failure {
-    String answer =
-        terminal
-            .ask("Change that? [y/N] ")
-            .orElseThrow(
-                () ->
-                    new Failure(
-                        ExitCode.USAGE, "nobody can be asked here: say --yes, or --dry-run"));
-    return List.of("y", "yes").contains(answer.strip().toLowerCase(Locale.ROOT));
+    Optional<String> answer = terminal.ask("Change that? [y/N] ");
+    if (answer.isEmpty()) {
+      throw new UsageException("nobody can be asked here: say --yes, or --dry-run");
+    }
+    return List.of("y", "yes").contains(answer.get().strip().toLowerCase(Locale.ROOT));
   }
 
   private static void requireHost() throws Failure {
@@ -207,19 +202,21 @@ public final class SetupCommand implements Command {
       throw new Failure(ExitCode.NO_PERMISSION, "only root can set a host up: use sudo");
     }
     if (!Files.exists(TAKE_OVER) || !Files.isDirectory(Path.of("/run/systemd/system"))) {
-      throw new Failure(
-          ExitCode.BAD_CONFIGURATION,
+      throw wrong(
           "this needs the package of Leasehold (there is no "
               + TAKE_OVER
               + ") and a host with systemd: see \"Two hosts with libvirt\" in the README");
     }
     if (!Files.exists(MANAGER.file())) {
-      throw new Failure(
-          ExitCode.BAD_CONFIGURATION,
-          "libvirt's QEMU driver is not installed here (there is no "
-              + MANAGER.file()
-              + "): install it first");
+      throw wrong(
+          "libvirt's QEMU driver is not installed here (there is no %s): install it first"
+              .formatted(MANAGER.file()));
     }
+  }
+
+  /** The set-up is not as it must be. */
+  private static Failure wrong(String words) {
+    return new Failure(ExitCode.BAD_CONFIGURATION, words);
   }
 
   /** Leases there must protect: else a host seems to be set up, and is not. */
@@ -233,22 +230,21 @@ public final class SetupCommand implements Command {
     Optional<ConfiguredMounts.Missing> missing =
         new ConfiguredMounts(Path.of("/")).missingAbove(directory.toString());
     if (missing.isPresent()) {
-      throw new Failure(
-          ExitCode.BAD_CONFIGURATION,
-          missing.get().words() + "; mount it first: mount " + missing.get().point());
+      throw wrong(missing.get().words() + "; mount it first: mount " + missing.get().point());
     }
     boolean isNew = !Files.isDirectory(directory);
     Path tested = isNew ? directory.resolveSibling(".").normalize() : directory;
     if (!Files.isDirectory(tested)) {
       throw new Failure(
           ExitCode.NO_INPUT,
-          directory + " cannot be made, since there is no " + tested + ": is the storage mounted?");
+          "%s cannot be made, since there is no %s: is the storage mounted?"
+              .formatted(directory, tested));
     }
     terminal.progress("testing the storage of " + directory);
     for (Finding found : Doctor.directory(host, config, tested.toString())) {
       if (found.level() != Level.OK && !(isNew && found.topic() == Topic.PERMISSIONS)) {
         if (found.level() == Level.UNSAFE && !accepted.contains(found.topic())) {
-          throw new Failure(ExitCode.BAD_CONFIGURATION, found.words() + "\n" + found.remedy());
+          throw wrong(found.words() + "\n" + found.remedy());
         }
         terminal.say(found.words());
       }
@@ -260,22 +256,20 @@ public final class SetupCommand implements Command {
   private static List<Step> format(LeaseholdConfig config, LeaseDirectory leases, Terminal terminal)
       throws Failure {
     String path = leases.path();
-    Optional<String> obstacle = LeaseDevices.missing(path);
-    if (obstacle.isEmpty() && config.restarts().isOn()) {
-      obstacle =
-          Optional.of(
-              "restart_guests keeps its records in a directory, and %s is a device; remove that key from %s"
-                  .formatted(path, DIRECTORY.file()));
+    Optional<String> missing = LeaseDevices.missing(path);
+    if (missing.isPresent()) {
+      throw wrong(missing.get());
     }
-    if (obstacle.isEmpty() && MANAGER.value().equals(Optional.of(SANLOCK))) {
-      obstacle =
-          Optional.of(
-              ("libvirt's sanlock plugin needs a directory, and %s is a device; end all guests, set"
-                      + " lock_manager = \"lockd\" in %s, and run this again")
-                  .formatted(path, MANAGER.file()));
+    if (config.restarts().isOn()) {
+      throw wrong(
+          "restart_guests keeps its records in a directory, and %s is a device; remove that key from %s"
+              .formatted(path, DIRECTORY.file()));
     }
-    if (obstacle.isPresent()) {
-      throw new Failure(ExitCode.BAD_CONFIGURATION, obstacle.get());
+    if (MANAGER.is(SANLOCK)) {
+      throw wrong(
+          ("libvirt's sanlock plugin needs a directory, and %s is a device; end all guests, set"
+                  + " lock_manager = \"lockd\" in %s, and run this again")
+              .formatted(path, MANAGER.file()));
     }
     LeaseDevices device = new LeaseDevices(HostPorts.storage(), path);
     Name lockspace = Name.of(leases.lockspace());
@@ -310,18 +304,16 @@ public final class SetupCommand implements Command {
   /** Without the right driver libvirt protects nothing, or starts no guest at all. */
   private static void requireDriver(Surroundings host, LeaseholdConfig config, Path directory)
       throws Failure {
-    if (!MANAGER.value().equals(Optional.of(SANLOCK))) {
+    if (!MANAGER.is(SANLOCK)) {
       Optional<Finding> fault = Doctor.lockdDriver(host, config).stream().findFirst();
       if (fault.isPresent()) {
-        throw new Failure(
-            ExitCode.BAD_CONFIGURATION, fault.get().words() + "\n" + fault.get().remedy());
+        throw wrong(fault.get().words() + "\n" + fault.get().remedy());
       }
       return;
     }
     String plugins = PLUGIN.value().orElse(LeaseholdConfig.USUAL_DIRECTORY);
     if (!Path.of(plugins).equals(directory)) {
-      throw new Failure(
-          ExitCode.BAD_CONFIGURATION,
+      throw wrong(
           ("libvirt asks through its sanlock plugin, which has its leases in %s (%s)\n"
                + "Name that directory; or end all guests, set lock_manager = \"lockd\" in %s, and"
                + " run this again.")
@@ -347,21 +339,15 @@ public final class SetupCommand implements Command {
   private static void requireNobodyElsewhere(LeaseDirectory directory) throws Failure {
     HolderNames holders = LocalHost.ask(directory).elsewhere();
     if (!holders.isEmpty()) {
-      String them = holders.isOne() ? "it" : "them";
+      String them = holders.them();
       throw new Failure(
           ExitCode.LEASE_BUSY,
           """
-          %s %s leases in another directory, and hosts with leases in %s could start %s, too
+          %s leases in another directory, and hosts with leases in %s could start %s, too
           Shut %s down first, or pause %s until this host has changed over: virsh suspend GUEST, \
           and when this command has ended, virsh resume GUEST.\
           """
-              .formatted(
-                  holders.words(),
-                  holders.isOne() ? "has" : "have",
-                  directory.path(),
-                  them,
-                  them,
-                  them));
+              .formatted(holders.words("has", "have"), directory.path(), them, them, them));
     }
   }
 
@@ -391,42 +377,33 @@ public final class SetupCommand implements Command {
     }
   }
 
-  /** Whether libvirt asks anybody for leases. */
-  private static boolean isAsked() throws Failure {
-    return List.of(LOCKD, SANLOCK).contains(MANAGER.value().orElse(""));
-  }
-
   private static List<Step> forth(Surroundings host, LeaseholdConfig config, LeaseDirectory leases)
       throws Failure {
     String directory = leases.path();
     List<Step> steps = new ArrayList<>();
     boolean isFirstOfList =
         !config.furtherPlaces().isEmpty() && config.diskLeaseDir().equals(directory);
-    boolean moved = !isFirstOfList && !DIRECTORY.value().equals(Optional.of(directory));
+    boolean moved = !isFirstOfList && !DIRECTORY.is(directory);
     if (moved) {
-      steps.add(
-          new Step(
-              "leases are in " + directory + " (" + DIRECTORY.file() + ")",
-              () -> DIRECTORY.set(directory)));
+      String words = "leases are in " + directory + " (" + DIRECTORY.file() + ")";
+      steps.add(new Step(words, () -> DIRECTORY.set(directory)));
     }
     boolean served = !LockSocket.startsVirtlockd();
     if (!served) {
       steps.add(
           new Step("Leasehold answers libvirt, not virtlockd", () -> must(TAKE_OVER.toString())));
     }
-    boolean asked = isAsked();
+    boolean asked = MANAGER.is(LOCKD) || MANAGER.is(SANLOCK);
     if (!asked) {
       steps.add(
           new Step("libvirt asks for leases (" + MANAGER.file() + ")", () -> MANAGER.set(LOCKD)));
     }
-    if (!works("systemctl", "--quiet", "is-enabled", SERVICE)) {
+    if (!service("is-enabled")) {
       steps.add(
           new Step("the daemon starts at boot", () -> must("systemctl", "-q", "enable", SERVICE)));
     }
     // It may run since before the directory was set: by hand, or by a setup that did not get far.
-    if (moved
-        || !works("systemctl", "--quiet", "is-active", SERVICE)
-        || !DaemonInquiry.uses(leases)) {
+    if (moved || !service("is-active") || !DaemonInquiry.uses(leases)) {
       steps.add(new Step("the daemon is started", () -> must("systemctl", "restart", SERVICE)));
     }
     if (!served || !asked || Doctor.isLibvirtOutdated(host)) {
@@ -452,12 +429,9 @@ public final class SetupCommand implements Command {
     if (!holders.isEmpty()) {
       throw new Failure(
           ExitCode.LEASE_BUSY,
-          ("the daemon cannot be stopped, since %s%s here, and other hosts could take the disks:"
+          ("the daemon cannot be stopped, since %s here, and other hosts could take the disks:"
                   + " shut %s down first")
-              .formatted(
-                  holders.words(),
-                  holders.isOne() ? " runs" : " run",
-                  holders.isOne() ? "it" : "them"));
+              .formatted(holders.words("runs", "run"), holders.them()));
     }
   }
 
@@ -469,11 +443,10 @@ public final class SetupCommand implements Command {
       }
     }
     // If libvirt asked its lockd driver before, virtlockd answered.
-    if (!MANAGER.isOurs() && MANAGER.value().equals(Optional.of(LOCKD)) && isServing()) {
+    if (!MANAGER.isOurs() && MANAGER.is(LOCKD) && isServing()) {
       steps.add(new Step("virtlockd answers libvirt, as before", SetupCommand::giveBack));
     }
-    if (works("systemctl", "--quiet", "is-enabled", SERVICE)
-        || works("systemctl", "--quiet", "is-active", SERVICE)) {
+    if (service("is-enabled") || service("is-active")) {
       steps.add(
           new Step(
               "the daemon is stopped, and not started at boot",
@@ -582,15 +555,15 @@ public final class SetupCommand implements Command {
     }
   }
 
-  private static boolean works(String... command) {
-    return ask(command).code == 0;
+  /** What systemctl answers to a question about the daemon. */
+  private static boolean service(String question) {
+    return ask("systemctl", "--quiet", question, SERVICE).code == 0;
   }
 
   private static void must(String... command) throws Failure {
     Said said = ask(command);
     if (said.code != 0) {
-      throw new Failure(
-          ExitCode.BAD_CONFIGURATION,
+      throw wrong(
           String.join(" ", command)
               + " failed, and what comes after it was not done; put that right and try again\n"
               + said.text);

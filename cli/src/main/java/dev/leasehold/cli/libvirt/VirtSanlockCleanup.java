@@ -59,16 +59,10 @@ public final class VirtSanlockCleanup {
   }
 
   private static String line(LeaseholdConfig config, Item item) {
+    boolean isGone =
+        item.outcome() == Item.Outcome.REMOVED || item.outcome() == Item.Outcome.LEFTOVER_REMOVED;
+    String path = config.leasePath(item.name());
     return "Cleanup: %s:%s:%s:0 %s\n"
-        .formatted(
-            LeaseholdConfig.LOCKSPACE,
-            item.name(),
-            config.leasePath(item.name()),
-            isGone(item) ? "PASS" : "FAIL");
-  }
-
-  private static boolean isGone(Item item) {
-    return item.outcome() == Item.Outcome.REMOVED
-        || item.outcome() == Item.Outcome.LEFTOVER_REMOVED;
+        .formatted(LeaseholdConfig.LOCKSPACE, item.name(), path, isGone ? "PASS" : "FAIL");
   }
 }

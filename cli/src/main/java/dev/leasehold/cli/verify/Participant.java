@@ -66,15 +66,11 @@ final class Participant implements AutoCloseable {
     boolean joined = false;
     try {
       session.make(manager);
+      JoinOptions how = JoinOptions.DEFAULT.withOnLoss(OnLoss.TELL_THEN_KILL);
       this.hostId =
           manager
               .lockspaces()
-              .addLockspace(
-                  MeetingDirectory.LOCKSPACE,
-                  session.lockspace(),
-                  0,
-                  AutoHostId.ANY,
-                  JoinOptions.DEFAULT.withOnLoss(OnLoss.TELL_THEN_KILL))
+              .addLockspace(MeetingDirectory.LOCKSPACE, session.lockspace(), 0, AutoHostId.ANY, how)
               .spec()
               .hostId();
       joined = true;

@@ -5,7 +5,6 @@ import dev.leasehold.storage.Reason;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 
@@ -31,12 +30,7 @@ final class Results {
     /** It holds, but there is something to know. */
     NOTE,
     /** It could not be tried. */
-    SKIPPED;
-
-    /** For programs. */
-    String id() {
-      return name().toLowerCase(Locale.ROOT);
-    }
+    SKIPPED
   }
 
   /**

@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
@@ -134,7 +135,7 @@ record Trial(
     text.append("checks of ").append(directory).append("\n\n");
     for (Results.Result result : results.all()) {
       boolean failed = result.outcome() == Results.Outcome.FAILED;
-      String outcome = failed ? "FAILED" : result.outcome().id();
+      String outcome = failed ? "FAILED" : result.outcome().name().toLowerCase(Locale.ROOT);
       text.append(String.format("  %-8s %s", outcome, result.check().words()));
       text.append(result.detail().isEmpty() ? "" : ": " + result.detail()).append('\n');
     }
@@ -172,15 +173,15 @@ record Trial(
         .put("handovers", results.handovers)
         .put("write_latency", latency(results.writes))
         .put("read_latency", latency(results.reads))
-        .put(
-            "checks",
-            results.all(),
-            result ->
-                new Json()
-                    .put("name", result.check().id())
-                    .put("outcome", result.outcome().id())
-                    .put("what", result.check().words())
-                    .put("detail", result.detail()));
+        .put("checks", results.all(), Trial::check);
+  }
+
+  private static Json check(Results.Result result) {
+    return new Json()
+        .put("name", result.check().id())
+        .put("outcome", result.outcome())
+        .put("what", result.check().words())
+        .put("detail", result.detail());
   }
 
   private static Json latency(Latencies latencies) {

@@ -36,7 +36,7 @@ public final class VerifyStorageCommand implements Command {
                 "SECONDS",
                 "The io timeout of the trial, 1 to 255; 2 if not given. The one to use for real is"
                     + " recommended at the end."),
-            Option.flag("json", "Write JSON (its shape is in docs/cli.md)."))
+            Option.JSON)
         .taking("DIR")
         .example("leasehold verify-storage /mnt/share", "What one host can find out alone.")
         .example(

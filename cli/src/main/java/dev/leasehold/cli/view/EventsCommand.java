@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -25,21 +26,16 @@ import java.time.LocalDate;
 import java.time.LocalDateTime;
 import java.time.LocalTime;
 import java.time.ZoneId;
-import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeParseException;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 
 /** {@code leasehold events}: what has happened to this host's leases, also if no daemon runs. */
 public final class EventsCommand implements Command {
   private static final String SINCE = "since";
   private static final long LONGEST_AGO = 100L * 365 * 86_400;
   private static final long LOOK_MILLIS = 500;
-  private static final DateTimeFormatter TIME =
-      DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
 
   @Override
   public CommandSpec spec() {
@@ -62,19 +58,19 @@ public final class EventsCommand implements Command {
 
   @Override
   public int run(Arguments arguments, Terminal terminal) throws Failure {
-    Optional<Instant> since =
-        arguments.value(SINCE).isPresent() ? Optional.of(since(arguments)) : Optional.empty();
+    Instant since = arguments.flag(SINCE) ? since(arguments) : Instant.MIN;
     Path path = place();
     List<DaemonEvent> events = read(path);
     List<DaemonEvent> wanted =
-        events.stream().filter(event -> !event.at().isBefore(since.orElse(Instant.MIN))).toList();
+        events.stream().filter(event -> !event.at().isBefore(since)).toList();
     boolean json = arguments.flag("json");
     wanted.forEach(event -> terminal.print(line(event, json)));
     if (wanted.isEmpty() && !json) {
       terminal.say(
           events.isEmpty()
               ? "no event yet: the daemon of this host keeps them in " + path
-              : "no event since then; the last one was at " + time(events.getLast()));
+              : "no event since then; the last one was at "
+                  + ClockTime.withDate(events.getLast().at()));
     }
     if (arguments.flag("follow")) {
       follow(path, events, json, terminal);
@@ -104,14 +100,11 @@ public final class EventsCommand implements Command {
   }
 
   private static String line(DaemonEvent event, boolean json) {
-    return json
-        ? JsonWriter.line(event.json()) + "\n"
-        : String.format(
-            "%s  %-22s  %s%n", time(event), event.name().text(), Printable.line(event.words()));
-  }
-
-  private static String time(DaemonEvent event) {
-    return TIME.format(event.at().atZone(ZoneId.systemDefault()));
+    if (json) {
+      return JsonWriter.line(event.json()) + "\n";
+    }
+    String time = ClockTime.withDate(event.at());
+    return "%s  %-22s  %s%n".formatted(time, event.name().text(), Printable.line(event.words()));
   }
 
   /** Until it is ended, or nobody reads any more. */

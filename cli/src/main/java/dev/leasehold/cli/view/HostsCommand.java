@@ -8,6 +8,7 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
@@ -26,7 +27,7 @@ public final class HostsCommand implements Command {
             "Shows the hosts of a lease directory: every run has a host id of its own, every"
                 + " sanlock daemon has one. A host is alive if it renews its lease, silent if it"
                 + " did not although it has had the time. Only looks, takes part in nothing.")
-        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.ALL, ViewOptions.NO_WAIT, ViewOptions.JSON)
+        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.ALL, ViewOptions.NO_WAIT, Option.JSON)
         .example(
             "leasehold hosts --lease-dir /mnt/share/leases",
             "Watches the hosts for some seconds and says which are alive.");

@@ -6,7 +6,7 @@ import dev.leasehold.cli.view.TopLook.Counts;
 import dev.leasehold.cli.view.TopLook.Kind;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
-import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.libvirt.naming.LeaseName;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.ArrayList;
@@ -61,7 +61,7 @@ final class LeaseWatch {
       Function<String, LeaseLine> read,
       Function<HolderLine, Holding> holdings,
       Instant now) {
-    Set<String> names = new TreeSet<>(files.stream().filter(LeaseDirectory::isLeaseName).toList());
+    Set<String> names = new TreeSet<>(files.stream().filter(LeaseName::is).toList());
     total = names.size();
     List<Change> changes = new ArrayList<>();
     for (Known lease : List.copyOf(known.values())) {

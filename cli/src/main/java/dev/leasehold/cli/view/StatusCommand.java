@@ -39,7 +39,7 @@ public final class StatusCommand implements Command {
             ViewOptions.ALL,
             ViewOptions.NO_WAIT,
             Option.flag("monitor", "One line for a monitoring system, at once."),
-            ViewOptions.JSON)
+            Option.JSON)
         .example("leasehold status", "What this host's daemon or the runs of this machine hold.")
         .example("leasehold status --monitor", "The same in one line, as a check of Nagios.")
         .example(

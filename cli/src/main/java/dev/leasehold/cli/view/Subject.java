@@ -19,6 +19,7 @@ import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.naming.GuestLease;
+import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.libvirt.restart.GuestFiles;
 import dev.leasehold.libvirt.restart.GuestRecord;
 import dev.leasehold.libvirt.restart.GuestStore;
@@ -67,7 +68,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     int slash = path.lastIndexOf('/');
     String file = path.substring(slash + 1);
     String directory = path.substring(0, Math.max(1, slash));
-    if (LeaseDirectory.isLeaseName(file) && hasLockspace(directory)) {
+    if (LeaseName.is(file) && hasLockspace(directory)) {
       return List.of(new Subject(in(directory, named), operand, file, Optional.empty()));
     }
     Optional<String> target = Briefly.look(() -> Disk.fileAt(path), Optional.empty());

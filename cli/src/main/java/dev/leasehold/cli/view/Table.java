@@ -8,19 +8,21 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Columns of text, each as wide as its widest cell; the last is not padded. */
-final class Table {
+public final class Table {
   private final List<List<String>> rows = new ArrayList<>();
 
-  Table(String... header) {
+  /** With these heads of its columns. */
+  public Table(String... header) {
     rows.add(List.of(header));
   }
 
-  void row(String... cells) {
+  /** Adds a row. */
+  public void row(String... cells) {
     rows.add(Stream.of(cells).map(Printable::line).toList());
   }
 
   /** Each row a line; empty if it has none but the header. */
-  Optional<String> text() {
+  public Optional<String> text() {
     return rows.size() == 1 ? Optional.empty() : Optional.of(String.join("\n", lines()) + "\n");
   }
 

@@ -20,6 +20,7 @@ import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Duration;
@@ -285,9 +286,7 @@ final class View implements AutoCloseable {
   List<LeaseLine> leases(boolean withFree) {
     if (all.isEmpty()) {
       all =
-          Stream.concat(
-                  locals.stream(),
-                  files.stream().filter(LeaseDirectory::isLeaseName).map(leases::read))
+          Stream.concat(locals.stream(), files.stream().filter(LeaseName::is).map(leases::read))
               .filter(line -> !line.signpost())
               .sorted(Comparator.comparing(LeaseLine::title))
               .toList();

@@ -5,7 +5,6 @@ import dev.leasehold.console.args.Option;
 
 /** Options that the commands share. */
 final class ViewOptions {
-  static final Option JSON = Option.flag("json", "Write JSON (its shape is in docs/cli.md).");
 
   static final Option NO_WAIT =
       Option.flag(

@@ -10,6 +10,7 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
@@ -32,7 +33,7 @@ public final class WhoCommand implements Command {
                 + " where the guest of that name runs."
                 + " Exits with 0 if somebody holds it, with 1 if nobody does. Only looks, takes"
                 + " part in nothing.")
-        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, ViewOptions.JSON)
+        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, Option.JSON)
         .taking(Subject.OPERAND)
         .example("leasehold who vm.qcow2", "Says which process on which host uses vm.qcow2.")
         .example("leasehold who web1", "Says on which host guest web1 runs.");

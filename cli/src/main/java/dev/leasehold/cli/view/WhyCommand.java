@@ -11,6 +11,7 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.daemon.journal.LossReport;
@@ -43,7 +44,7 @@ public final class WhyCommand implements Command {
                 + " path, as for \"leasehold who\".",
             "Exits with 0 if nothing stands in its way, with 1 if something does, or is to be made"
                 + " sure of first. Only looks, takes part in nothing.")
-        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, ViewOptions.JSON)
+        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, Option.JSON)
         .taking(Subject.OPERAND)
         .example("leasehold why web1", "Says why guest web1 does not run, and what to do.");
   }

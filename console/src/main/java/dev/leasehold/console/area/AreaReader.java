@@ -35,11 +35,6 @@ public record AreaReader(BlockStore store, Duration timeout) implements AutoClos
     }
   }
 
-  /** The smallest transfer that the storage takes, in bytes. */
-  public int ioUnit() {
-    return store.ioUnit();
-  }
-
   /**
    * Reads.
    *

@@ -39,12 +39,6 @@ public record LeaseLine(
     this(name, disk, List.of(), holders, false, Optional.empty(), false);
   }
 
-  /** Keeps the list from being changed. */
-  public LeaseLine {
-    guests = List.copyOf(guests);
-    holders = List.copyOf(holders);
-  }
-
   /** What a guest of that name noted when it took the lease last. */
   public Optional<HolderNote> lastNoteOf(String guest) {
     return guests.stream().filter(note -> note.holderName().equals(guest)).max(LAST);

@@ -77,66 +77,51 @@ public record LeaseReader(
     now.verifyPaxos(Name.of(directory.lockspace()), Name.of(name), 0);
     BallotArea area =
         new BallotArea(sectors.get(), geometry, Math.min(now.numHosts(), leader.numHosts()));
-    return new LeaseLine(
-        name,
-        disk(name, geometry, notes.get()),
-        guests(geometry, notes.get()),
-        holders(now, area, geometry, notes.get()),
-        false,
-        Optional.empty(),
-        false);
+    List<HolderNote> all = notes(geometry, notes.get());
+    // Also who has given it back: whoever asks why a guest does not run knows its name alone.
+    List<HolderNote> guests =
+        all.stream().filter(note -> note.guest() && !note.holderName().isEmpty()).toList();
+    List<HolderLine> holders = holders(now, area, geometry, notes.get());
+    return new LeaseLine(name, disk(name, all), guests, holders, false, Optional.empty(), false);
   }
 
   private static List<HolderLine> holders(
       LeaderRecord leader, BallotArea area, Geometry geometry, MemorySegment notes) {
     List<HolderLine> holders = new ArrayList<>();
     if (!leader.isFree() && !area.isGivenBack()) {
+      Optional<HolderNote> note = HolderNote.decode(notes, 0).filter(it -> it.describes(leader));
       holders.add(
           new HolderLine(
-              leader.ownerId(),
-              leader.ownerGeneration(),
-              false,
-              leader.timestamp(),
-              HolderNote.decode(notes, 0).filter(note -> note.describes(leader))));
+              leader.ownerId(), leader.ownerGeneration(), false, leader.timestamp(), note));
     }
     area.sharedHosts()
         .hostIds()
         .filter(id -> holders.isEmpty() || holders.getFirst().hostId() != id)
         .forEach(id -> holders.add(sharer(id, area.hostSector(id), geometry, notes)));
-    return holders;
+    return List.copyOf(holders);
   }
 
   private static HolderLine sharer(
       long hostId, HostSector sector, Geometry geometry, MemorySegment notes) {
     long at = geometry.sharedNoteOffset(hostId) - geometry.noteOffset();
-    return new HolderLine(
-        hostId,
-        sector.mode().generation(),
-        true,
-        0,
-        HolderNote.decode(notes, at).filter(note -> note.describes(hostId, sector)));
+    Optional<HolderNote> note =
+        HolderNote.decode(notes, at).filter(it -> it.describes(hostId, sector));
+    return new HolderLine(hostId, sector.mode().generation(), true, 0, note);
   }
 
-  /** Also who has given it back: whoever asks why a guest does not run knows its name alone. */
-  private static List<HolderNote> guests(Geometry geometry, MemorySegment notes) {
+  private static List<HolderNote> notes(Geometry geometry, MemorySegment area) {
     return IntStream.range(0, geometry.noteSlots())
-        .mapToObj(slot -> HolderNote.decode(notes, (long) slot * geometry.sectorSize()))
+        .mapToObj(slot -> HolderNote.decode(area, (long) slot * geometry.sectorSize()))
         .flatMap(Optional::stream)
-        .filter(note -> note.guest() && !note.holderName().isEmpty())
         .toList();
   }
 
   /** Any note's path will do, also that of an earlier holder: the lease's name proves it. */
-  private Optional<String> disk(String name, Geometry geometry, MemorySegment notes) {
-    for (int slot = 0; slot < geometry.noteSlots(); slot++) {
-      Optional<String> path =
-          HolderNote.decode(notes, (long) slot * geometry.sectorSize())
-              .map(HolderNote::diskPath)
-              .filter(found -> Disk.leaseName(found).equals(name));
-      if (path.isPresent()) {
-        return path;
-      }
-    }
-    return Optional.ofNullable(knownDisks.get(name));
+  private Optional<String> disk(String name, List<HolderNote> notes) {
+    return notes.stream()
+        .map(HolderNote::diskPath)
+        .filter(path -> Disk.leaseName(path).equals(name))
+        .findFirst()
+        .or(() -> Optional.ofNullable(knownDisks.get(name)));
   }
 }

@@ -4,6 +4,7 @@ package dev.leasehold.console.area;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Faults;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -31,15 +32,14 @@ public record LockspaceAreaReader(AreaReader reader, Geometry geometry, Name nam
       LeaderRecord first =
           LeaderRecord.decode(reader.read(0, PROBE).orElseThrow(() -> truncated(reader)), 0);
       Geometry geometry = first.verifyLockspaceSizes(0);
-      if (!first.spaceName().sameName(Name.of(directory.lockspace()))) {
+      Name name = Name.of(directory.lockspace());
+      if (!first.spaceName().sameName(name)) {
+        String other = Printable.line(first.spaceName().toString());
         throw new Failure(
-            ExitCode.BAD_DATA,
-            reader.name()
-                + " is the lockspace of another name: "
-                + dev.leasehold.console.Printable.line(first.spaceName().toString()));
+            ExitCode.BAD_DATA, reader.name() + " is the lockspace of another name: " + other);
       }
       opened = true;
-      return new LockspaceAreaReader(reader, geometry, Name.of(directory.lockspace()));
+      return new LockspaceAreaReader(reader, geometry, name);
     } catch (LeaseException e) {
       throw Faults.of(reader.name(), e);
     } finally {

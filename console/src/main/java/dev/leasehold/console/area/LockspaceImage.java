@@ -13,6 +13,7 @@ import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** A lockspace as it was at one moment. */
 public final class LockspaceImage {
@@ -71,16 +72,12 @@ public final class LockspaceImage {
 
   /** Whose it is and since when, for people; empty if it has no identity. */
   public Optional<String> cluster(Instant now) {
+    Stream<Name> hosts =
+        used().stream()
+            .filter(slot -> slot.fault().isEmpty())
+            .map(slot -> slot.record().resourceName());
     return LockspaceIdentity.decode(area, geometry.identityOffset())
-        .map(
-            identity ->
-                identity.inWords(
-                    HostNames.ofHosts(
-                        used().stream()
-                            .filter(slot -> slot.fault().isEmpty())
-                            .map(slot -> slot.record().resourceName())),
-                    now,
-                    ZoneId.systemDefault()));
+        .map(identity -> identity.inWords(HostNames.ofHosts(hosts), now, ZoneId.systemDefault()));
   }
 
   /** The records that were ever used or that are damaged, by rising host id. */

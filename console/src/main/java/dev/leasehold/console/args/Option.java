@@ -13,6 +13,9 @@ import java.util.Optional;
  */
 public record Option(String name, Optional<String> value, boolean repeatable, String help) {
 
+  /** Of every command that answers programs, too. */
+  public static final Option JSON = flag("json", "Write JSON (its shape is in docs/cli.md).");
+
   /** An option without a value. */
   public static Option flag(String name, String help) {
     return new Option(name, Optional.empty(), false, help);

@@ -78,16 +78,12 @@ public record DiskArguments(Path directory, DiskNames names) {
 
   /** Only a suffix that is known is one: paths may have colons. */
   private Disk withSuffix(String argument) throws Failure {
-    DiskMode mode = DiskMode.EXCLUSIVE;
-    String path = argument;
-    if (argument.endsWith(":shared")) {
-      mode = DiskMode.SHARED;
-      path = argument.substring(0, argument.length() - ":shared".length());
-    } else if (argument.endsWith(":ro")) {
-      mode = DiskMode.READ_ONLY;
-      path = argument.substring(0, argument.length() - ":ro".length());
-    }
-    return disk("--disk", path, mode);
+    DiskMode mode =
+        argument.endsWith(":shared")
+            ? DiskMode.SHARED
+            : argument.endsWith(":ro") ? DiskMode.READ_ONLY : DiskMode.EXCLUSIVE;
+    int end = mode == DiskMode.EXCLUSIVE ? argument.length() : argument.lastIndexOf(':');
+    return disk("--disk", argument.substring(0, end), mode);
   }
 
   private static void refuseDoubles(List<Disk> disks) throws UsageException {

@@ -134,13 +134,12 @@ record DiskNames(Identity identity, boolean create) {
     if (Files.isRegularFile(file) && (int) Files.getAttribute(file, "unix:nlink") > 1) {
       throw new Failure(
           ExitCode.USAGE,
-          "disk "
-              + Printable.line(path)
-              + " has other names, too (hard links)"
-              + SHARED
-              + "Remove the others (\"find DIR -samefile "
-              + Printable.line(String.valueOf(file.getFileName()))
-              + "\" shows them); or, if nobody writes to the disk by them, add --identity path.");
+          ("disk %s has other names, too (hard links)%sRemove the others (\"find DIR -samefile %s\""
+                  + " shows them); or, if nobody writes to the disk by them, add --identity path.")
+              .formatted(
+                  Printable.line(path),
+                  SHARED,
+                  Printable.line(String.valueOf(file.getFileName()))));
     }
   }
 
@@ -214,15 +213,12 @@ record DiskNames(Identity identity, boolean create) {
 
   private static Failure unseen(String path, IOException e) {
     boolean denied = e instanceof AccessDeniedException;
+    String remedy =
+        denied
+            ? "Run the command as a user who may use the disk."
+            : "Check the path and its storage.";
+    String words = Printable.line("disk " + path + " cannot be looked at: " + Reason.of(e));
     return new Failure(
-        denied ? ExitCode.NO_PERMISSION : ExitCode.NO_INPUT,
-        "disk "
-            + Printable.line(path)
-            + " cannot be looked at: "
-            + Printable.line(Reason.of(e))
-            + (denied
-                ? "\nRun the command as a user who may use the disk."
-                : "\nCheck the path and its storage."),
-        e);
+        denied ? ExitCode.NO_PERMISSION : ExitCode.NO_INPUT, words + "\n" + remedy, e);
   }
 }

@@ -153,7 +153,9 @@ public final class LeaseDirectories {
       ConfigFiles files = ConfigFiles.readUsual();
       LeaseDirectory found =
           new LeaseDirectory(files.config().diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
-      return files.setAnything() || daemon.test(found) || hasLockspace(found.path())
+      return files.setAnything()
+              || daemon.test(found)
+              || Files.exists(Path.of(found.lockspacePath()))
           ? Optional.of(found)
           : Optional.empty();
     } catch (ConfException e) {
@@ -172,10 +174,6 @@ public final class LeaseDirectories {
     }
   }
 
-  private static boolean hasLockspace(String directory) {
-    return Files.exists(Path.of(directory, LeaseDirectory.LOCKSPACE));
-  }
-
   /**
    * The names of the files in it.
    *
@@ -185,36 +183,27 @@ public final class LeaseDirectories {
     try {
       return storage.list(directory.path(), TIMEOUT);
     } catch (StorageException e) {
-      if (Place.isBelowDev(directory.path()) && (e.errno() == ENOENT || e.errno() == ENOTDIR)) {
-        String words =
-            LeaseDevices.missing(directory.path()).orElse(String.valueOf(e.getMessage()));
-        throw new Failure(ExitCode.NO_INPUT, Printable.line(words), e);
+      if (e.errno() != ENOENT && e.errno() != ENOTDIR) {
+        throw Faults.of(e);
       }
-      throw switch (e.errno()) {
-        case ENOENT ->
-            new Failure(
-                ExitCode.NO_INPUT,
-                "lease directory %s does not exist\n%s"
-                    .formatted(directory.shown(), remedy(directory.origin())),
-                e);
-        case ENOTDIR ->
-            new Failure(
-                ExitCode.NO_INPUT,
-                "lease directory " + directory.shown() + " is no directory\nCheck the path.",
-                e);
-        default -> Faults.of(e);
-      };
+      throw new Failure(ExitCode.NO_INPUT, missing(directory, e), e);
     }
   }
 
-  private static String remedy(LeaseDirectory.Origin origin) {
-    return switch (origin) {
-      case DEFAULT, NAMED ->
-          "Check the path and that its file system is mounted, or make the directory on storage"
-              + " that all hosts share.";
-      case DAEMON ->
-          "This host's daemon is configured to use it (disk_lease_dir): check that its file system"
-              + " is mounted, or name another one with --lease-dir.";
-    };
+  private static String missing(LeaseDirectory directory, StorageException e) {
+    if (Place.isBelowDev(directory.path())) {
+      return Printable.line(
+          LeaseDevices.missing(directory.path()).orElse(String.valueOf(e.getMessage())));
+    }
+    if (e.errno() == ENOTDIR) {
+      return "lease directory " + directory.shown() + " is no directory\nCheck the path.";
+    }
+    String remedy =
+        directory.origin() == LeaseDirectory.Origin.DAEMON
+            ? "This host's daemon is configured to use it (disk_lease_dir): check that its file"
+                + " system is mounted, or name another one with --lease-dir."
+            : "Check the path and that its file system is mounted, or make the directory on storage"
+                + " that all hosts share.";
+    return "lease directory " + directory.shown() + " does not exist\n" + remedy;
   }
 }

@@ -4,7 +4,6 @@ package dev.leasehold.console.disk;
 import dev.leasehold.console.Printable;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.Place;
-import dev.leasehold.libvirt.naming.LeaseName;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -87,11 +86,6 @@ public record LeaseDirectory(String path, Origin origin, String lockspace) {
     } catch (IOException e) {
       return OWNER;
     }
-  }
-
-  /** Whether a file of this name in the directory is the lease of a disk. */
-  public static boolean isLeaseName(String file) {
-    return LeaseName.is(file);
   }
 
   /** The path, safe to show. */

@@ -107,16 +107,10 @@ public final class DaemonInquiry {
       return Answering.SOON;
     }
     try {
-      WireDisk place = WireDisk.of(directory.lockspacePath(), 0);
-      WireMessage _ =
-          SanlockClient.at(daemon.socket())
-              .with(ClientTimeouts.all(limit))
-              .ask(
-                  WireCommand.READ_LOCKSPACE,
-                  0,
-                  0,
-                  0,
-                  List.of(new WireLockspace(Name.EMPTY, 0, 0, place)));
+      WireLockspace place =
+          new WireLockspace(Name.EMPTY, 0, 0, WireDisk.of(directory.lockspacePath(), 0));
+      SanlockClient client = SanlockClient.at(daemon.socket()).with(ClientTimeouts.all(limit));
+      WireMessage _ = client.ask(WireCommand.READ_LOCKSPACE, 0, 0, 0, List.of(place));
       return Answering.SOON;
     } catch (SocketTimeoutException e) {
       return Answering.LATE;

@@ -109,14 +109,13 @@ public final class DaemonReader {
               .map(WireHost::hostId)
               .toList();
       Map<Long, DaemonSighting> hosts = new HashMap<>();
-      client
-          .hostStatus(name)
-          .forEach(
-              (id, host) ->
-                  words
-                      .sighting(host.words(), changing.contains((long) id))
-                      .ifPresent(seen -> hosts.put((long) id, seen)));
-      return hosts;
+      for (Map.Entry<Integer, WireState> host : client.hostStatus(name).entrySet()) {
+        long id = host.getKey();
+        words
+            .sighting(host.getValue().words(), changing.contains(id))
+            .ifPresent(seen -> hosts.put(id, seen));
+      }
+      return Map.copyOf(hosts);
     } catch (SanlockException e) {
       return Map.of();
     }

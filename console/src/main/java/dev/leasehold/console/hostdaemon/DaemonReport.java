@@ -34,13 +34,6 @@ public record DaemonReport(
     Optional<Instant> joinedBy,
     List<String> troubles,
     long askedNanos) {
-  /** Keeps the collections from being changed. */
-  public DaemonReport {
-    lockspaces = List.copyOf(lockspaces);
-    hosts = Map.copyOf(hosts);
-    held = List.copyOf(held);
-    troubles = List.copyOf(troubles);
-  }
 
   /** Whether a record in the lockspace that it was asked about is the daemon's own. */
   public boolean isOwn(Member member) {

@@ -4,12 +4,14 @@ package dev.leasehold.console.hostdaemon;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.libvirt.conf.ConfException;
 import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.socket.UnixSockets;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 
@@ -29,6 +31,14 @@ public final class DaemonSocket {
       return Path.of(directory.get(), "sanlock.sock");
     }
     return Files.exists(USUAL) || !Files.exists(ConfigFiles.LEASEHOLD) ? USUAL : configured();
+  }
+
+  /** The environment, in which a configuration names the place; the variable has the last word. */
+  public static Map<String, String> environment(LeaseholdConfig config) {
+    Map<String, String> variables = new HashMap<>(System.getenv());
+    Optional<Path> place = config.sanlockSocket().map(socket -> Path.of(socket).getParent());
+    place.ifPresent(directory -> variables.putIfAbsent("SANLOCK_RUN_DIR", directory.toString()));
+    return variables;
   }
 
   /**

@@ -52,9 +52,9 @@ public record DaemonSpace(
    * @param monotonicSeconds now, by the clock of the records on the disk
    */
   public static DaemonSpace of(LockspaceView view, long monotonicSeconds) {
-    Duration unrenewed =
-        Duration.ofSeconds(
-            view.lastSuccess() == 0 ? 0 : Math.max(0, monotonicSeconds - view.lastSuccess()));
+    long last = view.lastSuccess();
+    Duration unrenewed = Duration.ofSeconds(last == 0 ? 0 : Math.max(0, monotonicSeconds - last));
+    boolean failed = view.lastResult().isPresent();
     return new DaemonSpace(
         view.spec().name().toString(),
         view.spec().path(),
@@ -64,13 +64,7 @@ public record DaemonSpace(
         switch (view.state()) {
           case ADDING -> Health.JOINING;
           case REMOVING -> Health.LEAVING;
-          case JOINED ->
-              health(
-                  unrenewed,
-                  view.ioTimeout(),
-                  view.missing(),
-                  view.lastResult().isPresent(),
-                  view.dead());
+          case JOINED -> health(unrenewed, view.ioTimeout(), view.missing(), failed, view.dead());
         },
         view.lastResult().filter(code -> code == ErrorCode.AIO_TIMEOUT).isPresent(),
         unrenewed);

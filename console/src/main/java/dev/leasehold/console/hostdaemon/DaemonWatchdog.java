@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.hostdaemon;
 
+import dev.leasehold.console.ClockTime;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.ZoneId;
-import java.time.format.DateTimeFormatter;
-import java.util.Locale;
 import java.util.Optional;
 
 /**
@@ -43,8 +41,7 @@ public record DaemonWatchdog(
     if (resetIn.isPresent()) {
       Instant at = Instant.now().plus(resetIn.get());
       return "THIS HOST IS RESET at "
-          + DateTimeFormatter.ofPattern("HH:mm:ss", Locale.ROOT)
-              .format(at.atZone(ZoneId.systemDefault()))
+          + ClockTime.of(at, at)
           + " at the latest, and nothing can stop that: move its guests to another host";
     }
     if (isSound()) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.hostdaemon;
 
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
@@ -14,10 +15,7 @@ import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.ZoneId;
-import java.time.format.DateTimeFormatter;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 
@@ -54,10 +52,8 @@ public final class DaemonWords {
 
   /** With which it signs. */
   String hostName() {
-    return records(WireState.DAEMON).stream()
-        .findFirst()
-        .map(record -> record.name().toString())
-        .orElse("");
+    List<WireState> own = records(WireState.DAEMON);
+    return own.isEmpty() ? "" : own.getFirst().name().toString();
   }
 
   /** The records of lockspaces, whatever becomes of them. */
@@ -71,39 +67,33 @@ public final class DaemonWords {
 
   DaemonWatchdog watchdog() {
     boolean configured = flag(daemon, "use_watchdog");
+    String off = daemon.getOrDefault("watchdog_off", "use_watchdog+%3D+0");
+    long resetAt = number(daemon, "watchdog_resets_at", 0);
     return new DaemonWatchdog(
-        configured
-            ? Optional.empty()
-            : Optional.of(decoded(daemon.getOrDefault("watchdog_off", "use_watchdog+%3D+0"))),
+        configured ? Optional.empty() : Optional.of(decoded(off)),
         // sanlock's joins nothing unless wdmd takes part.
         isLeasehold() ? flag(daemon, PROTECTS) : configured,
         isLeasehold() ? Optional.of(number(daemon, "watchdog_armed", 0)) : Optional.empty(),
         lockspaces().stream().map(this::space).filter(DaemonSpace::needsWatchdog).count(),
         (int) number(daemon, "watchdog_fire_timeout", DaemonWatchdog.USUAL),
-        Optional.of(number(daemon, "watchdog_resets_at", 0))
-            .filter(at -> at != 0)
-            .map(at -> Duration.ofSeconds(Math.max(0, at - monotonic))));
+        resetAt == 0 ? Optional.empty() : Optional.of(between(monotonic, resetAt)));
   }
 
   /** Whether the daemon was restarted, and its guests ran on. */
   String resumed() {
     long at = number(daemon, "resumed_at", 0);
-    return at == 0
-        ? ""
-        : "restarted at "
-            + DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT)
-                .format(Instant.ofEpochSecond(at).atZone(ZoneId.systemDefault()))
-            + ", "
-            + number(daemon, "resumed_after", 0)
-            + " s after a renewal; all leases went on";
+    if (at == 0) {
+      return "";
+    }
+    return "restarted at %s, %s s after a renewal; all leases went on"
+        .formatted(
+            ClockTime.withDate(Instant.ofEpochSecond(at)), number(daemon, "resumed_after", 0));
   }
 
   /** Whether the daemon keeps this lockspace joined by itself; an older one does not say which. */
   boolean isKept(String lockspacePath) {
-    return Optional.ofNullable(daemon.get("keeps_joined"))
-        .map(DaemonWords::decoded)
-        .filter(path -> !path.equals(lockspacePath))
-        .isEmpty();
+    String kept = daemon.get("keeps_joined");
+    return kept == null || decoded(kept).equals(lockspacePath);
   }
 
   /**
@@ -135,15 +125,14 @@ public final class DaemonWords {
    * @param words that it has for its state
    */
   public static Optional<Instant> joinedBy(Map<String, String> words) {
-    return Optional.of(number(words, "joined_by", 0))
-        .filter(at -> at != 0)
-        .map(Instant::ofEpochSecond);
+    long at = number(words, "joined_by", 0);
+    return at == 0 ? Optional.empty() : Optional.of(Instant.ofEpochSecond(at));
   }
 
   DaemonSpace space(WireState space) {
     Map<String, String> words = space.words();
     int ioTimeout = (int) number(words, "io_timeout", 1);
-    Duration unrenewed = ago(monotonic, number(words, "renewal_last_success", monotonic));
+    Duration unrenewed = between(number(words, "renewal_last_success", monotonic), monotonic);
     boolean dead = flag(words, "space_dead") || number(words, "corrupt_result", 0) != 0;
     Health health =
         switch (space.word("list")) {
@@ -192,8 +181,8 @@ public final class DaemonWords {
             number(words, "owner_generation", 0),
             number(words, "timestamp", 0),
             changing,
-            ago(lookClock, looked),
-            ago(lookClock, changed)));
+            between(looked, lookClock),
+            between(changed, lookClock)));
   }
 
   List<DaemonHeld> held(Name lockspace) {
@@ -223,8 +212,8 @@ public final class DaemonWords {
         .orElseGet(() -> HolderNames.program(pid));
   }
 
-  private static Duration ago(long now, long then) {
-    return Duration.ofSeconds(Math.max(0, now - then));
+  private static Duration between(long from, long to) {
+    return Duration.ofSeconds(Math.max(0, to - from));
   }
 
   private static boolean flag(Map<String, String> words, String name) {

@@ -29,6 +29,7 @@ import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.DiskLeases;
 import dev.leasehold.libvirt.disklease.KnownDirectory;
 import dev.leasehold.libvirt.disklease.PlaceList;
+import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
@@ -184,7 +185,7 @@ public final class LostJournal {
       LeaseReader leases = new LeaseReader(directory, storage, Map.of());
       List<Held> held = new ArrayList<>();
       for (String name : storage.list(directory.path(), TIMEOUT)) {
-        if (LeaseDirectory.isLeaseName(name)) {
+        if (LeaseName.is(name)) {
           LeaseLine lease = read(leases, name, reader);
           lease.holders().stream()
               .filter(holder -> isOf(member, holder))

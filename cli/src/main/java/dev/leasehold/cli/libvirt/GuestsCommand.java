@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.cli.view;
+package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.view.Table;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -14,8 +15,6 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.json.Json;
-import dev.leasehold.libvirt.conf.ConfException;
-import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.libvirt.restart.GuestFiles;
@@ -63,7 +62,7 @@ public final class GuestsCommand implements Command {
                 "lease",
                 "Print a <lease> element for GUEST, which protects its network disks (RBD, iSCSI,"
                     + " NBD): libvirt asks for no leases of those. Needs no restart_guests."),
-            ViewOptions.JSON)
+            Option.JSON)
         .taking("[GUEST]")
         .example("leasehold guests", "Shows where each guest lives.")
         .example("leasehold guests --pause 2h", "Before work on this host: no restarts for now.")
@@ -84,23 +83,19 @@ public final class GuestsCommand implements Command {
     if (asked.size() > 1) {
       throw new UsageException("give only one of --" + String.join(", --", asked));
     }
+    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    if (arguments.flag("lease")) {
+      terminal.print(lease(arguments.operands().stream().findFirst(), config));
+      return ExitCode.OK.number();
+    }
     try {
-      LeaseholdConfig config = ConfigFiles.readUsual().config();
-      if (arguments.flag("lease")) {
-        terminal.print(lease(arguments.operands().stream().findFirst(), config));
-        return ExitCode.OK.number();
-      }
-      try {
-        carryOut(arguments, config, terminal);
-      } catch (IOException e) {
-        throw new Failure(
-            ExitCode.IO_ERROR,
-            "the guests in %s: %s%nRun this as root, with the lease directory mounted."
-                .formatted(config.diskLeaseDir(), Reason.of(e)),
-            e);
-      }
-    } catch (ConfException e) {
-      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+      carryOut(arguments, config, terminal);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the guests in %s: %s%nRun this as root, with the lease directory mounted."
+              .formatted(config.diskLeaseDir(), Reason.of(e)),
+          e);
     }
     return ExitCode.OK.number();
   }
@@ -117,16 +112,10 @@ public final class GuestsCommand implements Command {
               .formatted(Printable.line(guest)));
     }
     String key = new GuestLease(uuid.get()).key();
+    String path = config.first().leasePath(key);
+    String escaped = path.replace("&", "&amp;").replace("<", "&lt;").replace("'", "&apos;");
     return "<lease><lockspace>%s</lockspace><key>%s</key><target path='%s'/></lease>\n"
-        .formatted(
-            LeaseholdConfig.LOCKSPACE,
-            key,
-            config
-                .first()
-                .leasePath(key)
-                .replace("&", "&amp;")
-                .replace("<", "&lt;")
-                .replace("'", "&apos;"));
+        .formatted(LeaseholdConfig.LOCKSPACE, key, escaped);
   }
 
   private static void carryOut(Arguments arguments, LeaseholdConfig config, Terminal terminal)
@@ -153,13 +142,11 @@ public final class GuestsCommand implements Command {
               ? one(name, guests).uuid().toString()
               : ThisMachine.of(StateDirectory.path(), config).id(),
           until.equals(now) ? Instant.EPOCH : until); // over by every host's clock
-      terminal.print(
-          "restarts %s %s%n"
-              .formatted(
-                  name.map(it -> "of guest " + Printable.line(it)).orElse("from and on this host"),
-                  until.equals(now)
-                      ? "are not paused any more"
-                      : "are paused until " + ClockTime.of(until, now)));
+      String whose =
+          name.map(it -> "of guest " + Printable.line(it)).orElse("from and on this host");
+      String how =
+          until.equals(now) ? "not paused any more" : "paused until " + ClockTime.of(until, now);
+      terminal.print("restarts " + whose + " are " + how + "\n");
     } else if (arguments.flag("forget")) {
       store.keep(one(name, guests).forgotten(), Map.of());
       terminal.print("guest " + Printable.line(name.orElseThrow()) + " is forgotten\n");
@@ -212,7 +199,7 @@ public final class GuestsCommand implements Command {
       all.add(
           new Json()
               .put("guest", guest.guest().name())
-              .put("uuid", guest.uuid().toString())
+              .put("uuid", guest.uuid())
               .put("host", run.host())
               .put("since", run.since().toString())
               .put("wanted", guest.guest().wanted())
