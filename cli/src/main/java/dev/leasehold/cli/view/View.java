@@ -20,7 +20,9 @@ import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.disklease.LeaseDevices;
 import dev.leasehold.libvirt.naming.LeaseName;
+import dev.leasehold.ondisk.ResourceIndex;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Duration;
@@ -39,6 +41,9 @@ import java.util.stream.Stream;
 /** A lease directory, open for looking, together with what is known of this host. */
 final class View implements AutoCloseable {
   private static final long LOOK_MILLIS = 500;
+
+  /** Who makes or removes a lease on a device has its guard for milliseconds. */
+  private static final Duration GUARD_STUCK = Duration.ofSeconds(2);
 
   private final LocalHost host;
   private final Terminal terminal;
@@ -309,6 +314,22 @@ final class View implements AutoCloseable {
   /** Those who have a lease now. */
   List<Holding> holders(LeaseLine lease) {
     return lease.holders().stream().map(this::holding).filter(Holding::holds).toList();
+  }
+
+  /**
+   * Who keeps all others from making a lease, if the directory is a device: he has its guard, and
+   * does not give it back. That of a dead host is taken over.
+   */
+  List<Holding> stuckGuard() {
+    String guard = ResourceIndex.LEASE_NAME.toString();
+    List<Holding> before = LeaseDevices.is(directory().path()) ? holders(read(guard)) : List.of();
+    if (before.isEmpty() || !HostPorts.pause().sleep(GUARD_STUCK)) {
+      return List.of();
+    }
+    return holders(read(guard)).stream()
+        .filter(one -> before.getFirst().holder().acquired() == one.holder().acquired())
+        .filter(one -> one.host().filter(seen -> seen.state() == State.DEAD).isEmpty())
+        .toList();
   }
 
   @Override

@@ -166,6 +166,13 @@ public final class WhyCommand implements Command {
     if (!view.directory().isDefault() && subject.needsNewLease(leases)) {
       LeaseStorage.full(view.directory().path(), HostPorts.storage())
           .ifPresent(full -> reasons.add(StatusVerdict.critical(full.words(), full.remedy())));
+      for (Holding guard : view.stuckGuard()) {
+        String index = guard.use("the index of " + view.directory().shown(), view);
+        reasons.add(
+            StatusVerdict.critical(
+                "a start waits, and is refused in the end, since no lease can be made: " + index,
+                "see whether a \"leasehold cleanup\" is stopped there"));
+      }
     }
     view.host().daemon().said().stream()
         .flatMap(facts -> facts.troubles().stream())
