@@ -26,7 +26,7 @@ import java.util.concurrent.Future;
  * @param directory an empty one that nobody else uses
  */
 record Basics(Path directory, Results results, Storage storage) {
-  private static final Duration TIMEOUT = Files512.TIMEOUT;
+  private static final Duration TIMEOUT = StampFile.TIMEOUT;
   private static final int RIVALS = 8;
 
   /** Ends early if there is no point in going on. */

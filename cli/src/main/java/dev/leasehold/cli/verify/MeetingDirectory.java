@@ -92,7 +92,7 @@ record MeetingDirectory(Path path) {
   }
 
   private static void publish(String file, long size) throws Failure {
-    switch (HostPorts.storage().publish(file, NewFile.zeros(size), Files512.TIMEOUT)) {
+    switch (HostPorts.storage().publish(file, NewFile.zeros(size), StampFile.TIMEOUT)) {
       case Publication.Created created -> created.store().close();
       case Publication.NameTaken _ -> {
         // Another host was first.

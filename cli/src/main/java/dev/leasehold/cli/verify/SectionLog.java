@@ -17,14 +17,14 @@ final class SectionLog {
 
   private static final int MOST_PAUSE_MILLIS = 4;
 
-  private final Files512 file;
+  private final StampFile file;
   private final Random random = new Random();
   private final Set<Long> owners = new HashSet<>();
   private Stamp last = Stamp.NONE;
   private long sections;
   private long handovers;
 
-  SectionLog(Files512 file) {
+  SectionLog(StampFile file) {
     this.file = file;
   }
 

@@ -101,9 +101,9 @@ final class HostVerdict {
   static StatusVerdict with(StatusVerdict verdict, List<PlaceLook> places) {
     List<StatusVerdict> matters = new ArrayList<>();
     for (PlaceLook place : places) {
-      place
-          .fault()
-          .ifPresent(why -> matters.add(StatusVerdict.warning(why, "look at that storage")));
+      if (place.fault().isPresent()) {
+        matters.add(StatusVerdict.warning(place.fault().get(), "look at that storage"));
+      }
     }
     places.forEach(place -> place.view().ifPresent(view -> matters.addAll(guestsDown(view))));
     return verdict.isAlarming() || matters.isEmpty() ? verdict : verdict.amid(matters);

@@ -6,6 +6,7 @@ import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.cleanup.KnownDisks.GuestDisk;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
@@ -25,12 +26,12 @@ final class NewerImage {
   private NewerImage() {}
 
   /**
-   * Compares a definition with what the leases say of the guest's last run.
+   * Compares the definition on this host with what the leases say of the guest's last run.
    *
    * @param leases all that it ever had
    */
-  static Optional<StatusVerdict> of(
-      String guest, List<GuestDisk> defined, List<LeaseLine> leases, Instant now) {
+  static Optional<StatusVerdict> of(String guest, List<LeaseLine> leases, Instant now) {
+    List<GuestDisk> defined = KnownDisks.ofGuest(guest).orElse(List.of());
     for (GuestDisk disk : defined) {
       Optional<HolderNote> newer =
           leases.stream()

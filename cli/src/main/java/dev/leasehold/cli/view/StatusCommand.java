@@ -71,16 +71,14 @@ public final class StatusCommand implements Command {
   private static int answer(LocalHost host, StatusVerdict verdict, Answer answer) throws Failure {
     Terminal terminal = answer.terminal();
     if (host.storageHangs()) {
-      answer.print(View.ofDaemon(host, terminal), verdict, Optional.of(HostVerdict.HANGS));
-      return code(verdict);
+      return answer.print(View.ofDaemon(host, terminal), verdict, Optional.of(HostVerdict.HANGS));
     }
     try (View view = View.open(host, terminal)) {
       if (!answer.arguments().flag("no-wait")) {
         view.observe(_ -> true);
       }
       StatusVerdict all = HostVerdict.with(HostVerdict.with(verdict, view), answer.places());
-      answer.print(view, all, Optional.empty());
-      return code(all);
+      return answer.print(view, all, Optional.empty());
     } catch (Failure e) {
       if (verdict.isAlarming() || host.daemon().joined().isPresent()) {
         StatusVerdict told = HostVerdict.unreadable(verdict, e);
@@ -90,10 +88,6 @@ public final class StatusCommand implements Command {
     }
   }
 
-  private static int code(StatusVerdict told) {
-    return (told.isAlarming() ? ExitCode.NO : ExitCode.OK).number();
-  }
-
   /**
    * Where the answer goes.
    *
@@ -101,8 +95,12 @@ public final class StatusCommand implements Command {
    */
   private record Answer(
       Arguments arguments, Terminal terminal, boolean isTold, List<PlaceLook> places) {
-    /** With {@code fault}, why the directory cannot be read, the view is that of the daemon. */
-    void print(View view, StatusVerdict verdict, Optional<String> fault) {
+    /**
+     * With {@code fault}, why the directory cannot be read, the view is that of the daemon.
+     *
+     * @return the exit code
+     */
+    int print(View view, StatusVerdict verdict, Optional<String> fault) {
       boolean all = arguments.flag("all");
       if (arguments.flag("json")) {
         Json status = ViewJson.status(view, verdict, all, fault);
@@ -116,6 +114,7 @@ public final class StatusCommand implements Command {
                 + (fault.isPresent() ? StatusText.ofDaemon(view) : StatusText.text(view, all)));
         places.forEach(place -> terminal.tell(place.text(all)));
       }
+      return (verdict.isAlarming() ? ExitCode.NO : ExitCode.OK).number();
     }
   }
 

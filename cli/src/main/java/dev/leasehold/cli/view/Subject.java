@@ -57,7 +57,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
    * Where to look, one after the other, until somebody holds it: a disk may have several names. A
    * path in a lease directory that has a lease's name is the lease; any other is a disk.
    */
-  static List<Subject> all(Arguments arguments, Terminal terminal) throws Failure {
+  private static List<Subject> all(Arguments arguments) throws Failure {
     String operand = arguments.operands().getFirst();
     LeaseDirectory named = LeaseDirectories.lookedAt(arguments, DaemonInquiry::uses);
     if (GuestLease.is(operand)) {
@@ -89,8 +89,9 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
    * Asks about one after the other until an answer is enough; else the last one's counts, since an
    * earlier run had its leases elsewhere.
    */
-  static <T> T ask(List<Subject> subjects, Question<T> question, Predicate<T> isEnough)
+  static <T> T ask(Arguments arguments, Question<T> question, Predicate<T> isEnough)
       throws Failure {
+    List<Subject> subjects = all(arguments);
     for (Subject subject : subjects.subList(0, subjects.size() - 1)) {
       try {
         T answer = question.ask(subject);
@@ -230,10 +231,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     return lastRun()
         .flatMap(last -> GuestFiles.definitionOf(operand).flatMap(it -> last.refusal(operand, it)))
         .map(words -> StatusVerdict.critical(Printable.line(words), ""))
-        .or(
-            () ->
-                KnownDisks.ofGuest(operand)
-                    .flatMap(disks -> NewerImage.of(operand, disks, leases, now)));
+        .or(() -> NewerImage.of(operand, leases, now));
   }
 
   /** The names of its leases, if it has a definition on this host. */

@@ -50,7 +50,7 @@ public final class WhoCommand implements Command {
   public int run(Arguments arguments, Terminal terminal) throws Failure {
     Answer answer =
         Subject.ask(
-            Subject.all(arguments, terminal),
+            arguments,
             subject -> inAllPlaces(subject, arguments, terminal),
             told -> told.code() != ExitCode.NO);
     if (arguments.flag("json")) {

@@ -13,7 +13,6 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.disk.LeaseDirectories;
-import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.daemon.verdict.SeenHost;
@@ -53,11 +52,9 @@ public final class WhyCommand implements Command {
   public int run(Arguments arguments, Terminal terminal) throws Failure {
     StatusVerdict answer =
         Subject.ask(
-            Subject.all(arguments, terminal),
-            subject -> inAllPlaces(subject, arguments, terminal),
-            one -> !one.isOk());
+            arguments, subject -> inAllPlaces(subject, arguments, terminal), one -> !one.isOk());
     if (arguments.flag("json")) {
-      terminal.print(JsonWriter.render(answer.json()) + "\n");
+      terminal.print(answer.json());
     } else {
       terminal.tell(answer.lines());
     }

@@ -11,12 +11,12 @@ import dev.leasehold.storage.StorageException;
 import java.time.Duration;
 
 /** Sectors of one file, direct and synchronous, with every transfer timed. */
-record Files512(BlockStore store, Results results) implements AutoCloseable {
+record StampFile(BlockStore store, Results results) implements AutoCloseable {
   static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-  static Files512 open(String path, Results results) throws Unsound {
+  static StampFile open(String path, Results results) throws Unsound {
     try {
-      return new Files512(HostPorts.storage().open(path, TIMEOUT), results);
+      return new StampFile(HostPorts.storage().open(path, TIMEOUT), results);
     } catch (StorageException e) {
       throw new Unsound(Check.IO, Reason.of(e));
     }
