@@ -124,8 +124,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         Optional<LeaseLine> line = view.lease(lease).filter(it -> !it.signpost());
         // During a move it may be free in the old place, and held in the new one, which comes last.
         if (line.isPresent()
-            && (host.move(place).isEmpty()
-                || line.get().holders().stream().map(view::holding).anyMatch(Holding::holds))) {
+            && (host.move(place).isEmpty() || !view.holders(line.get()).isEmpty())) {
           return List.of(there);
         }
         if (line.isPresent() ? found.isEmpty() : !ofGuest(view).isEmpty()) {
