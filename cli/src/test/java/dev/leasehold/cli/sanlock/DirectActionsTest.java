@@ -246,6 +246,14 @@ class DirectActionsTest {
         "direct release -r LS:RA:HOME/none:0 -i 1 -g 1");
   }
 
+  /** Also where the index itself is not at a multiple of its align size. */
+  @Test
+  void aLookUpByOffsetAnswersWithThatOffset() throws Exception {
+    String index = "LS:" + Files.write(dir.resolve("rx"), new byte[FILE]) + ":1M";
+    assertThat(ours("direct", "format", "-x", index, "-Z", "4096", "-A", "2M")).contains("done 0");
+    assertThat(ours("direct", "lookup", "-x", index, "-e", ":6M")).contains("offset 6291456");
+  }
+
   @Test
   void indexes() throws Exception {
     same(

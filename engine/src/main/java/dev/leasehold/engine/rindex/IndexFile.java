@@ -77,10 +77,13 @@ record IndexFile(
 
   IndexEntry lookUp(Name resource, long offset) throws LeaseException {
     ResourceIndex index = load();
-    if (offset == 0 && resource.isEmpty()) {
+    if (offset != 0) {
+      return new IndexEntry(index.entry(index.entryAt(offset)).name(), offset);
+    }
+    if (resource.isEmpty()) {
       return new IndexEntry(Name.EMPTY, index.resourceOffset(free(index)));
     }
-    int entry = offset == 0 ? named(index, resource) : index.entryAt(offset);
+    int entry = named(index, resource);
     return new IndexEntry(index.entry(entry).name(), index.resourceOffset(entry));
   }
 
