@@ -110,7 +110,15 @@ class TwoStoragesTest {
     assertThat(lab.leasehold("a", "who", moves).succeeded().output()).contains("on host labb");
     assertThat(lab.leasehold("b", "who", "both").succeeded().output().lines()).hasSize(2);
     assertThat(lab.leasehold("b", "why", "both").output()).startsWith("guest both runs");
-    assertThat(lab.leasehold("a", "check").output()).contains(place + ": the lockspace is sound");
+    // Of FUSE nobody can say whether hosts share it.
+    String unknown = "which does not tell whether other hosts see it";
+    assertThat(lab.leasehold("a", "check").output().replaceAll("\\s+", " "))
+        .contains(place + ": the lockspace is sound", unknown);
+    assertThat(
+            lab.leasehold(
+                    "a", "verify-storage", "--json", "--seconds", "1", "--io-timeout", "2", far)
+                .output())
+        .contains(unknown);
     assertThat(lab.leasehold("a", "cleanup", "--older-than", "0").succeeded().output())
         .contains(place + ": Removed 0 leases, 0 MiB, 2 in use");
 
