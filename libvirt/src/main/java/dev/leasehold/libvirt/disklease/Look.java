@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 
 /**
  * The lockspace of a place as it was at one moment, seen by somebody who need not have joined it.
@@ -43,6 +44,11 @@ record Look(
           LockspaceIdentity.decode(area.bytes(), geometry.identityOffset()),
           members);
     }
+  }
+
+  /** Whether that is its identity. */
+  boolean has(UUID id) {
+    return identity.map(LockspaceIdentity::id).equals(Optional.of(id));
   }
 
   /** Of a further place: whether it is not being removed or moved. */

@@ -258,15 +258,32 @@ public record PlaceChange(
       if (entry.place().lockspace().equals(place.lockspace())
           && (entry.removed() || !entry.place().equals(place))) {
         throw LeaseFailure.unavailable(
-            "%s has the files of the place %s%s, or a copy of them; take an empty directory"
+            "%s has the files of the place %s%s, or a copy of them; take an empty directory, or a volume that is all zero"
                 .formatted(path, entry.place().path(), entry.removed() ? " that was removed" : ""));
       }
     }
-    if (!found.isOpen() && !known(list).contains(place)) {
-      throw LeaseFailure.unavailable(
-          path + " has the files of a place that was removed; take an empty directory");
-    }
+    requireNotMoved(found, list);
     return found;
+  }
+
+  /**
+   * The identity with which a place is closed for its removal; for a move it is the new place's.
+   */
+  private static UUID removal(Place place) {
+    return UUID.nameUUIDFromBytes(place.lockspace().getBytes(StandardCharsets.UTF_8));
+  }
+
+  /** The list may be older than a move, or new: then only the old place itself tells of it. */
+  private static void requireNotMoved(Look found, PlaceList list) throws LeaseFailure {
+    Place place = found.place();
+    Stream<UUID> givenUp =
+        list.entries().stream().filter(PlaceList.Entry::removed).map(it -> it.place().identity());
+    if (Stream.concat(Stream.of(place.identity(), removal(place)), givenUp).noneMatch(found::has)) {
+      throw LeaseFailure.unavailable(
+          ("%s was moved to another place, or said to be gone, and guests may have their leases"
+               + " elsewhere. On a host that has seen that, \"leasehold status\" says what to do")
+              .formatted(place.path()));
+    }
   }
 
   private void requireSignpost(String lease, Place place, Geometry geometry) throws LeaseFailure {
@@ -335,7 +352,10 @@ public record PlaceChange(
           "%s has no room for the %s leases of %s; take a larger volume"
               .formatted(to, leases, old.path()));
     }
-    identify(found, UUID.randomUUID());
+    if (!found.has(next.identity())) { // else this is done a second time
+      requireNotMoved(found, list);
+      identify(found, next.identity());
+    }
     note(old, next, cluster, false);
   }
 
@@ -363,9 +383,10 @@ public record PlaceChange(
     String again =
         "leasehold places move %s %s"
             .formatted(ShellWord.of(old.path()), ShellWord.of(next.path()));
+    Map<LeaderRecord, Long> since = new HashMap<>();
     if (!entry.move().orElseThrow().agreed()) {
-      identify(required(old), UUID.randomUUID()); // it is closed, unless the move was recalled
-      List<LeaderRecord> outside = staying(old, Optional.of(next), 2);
+      identify(required(old), next.identity()); // it is closed, unless the move was recalled
+      List<LeaderRecord> outside = staying(old, Optional.of(next), 2, since);
       if (!outside.isEmpty()) {
         throw LeaseFailure.unavailable(
             ("%s did not join %s, so no lease has moved, and no guest with a lease in %s can be"
@@ -381,7 +402,7 @@ public record PlaceChange(
       }
       note(old, next, entry.first(), true);
     }
-    List<LeaderRecord> staying = staying(old, Optional.empty(), 4);
+    List<LeaderRecord> staying = staying(old, Optional.empty(), 4, since);
     if (!staying.isEmpty()) {
       throw LeaseFailure.unavailable(
           ("guests on %s still have leases in %s; the daemon's log there says why. No guest with a"
@@ -440,7 +461,7 @@ public record PlaceChange(
         handOver(used.get(), next.get());
       } else {
         requireListed(used.get(), cluster, list);
-        close(used.get());
+        close(used.get(), list);
       }
       Optional<PlaceList.Move> move = list.move().filter(it -> it.concerns(used.get().lockspace()));
       if (move.isPresent()) { // it is finished, or given up: the other place has the leases
@@ -544,11 +565,13 @@ public record PlaceChange(
   }
 
   /** From then on no host is in it, and none can join. */
-  private void close(Place place) throws LeaseFailure, StorageException, LeaseException {
+  private void close(Place place, PlaceList list)
+      throws LeaseFailure, StorageException, LeaseException {
     Look found = required(place);
+    requireNotMoved(found, list);
     // Hosts grant nothing more there, and leave when no guest has a lease.
-    identify(found, UUID.randomUUID());
-    List<LeaderRecord> staying = staying(place, Optional.empty(), 2);
+    identify(found, removal(place));
+    List<LeaderRecord> staying = staying(place, Optional.empty(), 2, new HashMap<>());
     if (!staying.isEmpty()) {
       identify(found, place.identity());
       throw LeaseFailure.unavailable(
@@ -578,14 +601,15 @@ public record PlaceChange(
    *
    * @param unlessIn hosts that have joined this one are not waited for
    * @param rounds of a renewal and a look at the list that a host is given
+   * @param since when each record was first seen as it is: a dead host is waited for once
    */
-  private List<LeaderRecord> staying(Place place, Optional<Place> unlessIn, int rounds)
+  private List<LeaderRecord> staying(
+      Place place, Optional<Place> unlessIn, int rounds, Map<LeaderRecord, Long> since)
       throws LeaseFailure, StorageException, LeaseException {
     Timing timing = new Timing(config.ioTimeout(), config.watchdogFireTimeout());
     long begun = clock.bootNanos();
     // A host sees it at its next renewal, and acts at its next look.
     long patience = timing.renewal().plus(Places.FOLLOWS).multipliedBy(rounds).toNanos();
-    Map<LeaderRecord, Long> since = new HashMap<>();
     while (true) {
       long before = clock.bootNanos();
       List<LeaderRecord> members = new ArrayList<>(required(place).members());

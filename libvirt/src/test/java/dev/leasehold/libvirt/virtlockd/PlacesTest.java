@@ -370,6 +370,9 @@ class PlacesTest {
       Files.move(first.resolve("__LEASEHOLD_PLACES__"), near.resolve("lost"));
       Files.delete(lease(first));
 
+      PlaceChange onAHostThatWasOff =
+          new PlaceChange(config(usual()), storage, near.resolve("off"), new LinuxClock(), _ -> {});
+      assertThatThrownBy(() -> onAHostThatWasOff.add(second)).hasMessageContaining("was moved");
       assertThatThrownBy(() -> change().add(second)).hasMessageContaining("is being moved");
       change().move(second, third);
       assertThat(refusal(host("b", usual()), "twin")).contains("is in use by guest web");
