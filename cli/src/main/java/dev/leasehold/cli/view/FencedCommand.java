@@ -287,7 +287,7 @@ public final class FencedCommand implements Command {
   private static String after(FencedHost.Step last) {
     return last == FencedHost.Step.MARKED
         ? "None of its leases was given away. If it finds the mark on its record, it ends its"
-              + " guests."
+            + " guests."
         : "ITS LEASES ARE FREE, and its guests may still write: switch it off now.";
   }
 

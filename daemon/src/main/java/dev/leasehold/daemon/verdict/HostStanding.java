@@ -153,7 +153,7 @@ public record HostStanding(
     }
     if (obstacle.isEmpty()) {
       return "whoever joined it must do so again: libvirt's sanlock plugin does when libvirt is"
-                 + " restarted";
+          + " restarted";
     }
     return obstacle.get().hangs()
         ? "look at the storage: this host joins again by itself when that answers"
