@@ -481,6 +481,7 @@
       <activation>
         <property>
           <name>quick</name>
+          <value>true</value>
         </property>
       </activation>
       <properties>
@@ -518,6 +519,26 @@
                 <phase>none</phase>
               </execution>
             </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- -Dquick=test: tests without checks, which take longer than most. Below target/quick-test. -->
+      <id>quick-test</id>
+      <activation>
+        <property>
+          <name>quick</name>
+          <value>test</value>
+        </property>
+      </activation>
+      <properties>
+        <leasehold.buildDirectory>${project.basedir}/target/quick-test</leasehold.buildDirectory>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-toolchains-plugin</artifactId>
           </plugin>
         </plugins>
       </build>

@@ -74,6 +74,7 @@
       <activation>
         <property>
           <name>quick</name>
+          <value>true</value>
         </property>
       </activation>
       <build>

@@ -93,7 +93,11 @@ public final class Golden {
       Arrays.fill(clean, 132, 136, (byte) 0);
       Arrays.fill(clean, 144, SECTOR, (byte) 0);
     }
-    io.add("W " + sector + " " + HexFormat.of().formatHex(clean).replaceAll("(00)+$", ""));
+    int end = clean.length;
+    while (end > 0 && clean[end - 1] == 0) {
+      end--;
+    }
+    io.add("W " + sector + " " + HexFormat.of().formatHex(clean, 0, end));
   }
 
   /** The timestamp that a trace was recorded at: of the first write that has one at 152. */
