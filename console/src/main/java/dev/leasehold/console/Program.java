@@ -34,7 +34,6 @@ public final class Program {
   public static int exitCode(Terminal terminal, Body body) {
     try {
       return body.run();
-
     } catch (Failure e) {
       terminal.say(e.words());
       debug(e);

@@ -81,12 +81,12 @@ public final class Reap {
     try (Announcer announcer = new Announcer(terminal)) {
       if (peer == Peer.DAEMON) {
         DaemonReader daemon = new DaemonReader(DaemonSocket.of(System.getenv()), DAEMON_LIMIT);
-        awaitQuiet(command, disks, () -> hasLost(daemon, directory), announcer);
+        awaitNobodyAndWrites(command, disks, () -> hasLost(daemon, directory), announcer);
         return ExitCode.OK.number(); // the guard closes the connection: that gives the leases back
       }
       if (peer == Peer.WDMD) {
         BooleanSupplier isLost = () -> goodUntil > 0 && HostPorts.clock().bootNanos() > goodUntil;
-        awaitQuiet(command, disks, isLost, announcer);
+        awaitNobodyAndWrites(command, disks, isLost, announcer);
         disarm(terminal); // before anything that may hang: the test has not much time left
       }
     }
@@ -98,13 +98,13 @@ public final class Reap {
    * Waits until no process of the run lives and nothing that they wrote can land. Until then the
    * watchdog's test runs on, and if it expires this host is reset, as it must be.
    */
-  private static void awaitQuiet(
+  private static void awaitNobodyAndWrites(
       ProcessId command, List<String> disks, BooleanSupplier isLost, Announcer announcer) {
     String mark = RunProcesses.guarded().orElseThrow();
     RunProcesses marked = new RunProcesses(HostPorts.processes());
     LateWrites writes = new LateWrites();
     writes.tellCuts(announcer::say);
-    new Leftovers(disks, alive -> writes.kept(ChildProgram.INHERITED + 1, alive))
+    new KilledRun(disks, alive -> writes.kept(ChildProgram.INHERITED + 1, alive))
         .await(() -> !marked.nobodyLives(mark, command), isLost);
   }
 

@@ -187,7 +187,7 @@ final class RunningCommand implements AutoCloseable {
    * Waits until it is certain that nothing that the command has started is alive, and that nothing
    * that it wrote can land any more; says so if that takes time.
    */
-  void awaitLeftovers() {
+  void awaitNobodyAndWrites() {
     awaitNobody();
     awaitLanded();
   }

@@ -127,7 +127,7 @@ final class Supervision {
 
   private int finish(int code) {
     Optional<String> stoodStill = standstill.recent();
-    command.awaitLeftovers();
+    command.awaitNobodyAndWrites();
     if (leases.areGood()) {
       if (code == KILLED) {
         stoodStill.ifPresent(still -> announcer.say(still + ": its guard killed the command"));
@@ -147,7 +147,7 @@ final class Supervision {
    */
   private void giveBack() {
     if (command.wasOpened()) {
-      command.awaitLeftovers();
+      command.awaitNobodyAndWrites();
     }
     leases.giveBack();
   }

@@ -68,7 +68,7 @@ class RunningCommandTest {
   void endIt() {
     processes.fails = false;
     kill();
-    command.awaitLeftovers();
+    command.awaitNobodyAndWrites();
     command.close();
     announcer.close();
     // One that was slow to end was killed a moment ago.
@@ -122,7 +122,7 @@ class RunningCommandTest {
     kill();
     command.awaitEnd();
     processes.fails = true;
-    Thread waiting = Thread.ofPlatform().start(command::awaitLeftovers);
+    Thread waiting = Thread.ofPlatform().start(command::awaitNobodyAndWrites);
     processes.failures.await();
     assertThat(waiting.isAlive()).isTrue();
     processes.fails = false;

@@ -137,7 +137,6 @@ public final class SetupCommand implements Command {
       steps = back();
     } else {
       LeaseholdConfig config = Configuration.read(Optional.empty()).config();
-
       Surroundings host = Configuration.host();
       requireDriver(host, config, directory);
       List<Step> making;

@@ -148,7 +148,6 @@ public final class StatusCommand implements Command {
   public static int monitored(Terminal terminal, Program.Body body) {
     try {
       return body.run();
-
     } catch (Failure e) {
       return notKnown(terminal, e.words());
     } catch (RuntimeException | Error e) {

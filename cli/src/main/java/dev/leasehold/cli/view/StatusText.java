@@ -40,7 +40,6 @@ final class StatusText {
     boolean isDaemons = directory.origin() == LeaseDirectory.Origin.DAEMON;
     String whose = isDaemons ? " (of this host's daemon)" : "";
     StringBuilder text = new StringBuilder(line("lease directory", directory.shown() + whose));
-
     text.append(
         line(daemon.here().isPresent() ? "this host" : "daemon", daemon(daemon, directory)));
     String resumed = daemon.joined().map(DaemonReport::resumed).orElse("");
@@ -165,7 +164,6 @@ final class StatusText {
     }
     // The daemon's watchdog is for what the daemon holds.
     boolean armed = view.daemon().joined().filter(facts -> facts.watchdog().isSound()).isPresent();
-
     return line("lockspace", lockspace(view))
         + (armed ? runs(view, false, "no watchdog", "") : "")
         + runs(view, true, "own watchdog", "wdmd, ")

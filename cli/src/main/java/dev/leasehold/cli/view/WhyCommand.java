@@ -136,7 +136,6 @@ public final class WhyCommand implements Command {
           subject.guest() + " is not known\n" + where + " Give the path of its disk.");
     }
     Instant now = HostPorts.clock().wallTime();
-
     Optional<StatusVerdict> newer = isGuest ? subject.outdated(leases, now) : Optional.empty();
     String start = isGuest && newer.isEmpty() ? start(subject) : "";
     StatusVerdict here = HostVerdict.of(view.host());

@@ -14,7 +14,7 @@ import java.util.function.Function;
  * What is left of a run whose supervisor is gone: processes that were killed, and what they wrote
  * (docs/decisions/0071-whoever-is-left-cuts-a-server-off.md).
  */
-final class Leftovers {
+final class KilledRun {
   private static final long POLL_MILLIS = 200;
 
   private final List<String> disks;
@@ -25,7 +25,7 @@ final class Leftovers {
    * @param disks that the run could write to
    * @param kept watches those that were kept open, by path; is told whether a process may live
    */
-  Leftovers(List<String> disks, Function<BooleanSupplier, Map<String, Watch>> kept) {
+  KilledRun(List<String> disks, Function<BooleanSupplier, Map<String, Watch>> kept) {
     this.disks = disks;
     this.kept = kept.apply(() -> alive);
   }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The supervisor was killed, and the file server is silent. */
-class LeftoversTest {
+class KilledRunTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
   @TempDir private Path directory;
@@ -60,7 +60,7 @@ class LeftoversTest {
           asked.countDown();
           return lost;
         };
-    Leftovers left = new Leftovers(List.of(disk), alive -> Map.of(disk, new Silent(alive)));
+    KilledRun left = new KilledRun(List.of(disk), alive -> Map.of(disk, new Silent(alive)));
     // The command hangs on the server until then.
     Thread waiting = Thread.ofPlatform().daemon().start(() -> left.await(() -> !cut, isLost));
     asked.await();
@@ -74,7 +74,7 @@ class LeftoversTest {
   void aCutProvesNothingOfAnotherDisk() throws Exception {
     Path other = unreachable("other");
     List<String> disks = List.of("disk", "" + other);
-    Leftovers left = new Leftovers(disks, alive -> Map.of("disk", new Silent(alive)));
+    KilledRun left = new KilledRun(disks, alive -> Map.of("disk", new Silent(alive)));
     Thread waiting = Thread.ofPlatform().daemon().start(() -> left.await(() -> false, () -> true));
     assertThat(waiting.join(Duration.ofSeconds(1))).isFalse();
     Files.delete(other);
