@@ -264,7 +264,11 @@ up() {
 
 power_cut() { # power_cut HOST...
     local h i p pids=
-    for h in "$@"; do pids="$pids $(hostpid $h) $(cat "$LAB/$h/unshare.pid" 2>/dev/null)"; done
+    for h in "$@"; do
+        p=$(cat "$LAB/$h/unshare.pid" 2>/dev/null)
+        # the numbers of a host that its watchdog has reset may be those of other processes by now
+        if [ "/proc/$p/fd/2" -ef "$LAB/$h/init.log" ]; then pids="$pids $(hostpid $h) $p"; fi
+    done
     for p in $pids; do
         kill -KILL "$p" 2>/dev/null
         pkill -KILL -f "^nsenter -t $p " # one whose service was stopped has stopped too, and would keep the host from ending

@@ -3,6 +3,7 @@ package dev.leasehold.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.OurJvm;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -72,8 +73,7 @@ class DaemonGuardTest {
       assertThat(other.isAlive()).as("a later process with the number of a guest").isTrue();
     } finally {
       for (Process process : new Process[] {obeys, stays, other}) {
-        process.descendants().forEach(ProcessHandle::destroyForcibly);
-        process.destroyForcibly();
+        OurJvm.kill(process);
       }
     }
   }

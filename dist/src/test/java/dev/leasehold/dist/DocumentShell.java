@@ -3,6 +3,7 @@ package dev.leasehold.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.OurJvm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -139,8 +140,8 @@ final class DocumentShell implements AutoCloseable {
 
   private void end() throws IOException, InterruptedException {
     for (Process process : background) {
-      process.descendants().forEach(ProcessHandle::destroyForcibly);
-      process.destroyForcibly().waitFor();
+      OurJvm.kill(process);
+      process.waitFor();
     }
     // Guards end by themselves when what they guard has ended.
     long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);

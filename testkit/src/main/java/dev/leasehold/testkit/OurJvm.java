@@ -49,7 +49,10 @@ public final class OurJvm {
    */
   public static void kill(Process daemon) {
     List<ProcessHandle> beside = daemon.descendants().toList(); // afterwards they are nobody's
-    daemon.destroyForcibly();
-    beside.forEach(ProcessHandle::destroyForcibly);
+    // Java finds them by the number alone. If it has ended, that may be another test's by now.
+    if (daemon.isAlive()) {
+      daemon.destroyForcibly();
+      beside.forEach(ProcessHandle::destroyForcibly);
+    }
   }
 }

@@ -31,6 +31,7 @@ final class Play {
     /** The power cut: engine and guest are gone at once, and nothing was tidied up. */
     void kill() {
       Stream.concat(Stream.of(process.toHandle()), process.descendants())
+          .filter(_ -> process.isAlive()) // else its number may be that of a stranger
           .toList()
           .forEach(ProcessHandle::destroyForcibly);
     }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.cli.Main;
 import dev.leasehold.linux.Account;
 import dev.leasehold.testkit.JsonReader;
+import dev.leasehold.testkit.OurJvm;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -178,8 +179,7 @@ class TopTest {
           }
           assertThat(process.waitFor(300, TimeUnit.SECONDS)).as("its end").isTrue();
         } finally {
-          process.descendants().forEach(ProcessHandle::destroyForcibly);
-          process.destroyForcibly();
+          OurJvm.kill(process);
           process.waitFor(300, TimeUnit.SECONDS);
         }
         String shown = Files.readString(screen);

@@ -8,6 +8,7 @@ import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.VirtualTasks;
+import dev.leasehold.testkit.OurJvm;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -43,8 +44,8 @@ class LinuxProcessesTest {
   @AfterEach
   void endChildren() throws InterruptedException {
     for (Process child : children) {
-      child.descendants().forEach(ProcessHandle::destroyForcibly);
-      child.destroyForcibly().waitFor();
+      OurJvm.kill(child);
+      child.waitFor();
     }
   }
 
