@@ -11,7 +11,7 @@ io_timeout = 0
 user = \"root\"
 group = 'root' # of the daemon
 lease_identity = \"device\"
-protect_backing_files = 1; lost_lease_action = \"guest\"
+protect_backing_files = 1; lost_lease_action = \"poweroff\"
 grace_period = 40
 watchdog = \"auto\"
 watchdog_device = \"/dev/watchdog\"
@@ -44,7 +44,7 @@ metrics_names = \"kvm1\"
     { "group" = "root" { "#comment" = "of the daemon" } }
     { "lease_identity" = "device" }
     { "protect_backing_files" = "1" }
-    { "lost_lease_action" = "guest" }
+    { "lost_lease_action" = "poweroff" }
     { "grace_period" = "40" }
     { "watchdog" = "auto" }
     { "watchdog_device" = "/dev/watchdog" }
@@ -77,6 +77,7 @@ metrics_names = \"kvm1\"
 
   test Leasehold.lns get "unknown_key = 1\n" = *
   test Leasehold.lns get "watchdog = \"maybe\"\n" = *
+  test Leasehold.lns get "lost_lease_action = \"pause\"\n" = *
   test Leasehold.lns get "auto_disk_leases = 2\n" = *
   test Leasehold.lns get "host_id = -1\n" = *
 

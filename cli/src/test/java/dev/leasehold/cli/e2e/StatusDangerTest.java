@@ -63,7 +63,7 @@ class StatusDangerTest {
     }
   }
 
-  /** As lost_lease_action = "pause" has it. */
+  /** libvirt's sanlock plugin pauses a guest whose XML has on_lockfailure set to pause. */
   @Test
   void aGuestIsPausedWhenLeasesAreLost() throws Exception {
     try (Sandbox box = Sandbox.create()) {

@@ -271,16 +271,17 @@ public record HostStanding(
   }
 
   /**
-   * What to do with a guest that is paused: what it has in memory is older than what another host
-   * has written since.
+   * Advice for a guest that libvirt's sanlock plugin has paused because its leases were lost. If the
+   * guest has run on another host since, it must get SIGKILL: on "virsh destroy" a paused QEMU still
+   * writes to its images.
    *
    * @param guest its name for virsh
    */
   public static String resume(boolean isOne, String guest) {
     String name = ShellWord.of(guest);
-    return ("resume %s: virsh resume %s, but only if it has run nowhere else since; else virsh"
-            + " destroy %s")
-        .formatted(isOne ? "it" : "them", name, name);
+    return ("resume %s: virsh resume %s, but only if it has run nowhere else since; else kill"
+            + " its QEMU, because virsh destroy would write to its disks: kill -9 $(cat %s)")
+        .formatted(isOne ? "it" : "them", name, ShellWord.of("/run/libvirt/qemu/" + guest + ".pid"));
   }
 
   private static StatusVerdict stopped(

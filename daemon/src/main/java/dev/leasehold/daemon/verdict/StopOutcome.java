@@ -7,7 +7,7 @@ import dev.leasehold.console.HolderNames;
 public enum StopOutcome {
   /** It has its leases still. */
   RUNS("is being stopped", "STILL RUNS", "STILL RUN"),
-  /** It lives, and has none. */
+  /** The process lives without leases, as when libvirt's sanlock plugin has paused the guest. */
   PAUSED("is paused, without leases", "is paused", "are paused"),
   /** It has ended. */
   ENDED("has ended", "was stopped", "were stopped");

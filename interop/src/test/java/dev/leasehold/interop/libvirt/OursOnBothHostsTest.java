@@ -199,20 +199,20 @@ class OursOnBothHostsTest {
     lab.start("b", "mortal").succeeded();
     lab.start("b", "pausing").succeeded();
     eventually(
-        "one is stopped, the other paused",
+        "both guests are ended, although one asks to be paused",
         Duration.ofSeconds(90),
         () -> {
           // Again: a renewal that was under way may have put the record back.
           ids(file -> writeRecord(file, new byte[RECORD]));
           return lab.state("b", "mortal").equals("shut off")
-              && lab.state("b", "pausing").equals("paused");
+              && lab.state("b", "pausing").equals("shut off");
         });
     // The record of a host id that nobody has had: with nothing there the host could not join.
     ids(file -> writeRecord(file, readRecord(file, 10)));
     eventually(
         "the host has joined again, by itself",
         Duration.ofSeconds(60),
-        () -> lab.virsh("b", "resume", "pausing").code() == 0);
+        () -> lab.virsh("b", "start", "pausing").code() == 0);
     lab.start("b", "mortal").succeeded();
     lab.destroy("b", "mortal");
     lab.destroy("b", "pausing");

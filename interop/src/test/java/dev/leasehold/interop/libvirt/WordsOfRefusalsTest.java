@@ -155,15 +155,14 @@ class WordsOfRefusalsTest {
 
   @Test
   @Order(6)
-  void whoLosesLeasesIsKilledPoweredOffOrPaused() throws Exception {
+  void whoLosesLeasesIsKilledOrPoweredOff() throws Exception {
     // One after the other: the first host's record has the sizes that everybody reads.
-    losesItsLeases("a", "kill", "shut off");
-    losesItsLeases("b", "poweroff", "shut off");
-    losesItsLeases("a", "pause", "paused");
+    losesItsLeases("a", "kill");
+    losesItsLeases("b", "poweroff");
   }
 
   /** Somebody has overwritten this host's record in the lockspace. */
-  private void losesItsLeases(String host, String action, String end) throws Exception {
+  private void losesItsLeases(String host, String action) throws Exception {
     configure(host, "lost_lease_action = '" + action + "'");
     LeaseCheck leases = new LeaseCheck(lab);
     String disk = leases.watch(lab.disk(action + ".raw"));
@@ -178,13 +177,13 @@ class WordsOfRefusalsTest {
         () -> {
           // Again: a renewal that was under way may have put the record back.
           write(hostId, new byte[RECORD]);
-          return lab.state(host, action).equals(end);
+          return lab.state(host, action).equals("shut off");
         });
     write(hostId, givenBack(before));
     eventually(
         "the host has joined again, by itself",
         LONG,
-        () -> lab.virsh(host, end.equals("paused") ? "resume" : "start", action).code() == 0);
+        () -> lab.virsh(host, "start", action).code() == 0);
     leases.exactly(exclusive(host, disk));
     lab.destroy(host, action);
     leases.noneSoon();

@@ -4,6 +4,7 @@ package dev.leasehold.libvirt.conf;
 import dev.leasehold.libvirt.naming.LeaseIdentity;
 import dev.leasehold.linux.Account;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -50,10 +51,11 @@ final class ConfigValues {
   private final Map<Key, ConfigFiles.Found> found;
 
   ConfigValues(Map<Key, ConfigFiles.Found> found) {
-    this.found = found;
+    this.found = new HashMap<>(found);
   }
 
   LeaseholdConfig config() throws ConfException {
+    rejectRemovedLostLeaseAction();
     for (Map.Entry<Key, ConfigFiles.Found> one : found.entrySet()) {
       ConfValue value = one.getValue().value();
       KeyType type = one.getKey().type();
@@ -92,7 +94,7 @@ final class ConfigValues {
         account(Key.GROUP, name -> Account.group(name).stream().boxed().findFirst()),
         LeaseIdentity.valueOf(word(Key.LEASE_IDENTITY, "path")),
         flag(Key.PROTECT_BACKING_FILES, true),
-        LostLeaseAction.valueOf(word(Key.LOST_LEASE_ACTION, "guest")),
+        LostLeaseAction.valueOf(word(Key.LOST_LEASE_ACTION, "poweroff")),
         gracePeriod(fire),
         WatchdogChoice.valueOf(word(Key.WATCHDOG, "auto")),
         text(Key.WATCHDOG_DEVICE).orElse("/dev/watchdog"),
@@ -113,6 +115,30 @@ final class ConfigValues {
             words(Key.RESTART_FIRST),
             number(Key.RESTART_RESERVE).orElse(RestartPolicy.USUAL.reserve())),
         places.subList(1, places.size()));
+  }
+
+  /**
+   * Explains why the values "pause" and "guest" of version 0.1.0 are no longer accepted.
+   *
+   * <p>In the copy that the previous daemon has left ({@link LastStart}), they count as the default
+   * instead. After an upgrade the new daemon must be able to start from that copy, or the running
+   * guests would lose their leases.
+   */
+  private void rejectRemovedLostLeaseAction() throws ConfException {
+    String action = text(Key.LOST_LEASE_ACTION).orElse("");
+    ConfigFiles.Found setting = found.get(Key.LOST_LEASE_ACTION);
+    if (setting == null || !Set.of("pause", "guest").contains(action)) {
+      return;
+    }
+    if (!setting.place().startsWith(LastStart.directory() + "/")) {
+      throw fault(
+          Key.LOST_LEASE_ACTION,
+          ("\"%s\" is no longer supported: a guest whose leases are lost is never paused, because a"
+                  + " paused QEMU writes to its images when it is ended, and another host may be"
+                  + " using them by then; set \"poweroff\" (the default) or \"kill\"")
+              .formatted(action));
+    }
+    found.remove(Key.LOST_LEASE_ACTION);
   }
 
   private int gracePeriod(int fire) throws ConfException {

@@ -21,7 +21,7 @@ public enum Key {
   GROUP(true, KeyType.TEXT),
   LEASE_IDENTITY(false, KeyType.choice("path", "canonical", "device")),
   PROTECT_BACKING_FILES(false, KeyType.BOOL),
-  LOST_LEASE_ACTION(false, KeyType.choice("guest", "kill", "poweroff", "pause")),
+  LOST_LEASE_ACTION(false, KeyType.choice("poweroff", "kill")),
   GRACE_PERIOD(false, KeyType.whole(0, 3600)),
   WATCHDOG(false, KeyType.choice("auto", "wdmd", "device", "none")),
   WATCHDOG_DEVICE(false, KeyType.PATH),

@@ -25,7 +25,7 @@ import java.util.stream.Collectors;
  * @param gid group of new files, if set
  * @param leaseIdentity what makes two paths one disk
  * @param protectBackingFiles shared leases on backing files
- * @param lostLeaseAction what happens to a guest whose leases are lost
+ * @param lostLeaseAction how a guest is ended when its leases are lost
  * @param gracePeriod seconds from that to SIGKILL, at most {@code watchdogFireTimeout}
  * @param watchdog which watchdog
  * @param watchdogDevice path of its device
@@ -35,7 +35,7 @@ import java.util.stream.Collectors;
  * @param maxHosts most host ids that a new lease has room for
  * @param sanlockSocket path, empty: not served
  * @param virtlockdSocket path, empty: not served
- * @param libvirtUri the libvirt that pauses and powers off
+ * @param libvirtUri the libvirt that is asked to power off guests
  * @param fenceCommand switches a silent host off whose disks are wanted
  * @param fenceHosts the hosts that it may switch off, if they are named
  * @param notifyCommand tells people of events

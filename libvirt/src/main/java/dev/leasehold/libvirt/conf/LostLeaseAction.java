@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.conf;
 
-/** What happens to a guest whose leases are lost. */
+/**
+ * How a guest is ended when its leases are lost. Pausing is not offered: a paused QEMU writes to its
+ * images when it is ended later, and by then another host may be using them.
+ */
 public enum LostLeaseAction {
-  /** What its XML says in {@code <on_lockfailure>}; without that, {@link #POWEROFF}. */
-  GUEST,
-  /** SIGTERM, then SIGKILL. */
-  KILL,
-  /** Destroyed through libvirt; SIGKILL if that has not happened in time. */
+  /** libvirt destroys the guest. QEMU gets SIGKILL if it still runs after the grace period. */
   POWEROFF,
-  /** Paused through libvirt; SIGKILL if that has not happened in time. */
-  PAUSE
+  /** QEMU gets SIGTERM at once, and SIGKILL if it still runs after the grace period. */
+  KILL
 }

@@ -9,16 +9,15 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * What is run for a guest whose leases are lost, in place of SIGTERM. The engine runs it once and
- * sends SIGKILL when the grace period is over and the guest still holds its leases, so a libvirt
- * that does not answer costs the guest its life, never the disk (docs/libvirt.md).
+ * The program that ends a guest whose leases are lost, in place of SIGTERM. The engine runs it once.
+ * If the guest still holds its leases after the grace period, the engine sends SIGKILL, so the disks
+ * are safe even if libvirt does not answer (docs/libvirt.md).
  */
 public record LossProgram(LeaseholdConfig config) {
   /** Well below the grace period: a virsh that hangs for ever is not to be left behind. */
   private static final String BOUND = "timeout 30 ";
 
   private static final String DESTROY = "destroy";
-  private static final String SUSPEND = "suspend";
 
   /** The program; empty for plain signals. */
   Optional<KillPath> of(UUID guest) {
@@ -30,26 +29,15 @@ public record LossProgram(LeaseholdConfig config) {
 
   /** What becomes of whoever has this program, as in {@code is being powered off}. */
   public static String inWords(KillPath program) {
-    boolean off = program.arguments().contains(DESTROY + "\\ ");
-    boolean paused = program.arguments().contains(SUSPEND + "\\ ");
-    if (off && paused) {
-      return "is being powered off, or paused if its XML says so";
-    }
-    return off
+    return program.arguments().contains(DESTROY + "\\ ")
         ? "is being powered off"
-        : paused ? "is being paused" : "is told to end by " + program.path();
+        : "is told to end by " + program.path();
   }
 
   private Optional<String> script(LostLeaseAction action, UUID guest) {
     return switch (action) {
       case KILL -> Optional.empty();
       case POWEROFF -> Optional.of(virsh(DESTROY, guest));
-      case PAUSE -> Optional.of(virsh(SUSPEND, guest));
-      case GUEST ->
-          Optional.of(
-              "case $(%s) in *'<on_lockfailure>pause<'*) %s;; *) %s;; esac"
-                  .formatted(
-                      virsh("dumpxml", guest), virsh(SUSPEND, guest), virsh(DESTROY, guest)));
     };
   }
 

@@ -42,7 +42,7 @@ class ConfigFilesTest {
                 OptionalInt.empty(),
                 LeaseIdentity.PATH,
                 true,
-                LostLeaseAction.GUEST,
+                LostLeaseAction.POWEROFF,
                 40,
                 WatchdogChoice.AUTO,
                 "/dev/watchdog",
@@ -83,7 +83,7 @@ class ConfigFilesTest {
             """
             auto_disk_leases = 0; disk_lease_dir = '/l'; host_id = 2000
             require_lease_for_disks = 0; io_timeout = 1; user = "root"; group = "+7"
-            lease_identity = "device"; protect_backing_files = 1; lost_lease_action = "pause"
+            lease_identity = "device"; protect_backing_files = 1; lost_lease_action = "kill"
             grace_period = 30; watchdog = "wdmd"; watchdog_device = "/dev/w"
             watchdog_fire_timeout = 30; host_name = "kvm1"; min_hosts = 3; max_hosts = 4
             sanlock_socket = ""; virtlockd_socket = "/v"; libvirt_uri = "x:///"
@@ -104,7 +104,7 @@ class ConfigFilesTest {
                 OptionalInt.of(7),
                 LeaseIdentity.DEVICE,
                 true,
-                LostLeaseAction.PAUSE,
+                LostLeaseAction.KILL,
                 30,
                 WatchdogChoice.WDMD,
                 "/dev/w",
@@ -211,6 +211,26 @@ class ConfigFilesTest {
     assertThatThrownBy(() -> config("# one\n" + text))
         .isInstanceOf(ConfException.class)
         .hasMessage("l.conf:2: " + words);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"pause", "guest"})
+  void aRemovedLostLeaseActionIsExplained(String action) {
+    assertThatThrownBy(() -> config("lost_lease_action = '" + action + "'"))
+        .hasMessageStartingWith(
+            "l.conf:1: lost_lease_action = \"" + action + "\" is no longer supported")
+        .hasMessageContaining("a paused QEMU writes to its images when it is ended")
+        .hasMessageEndingWith("set \"poweroff\" (the default) or \"kill\"");
+  }
+
+  @Test
+  void anUpgradedDaemonCanStartFromACopyWithARemovedLostLeaseAction() throws ConfException {
+    ConfFile copy =
+        ConfFile.parse(
+            LastStart.copyOf(ConfigFiles.LEASEHOLD).toString(),
+            "lost_lease_action = 'pause'".getBytes(StandardCharsets.UTF_8));
+    assertThat(ConfigFiles.of(copy, ConfFile.empty("q.conf")).config().lostLeaseAction())
+        .isEqualTo(LostLeaseAction.POWEROFF);
   }
 
   /** The file is libvirt's, and a new libvirt has new keys. */

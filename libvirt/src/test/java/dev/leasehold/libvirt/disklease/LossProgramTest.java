@@ -26,8 +26,6 @@ class LossProgramTest {
   @Test
   void inWords() throws Exception {
     assertThat(words("poweroff")).hasValue("is being powered off");
-    assertThat(words("pause")).hasValue("is being paused");
-    assertThat(words("guest")).hasValue("is being powered off, or paused if its XML says so");
     assertThat(words("kill")).isEmpty();
     assertThat(LossProgram.inWords(new KillPath("/usr/bin/x", "--pid", true)))
         .isEqualTo("is told to end by /usr/bin/x");
