@@ -76,7 +76,7 @@ module Leasehold =
   let own_texts   = texts
                   | /watchdog_device|host_name|sanlock_socket|virtlockd_socket/
                   | /libvirt_uri|fence_command|fence_hosts|notify_command/
-                  | /metrics_listen|metrics_names|restart_first/
+                  | /metrics_listen|metrics_names|restart_first|local_directories/
 
   let entry (e:lens) =
       entry_of own_bools bool e

@@ -11,6 +11,7 @@ io_timeout = 0
 user = \"root\"
 group = 'root' # of the daemon
 lease_identity = \"device\"
+local_directories = \"/var/lib/libvirt/images /other\"
 protect_backing_files = 1; lost_lease_action = \"poweroff\"
 grace_period = 40
 watchdog = \"auto\"
@@ -43,6 +44,7 @@ metrics_names = \"kvm1\"
     { "user" = "root" }
     { "group" = "root" { "#comment" = "of the daemon" } }
     { "lease_identity" = "device" }
+    { "local_directories" = "/var/lib/libvirt/images /other" }
     { "protect_backing_files" = "1" }
     { "lost_lease_action" = "poweroff" }
     { "grace_period" = "40" }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.console.Printable;
+import dev.leasehold.libvirt.check.LocalDirectoriesCheck;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -154,6 +156,9 @@ public final class SetupCommand implements Command {
       terminal.print(hosts(leases));
       for (LeaseDirectory place : LeaseDirectories.further(leases, true)) {
         terminal.print(place.shown() + " is a further place of that cluster; mount it, too.\n");
+      }
+      for (Finding note : LocalDirectoriesCheck.of(host, config, leases.path())) {
+        terminal.print("Note: " + Printable.line(note.words() + "; " + note.remedy()) + ".\n");
       }
       guests = withoutLeases(leases);
       steps = new ArrayList<>(making);

@@ -2,7 +2,7 @@
 package dev.leasehold.console.area;
 
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.disk.Disk;
+import dev.leasehold.console.disk.DiskLeaseNames;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.libvirt.disklease.Signpost;
 import dev.leasehold.ondisk.BallotArea;
@@ -119,8 +119,8 @@ public record LeaseReader(
   /** Any note's path will do, also that of an earlier holder: the lease's name proves it. */
   private Optional<String> disk(String name, List<HolderNote> notes) {
     return notes.stream()
+        .filter(note -> DiskLeaseNames.isNamedAfter(name, note))
         .map(HolderNote::diskPath)
-        .filter(path -> Disk.leaseName(path).equals(name))
         .findFirst()
         .or(() -> Optional.ofNullable(knownDisks.get(name)));
   }

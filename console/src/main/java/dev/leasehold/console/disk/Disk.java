@@ -2,7 +2,6 @@
 package dev.leasehold.console.disk;
 
 import dev.leasehold.console.Printable;
-import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.linux.Target;
 import dev.leasehold.linux.Target.Device;
 import java.io.IOException;
@@ -45,10 +44,10 @@ public record Disk(String path, DiskMode mode, Optional<String> file) {
 
   /**
    * The name of the lease of a disk: the MD5 of the path's bytes in UTF-8, as 32 lower-case
-   * hexadecimal digits (docs/spec/libvirt-sanlock.md section 4).
+   * hexadecimal digits (docs/spec/libvirt-sanlock.md section 4). For a disk in {@code local_directories} it is the MD5 of {@code HOST:PATH}.
    */
   public static String leaseName(String path) {
-    return LeaseName.ofPath(path);
+    return DiskLeaseNames.of(path);
   }
 
   /**

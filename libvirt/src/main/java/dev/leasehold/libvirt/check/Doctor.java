@@ -39,6 +39,7 @@ public final class Doctor {
     if (look(host, config, Place.first(directory), found)) {
       further(host, config, directory, answers, found);
     }
+    LocalDirectoriesCheck.of(host, config, directory).forEach(found::add);
     found.add(WatchdogCheck.of(host, config));
     new LibvirtCheck(host, config, found).look();
     return found.all();

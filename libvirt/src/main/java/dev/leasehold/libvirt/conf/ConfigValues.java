@@ -114,7 +114,8 @@ final class ConfigValues {
             RestartPolicy.Which.valueOf(word(Key.RESTART_GUESTS, "none")),
             words(Key.RESTART_FIRST),
             number(Key.RESTART_RESERVE).orElse(RestartPolicy.USUAL.reserve())),
-        places.subList(1, places.size()));
+        places.subList(1, places.size()),
+ localDirectories());
   }
 
   /**
@@ -189,6 +190,13 @@ final class ConfigValues {
   /** Where something is served; "" for nowhere. */
   private Optional<String> served(Key key, String usual) {
     return Optional.of(text(key).orElse(usual)).filter(place -> !place.isEmpty());
+  }
+
+  /** Splits at white space only. Unlike the words of other keys, a path may contain a comma. */
+  private List<String> localDirectories() {
+    return Stream.of(text(Key.LOCAL_DIRECTORIES).orElse("").split("\\s+", -1))
+        .filter(path -> !path.isEmpty())
+        .toList();
   }
 
   private List<String> words(Key key) {

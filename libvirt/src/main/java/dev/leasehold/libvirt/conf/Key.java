@@ -20,6 +20,7 @@ public enum Key {
   USER(true, KeyType.TEXT),
   GROUP(true, KeyType.TEXT),
   LEASE_IDENTITY(false, KeyType.choice("path", "canonical", "device")),
+  LOCAL_DIRECTORIES(false, KeyType.ABSOLUTE_PATH_WORDS),
   PROTECT_BACKING_FILES(false, KeyType.BOOL),
   LOST_LEASE_ACTION(false, KeyType.choice("poweroff", "kill")),
   GRACE_PERIOD(false, KeyType.whole(0, 3600)),

@@ -3,6 +3,7 @@ package dev.leasehold.libvirt.conf;
 
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * What a key takes.
@@ -14,6 +15,10 @@ record KeyType(String accepted, Predicate<ConfValue> accepts) {
   static final KeyType BOOL = new KeyType("0 or 1", whole(0, 1).accepts());
   static final KeyType TEXT = text("a string", _ -> true);
   static final KeyType PATH = text("an absolute path", path -> path.startsWith("/"));
+  static final KeyType ABSOLUTE_PATH_WORDS =
+      text(
+          "a string of absolute paths with spaces between them",
+          paths -> Stream.of(paths.split("\\s+", -1)).allMatch(path -> path.isEmpty() || path.startsWith("/")));
   static final KeyType PATHS =
       PATH.or(
           "a list of them",

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.conf;
 
+import dev.leasehold.libvirt.naming.LocalDisks;
+import dev.leasehold.libvirt.naming.DiskFacts;
+import dev.leasehold.linux.HostName;
+import java.util.List;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -23,6 +27,30 @@ public final class LastStart {
   /** Where the copy of a file is, if there is one. */
   public static Path copyOf(Path file) {
     return directory().resolve(URLEncoder.encode(file.toString(), StandardCharsets.UTF_8));
+  }
+
+  /**
+   * Returns the rule by which this host's daemon names the leases of local disks. The copy of {@code
+   * leasehold.conf} counts before the file, because an edit takes effect only when the daemon is
+   * restarted. If neither can be read, no disk is local.
+   */
+  public static LocalDisks localDisks() {
+    return readUsual()
+        .or(LastStart::readCurrentFile)
+        .map(files -> files.config().localDisks())
+        .orElseGet(() -> new LocalDisks(HostName.current(), List.of(), new DiskFacts()));
+  }
+
+  /** Leaves libvirt's file out, which has no key for local disks and may be readable by root only. */
+  private static Optional<ConfigFiles> readCurrentFile() {
+    try {
+      return Optional.of(
+          ConfigFiles.of(
+              ConfFile.readOrEmpty(ConfigFiles.LEASEHOLD),
+              ConfFile.empty(ConfigFiles.QEMU_SANLOCK.toString())));
+    } catch (ConfException e) {
+      return Optional.empty();
+    }
   }
 
   /** What the files at their usual places said then; empty if that is not known. */

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.conf;
 
+import dev.leasehold.libvirt.naming.LocalDisks;
+import dev.leasehold.libvirt.naming.DiskFacts;
+import dev.leasehold.linux.HostName;
 import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.libvirt.naming.LeaseIdentity;
 import dev.leasehold.ondisk.HostNames;
@@ -43,6 +46,7 @@ import java.util.stream.Collectors;
  * @param metricsNames by which this host is called there, beside those it has by itself
  * @param restarts which lost guests are started again
  * @param furtherPlaces what {@code disk_lease_dir} names behind the first
+ * @param localDirectories absolute paths of the directories whose disks belong to this host alone
  */
 public record LeaseholdConfig(
     boolean autoDiskLeases,
@@ -71,7 +75,8 @@ public record LeaseholdConfig(
     Optional<String> metricsListen,
     List<String> metricsNames,
     RestartPolicy restarts,
-    List<String> furtherPlaces) {
+    List<String> furtherPlaces,
+ List<String> localDirectories) {
 
   /** Name of the lockspace, and of its file in the lease directory. */
   public static final String LOCKSPACE = "__LIBVIRT__DISKS__";
@@ -91,6 +96,11 @@ public record LeaseholdConfig(
   /** The first place of leases. Which others there are the cluster says, not this host. */
   public Place first() {
     return Place.first(diskLeaseDir);
+  }
+
+  /** Returns the rule that decides which disks are leased for this host alone. */
+  public LocalDisks localDisks() {
+    return new LocalDisks(hostName.orElseGet(HostName::current), localDirectories, new DiskFacts());
   }
 
   /** Path of the lockspace. */

@@ -89,7 +89,7 @@ public final class DiskLeases implements AutoCloseable {
     this.memory = new OldMemory(manager, world.clock());
     this.log = log;
     this.places = new Places(manager, world, config, this::guests, log);
-    this.planner = new Planner(config, new LeaseNaming(config.leaseIdentity()));
+    this.planner = new Planner(config, new LeaseNaming(config.leaseIdentity(), config.localDisks()));
     this.holders =
         new GuestHolders(manager, world, new LossProgram(config), places::requireSteady, log);
   }

@@ -87,9 +87,14 @@ public record DiskFacts(Path root) {
         .map(uuid -> uuid.substring(uuid.indexOf(MULTIPATH) + MULTIPATH.length()));
   }
 
+  /** Reads the mount table. The result has no mounts if the table cannot be read. */
+  Mounts mounts() {
+    return Mounts.parse(lines("proc/self/mountinfo"));
+  }
+
   /** The type of a mounted file system, e.g. {@code nfs4}. */
   Optional<String> fileSystemType(Device device) {
-    return Mounts.parse(lines("proc/self/mountinfo"))
+    return mounts()
         .ofDevice(device.toString())
         .map(Mounts.Mount::type);
   }

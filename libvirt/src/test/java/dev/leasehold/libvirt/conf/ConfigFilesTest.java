@@ -59,7 +59,7 @@ class ConfigFilesTest {
                 Optional.empty(),
                 List.of(),
                 new RestartPolicy(RestartPolicy.Which.NONE, List.of(), 1024),
-                List.of()));
+List.of(), List.of()));
   }
 
   @Test
@@ -88,7 +88,7 @@ class ConfigFilesTest {
             watchdog_fire_timeout = 30; host_name = "kvm1"; min_hosts = 3; max_hosts = 4
             sanlock_socket = ""; virtlockd_socket = "/v"; libvirt_uri = "x:///"
             fence_command = "off $LEASEHOLD_HOST"; notify_command = 'mail "$LEASEHOLD_TEXT"'
-            fence_hosts = "kvm* db1"
+            fence_hosts = "kvm* db1"; local_directories = " /images  /a,b"
             restart_guests = "autostart"; restart_first = "dns db*"; restart_reserve = 0
             metrics_listen = "[::1]:9600"; metrics_names = "kvm1 kvm1.example"
             """);
@@ -121,7 +121,7 @@ class ConfigFilesTest {
                 Optional.of("[::1]:9600"),
                 List.of("kvm1", "kvm1.example"),
                 new RestartPolicy(RestartPolicy.Which.AUTOSTART, List.of("dns", "db*"), 0),
-                List.of()));
+List.of(), List.of("/images", "/a,b")));
     assertThat(config.fileMode()).isEqualTo(0660);
     assertThat(config("").fileMode()).isEqualTo(0600);
   }
@@ -191,6 +191,8 @@ class ConfigFilesTest {
             + " \"+NUMBER\" or a number in quotes",
         "group = \"+x\" | group = \"+x\": this host has no such group; expected a name, \"+NUMBER\""
             + " or a number in quotes",
+        "local_directories = \"/a b\" | local_directories = \"/a b\": expected a string of absolute"
+            + " paths with spaces between them",
         "user = 5 | user = 5: expected a string",
         "lease_identity = \"inode\" | lease_identity = \"inode\": expected \"path\", \"canonical\","
             + " \"device\"",

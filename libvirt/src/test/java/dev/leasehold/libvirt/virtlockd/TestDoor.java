@@ -132,6 +132,7 @@ final class TestDoor implements AutoCloseable {
         Optional.empty(),
         List.of(),
         RestartPolicy.USUAL,
+        List.of(),
         List.of());
   }
 

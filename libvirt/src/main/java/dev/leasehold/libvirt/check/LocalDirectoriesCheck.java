@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.check;
+
+import dev.leasehold.libvirt.check.Finding.Level;
+import dev.leasehold.libvirt.check.Finding.Topic;
+import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
+import dev.leasehold.libvirt.cleanup.KnownDisks;
+import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.conf.Place;
+import dev.leasehold.libvirt.naming.DiskFacts;
+import dev.leasehold.libvirt.naming.LocalDisks;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+
+/** Compares {@code local_directories} with this host's file systems and the disks of its guests. */
+public final class LocalDirectoriesCheck {
+  private LocalDirectoriesCheck() {}
+
+  /**
+   * Returns a warning for each named directory that is on shared storage, and a hint if guests have
+   * local disks that the key does not cover. The hint has the level OK, since nothing is wrong until
+   * another host uses the same path.
+   */
+  public static List<Finding> of(Surroundings host, LeaseholdConfig config, String leaseDirectory) {
+    LocalDisks localDisks =
+        new LocalDisks(
+            config.hostName().orElse(host.hostName()),
+            config.localDirectories(),
+            new DiskFacts(host.root()));
+    List<Finding> findings = new ArrayList<>();
+    for (String directory : config.localDirectories()) {
+      if (localDisks.sharingOf(directory) == Sharing.SHARED) {
+        findings.add(
+            Finding.warning(
+                Topic.CONFIGURATION,
+                ("local_directories names %s, which is on shared storage: its disks are still"
+                        + " leased for all hosts")
+                    .formatted(directory),
+                "remove that directory from local_directories"));
+      }
+    }
+    if (Place.isBelowDev(leaseDirectory) || localDisks.sharingOf(leaseDirectory) != Sharing.LOCAL) {
+      hint(host, localDisks).ifPresent(findings::add);
+    }
+    return findings;
+  }
+
+  private static Optional<Finding> hint(Surroundings host, LocalDisks localDisks) {
+    Path definitions = host.file(ConfigFiles.LIBVIRT.resolve("qemu").toString());
+    Set<String> missing = new TreeSet<>();
+    for (String guest : KnownDisks.names(definitions)) {
+      try {
+        KnownDisks.disks(Files.readString(definitions.resolve(guest + ".xml")), definitions)
+            .forEach(disk -> missing.addAll(localDisks.missingDirectories(disk.path())));
+      } catch (IOException e) {
+        // The guest has just been undefined, or only root may read its definition.
+      }
+    }
+    if (missing.isEmpty()) {
+      return Optional.empty();
+    }
+    List<String> all = new ArrayList<>(localDisks.directories());
+    all.addAll(missing);
+    return Optional.of(
+        new Finding(
+            Level.OK,
+            Topic.LEASES,
+            ("guests have disks on a local file system in %s; a guest on another host cannot use a"
+                    + " different file with the same path at the same time")
+                .formatted(String.join(", ", missing)),
+            ("if no other host can reach those files, set local_directories = \"%s\" in"
+                    + " /etc/leasehold/leasehold.conf and restart the daemon")
+                .formatted(String.join(" ", all))));
+  }
+}
