@@ -230,7 +230,7 @@ final class Daemon {
         Signals.handle(end::signalled, log::error);
         UnprotectedGuests guests =
             new UnprotectedGuests(
-                DiskLeases.World.GUESTS, () -> manager.leases().snapshot(), known);
+                DiskLeases.World.GUESTS, () -> manager.leases().snapshot(), known, events);
         ports.tasks().start("looks", () -> watch(restart, known, guests, ports.tasks()));
         ready(manager);
         if (environment.isSubstitute()) {

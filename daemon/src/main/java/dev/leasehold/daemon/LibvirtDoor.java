@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
+import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.check.Finding;
 import dev.leasehold.libvirt.check.LeaseStorage;
 import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
+import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.libvirt.disklease.DiskLeases;
+import dev.leasehold.libvirt.disklease.Guest;
 import dev.leasehold.libvirt.disklease.Log;
 import dev.leasehold.libvirt.virtlockd.VirtlockdServer;
 import dev.leasehold.linux.Account;
@@ -46,6 +49,9 @@ public final class LibvirtDoor implements Door {
   private static final int BACKLOG = 1024;
   private static final int OWNER_ONLY = 0600;
   private static final Duration LOOK = Duration.ofSeconds(5);
+
+  /** How often it is looked for guests that have never asked for their leases. */
+  private static final Duration UNKNOWN_GUESTS = Duration.ofSeconds(1);
 
   /**
    * For a text. All that the sanlock socket tells of the daemon must not have more than 4096 bytes.
@@ -98,6 +104,16 @@ public final class LibvirtDoor implements Door {
     }
 
     @Override
+    public void splitBrain(Guest guest, String words) {
+      context.events().guestLeases(EventName.SPLIT_BRAIN, guest.name(), words);
+    }
+
+    @Override
+    public void protectedAgain(Guest guest, String words) {
+      context.events().guestLeases(EventName.GUEST_PROTECTED, guest.name(), words);
+    }
+
+    @Override
     public void removed(Place place) {
       Log.super.removed(place);
       context.restart().removed(Name.of(place.lockspace()));
@@ -123,6 +139,19 @@ public final class LibvirtDoor implements Door {
     started.start();
     // The JDK's file calls hold the carrier of a virtual thread, and renewals need those.
     Threads.start("leasehold-directory", this::watch);
+    if (context.environment().ownsState()) {
+      Threads.start("leasehold-unknown-guests", this::adoptGuests);
+    }
+  }
+
+  /** Before the set-up libvirt asks nobody, and the lease directory may not be the right one. */
+  private void adoptGuests() {
+    while (!closed) {
+      if (LockSocket.usesLockd()) {
+        leases.adoptUnknownGuests();
+      }
+      context.tasks().sleep(UNKNOWN_GUESTS);
+    }
   }
 
   /** Blocks while the storage hangs; then the last look is the best that is known. */

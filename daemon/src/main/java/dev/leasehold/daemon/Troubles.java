@@ -43,6 +43,11 @@ final class Troubles implements LeaseListener {
     open.put(about, words);
   }
 
+  /** Ends what {@link #note} has begun. */
+  void forget(String about) {
+    open.remove(about);
+  }
+
   /** It is over. */
   void over(String about, String words) {
     open.remove(about);

@@ -2,12 +2,14 @@
 package dev.leasehold.daemon;
 
 import dev.leasehold.console.HolderNames;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.libvirt.cleanup.RunningGuest;
-import dev.leasehold.ondisk.ShellWord;
 import java.nio.file.Path;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -18,7 +20,8 @@ import java.util.function.Supplier;
 /**
  * Guests of libvirt that run on this host and write to disks without a lease, because they were
  * started before libvirt asked for leases, or while it did not. Every other host can start them,
- * too. Not thread-safe.
+ * too. With {@code lock_manager = "lockd"} such a guest gets its leases by itself, so this class
+ * finds those for which that is not set up or has failed. Not thread-safe.
  */
 final class UnprotectedGuests {
   private static final String ABOUT = "guests";
@@ -26,13 +29,16 @@ final class UnprotectedGuests {
   private final Path directory;
   private final Supplier<ResourceSnapshot> leases;
   private final Troubles troubles;
+  private final EventLog events;
   private Set<Integer> before = Set.of();
-  private Set<Integer> told = Set.of();
+  private Map<Integer, String> told = Map.of();
 
   /**
    * @param directory where libvirt notes which guests run
    */
-  UnprotectedGuests(Path directory, Supplier<ResourceSnapshot> leases, Troubles troubles) {
+  UnprotectedGuests(
+      Path directory, Supplier<ResourceSnapshot> leases, Troubles troubles, EventLog events) {
+    this.events = events;
     this.directory = directory;
     this.leases = leases;
     this.troubles = troubles;
@@ -44,25 +50,37 @@ final class UnprotectedGuests {
     SortedMap<Integer, String> sure = new TreeMap<>(now);
     sure.keySet().retainAll(before);
     before = now.keySet();
-    if (sure.keySet().equals(told)) {
+    if (sure.equals(told)) {
       return;
     }
-    told = sure.keySet();
+    told.forEach(
+        (pid, name) -> {
+          if (!sure.containsKey(pid)) {
+            String words = "guest " + name + " does not run without leases any more";
+            events.guestLeases(EventName.GUEST_PROTECTED, name, words);
+          }
+        });
+    sure.forEach(
+        (pid, name) -> {
+          if (!told.containsKey(pid)) {
+            events.guestLeases(EventName.GUEST_UNPROTECTED, name, words(List.of(name)));
+          }
+        });
+    told = sure;
     if (sure.isEmpty()) {
-      troubles.over(ABOUT, "each guest that runs here has leases");
-      return;
+      troubles.forget(ABOUT);
+    } else {
+      troubles.note(ABOUT, StatusVerdict.NOT_PROTECTED + words(sure.values()));
     }
+  }
+
+  private static String words(Collection<String> names) {
     HolderNames guests = new HolderNames();
-    sure.values().forEach(guests::addGuest);
-    boolean one = guests.isOne();
-    // libvirt asks for a guest's leases whenever its CPUs begin to run.
-    String name = one ? ShellWord.of(sure.sequencedValues().getFirst()) : "GUEST";
-    String words =
-        ("%s %s here without leases, and can be started on other hosts at the same time; see that"
-                + " \"leasehold check\" finds nothing else, then give %s its leases: virsh suspend"
-                + " %4$s && virsh resume %4$s")
-            .formatted(guests.words(), one ? "runs" : "run", one ? "it" : "each", name);
-    troubles.begin(ABOUT, StatusVerdict.NOT_PROTECTED + words);
+    names.forEach(guests::addGuest);
+    return ("%s %s here without leases, and can be started on other hosts at the same time; mend"
+            + " what \"leasehold check\" finds. With lock_manager = \"lockd\" a guest then gets"
+            + " its leases by itself; with libvirt's sanlock plugin it has to be started anew")
+        .formatted(guests.words(), guests.isOne() ? "runs" : "run");
   }
 
   /** Their names, by process. */

@@ -17,7 +17,8 @@ final class RuntimeImage {
   static final List<String> MODULES =
       List.of(
           "java.base", // the language
-          "java.management"); // metrics of the JVM: heap, threads, collections
+          "java.management", // metrics of the JVM: heap, threads, collections
+          "java.xml"); // the parser for libvirt's files
 
   /**
    * Not needed to run anything: an index for making other archives, a program for jars, sorting for

@@ -18,12 +18,14 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.Predicate;
 
 /**
  * Leases: who may hold them, and every command on them and their resources.
@@ -68,6 +70,16 @@ public interface Leases {
    * this one: from now on it ends with its process. Unknown holders are ignored.
    */
   void endWithProcess(HolderId holder);
+
+  /**
+   * Lets the leases of a holder outlast it, so that a successor on this host can adopt them without
+   * a gap. They become orphans, and the caller must release those that nobody adopts ({@link
+   * #releaseOrphans}). Unlike persistent leases they are released if this program is restarted.
+   *
+   * @param hasSuccessor is asked once, when the holder has ended, with the leases that it had; it
+   *     must not block. If it says no, the leases are released as usual
+   */
+  void keepForSuccessor(HolderId holder, Predicate<List<GrantedLease>> hasSuccessor);
 
   /**
    * Sets the program to run in place of SIGTERM; leases acquired earlier keep theirs for GRACEFUL
@@ -237,6 +249,20 @@ public interface Leases {
    * @throws LeaseException as {@link #readResource}
    */
   List<HolderNote> notes(ResourceLocation where) throws LeaseException;
+
+  /**
+   * The guest that has run last on the disk of a lease, if that is recorded. Blocks on storage.
+   *
+   * @throws LeaseException as {@link #readResource}
+   */
+  Optional<LastWriter> lastWriter(ResourceLocation where) throws LeaseException;
+
+  /**
+   * Replaces the record of the last writer in a lease that the holder has. Blocks on storage.
+   *
+   * @throws LeaseException ENOENT if the holder does not have the lease; faults of the storage
+   */
+  void setLastWriter(HolderId holder, ResourceId resource, LastWriter writer) throws LeaseException;
 
   // ---- the whole ----
 

@@ -189,7 +189,7 @@ public record Geometry(int sectorSize, int alignSize) {
 
   /**
    * How many sectors are set aside for holder's notes: one for the exclusive owner and up to 32 for
-   * shared holders. At least one spare sector is left for later use.
+   * shared holders. At least one spare sector is left behind them.
    */
   public int noteSlots() {
     return Math.min(33, sectors() - firstSpareSector() - 1);
@@ -209,6 +209,11 @@ public record Geometry(int sectorSize, int alignSize) {
   public long sharedNoteOffset(long hostId) {
     long slot = 1 + (checkedHostId(hostId) - 1) % (noteSlots() - 1);
     return noteOffset() + slot * sectorSize;
+  }
+
+  /** Where the {@link LastWriter} is: in the first sector behind the notes. */
+  public long lastWriterOffset() {
+    return noteOffset() + noteAreaLength();
   }
 
   /** Bytes from {@link #noteOffset} that hold all notes. */

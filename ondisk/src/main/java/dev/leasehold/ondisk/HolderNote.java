@@ -152,7 +152,7 @@ public record HolderNote(
   }
 
   /** The next of the texts, each behind its length. */
-  private static String nextText(ByteBuffer in) throws CharacterCodingException {
+  static String nextText(ByteBuffer in) throws CharacterCodingException {
     byte[] text = new byte[Short.toUnsignedInt(in.getShort())];
     in.get(text);
     return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(text)).toString();

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
-import dev.leasehold.console.Printable;
-import dev.leasehold.libvirt.check.LocalDirectoriesCheck;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.area.LockspaceAreaReader;
 import dev.leasehold.console.args.Arguments;
@@ -22,12 +21,12 @@ import dev.leasehold.console.hostdaemon.DaemonAnswer;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
-import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.check.Doctor;
 import dev.leasehold.libvirt.check.Finding;
 import dev.leasehold.libvirt.check.Finding.Level;
 import dev.leasehold.libvirt.check.Finding.Topic;
+import dev.leasehold.libvirt.check.LocalDirectoriesCheck;
 import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.libvirt.check.Surroundings;
 import dev.leasehold.libvirt.cleanup.RunningGuest;
@@ -82,7 +81,8 @@ public final class SetupCommand implements Command {
   /** What status says of guests that the daemon misses. */
   private static final String WITHOUT = "without leases";
 
-  private static final String SYSTEM = "qemu:///system";
+  /** What {@code status} says of a guest whose lease somebody else has. */
+  private static final String SPLIT_BRAIN = "SPLIT BRAIN";
 
   /** A join takes some io timeouts. */
   private static final Duration PATIENCE = Duration.ofSeconds(90);
@@ -168,7 +168,7 @@ public final class SetupCommand implements Command {
       terminal.print("To be changed on this host:\n");
       steps.forEach(step -> terminal.print("  * " + step.words + "\n"));
       guests.forEach(
-          guest -> terminal.print("  * guest " + guest + " gets leases: it is paused a moment\n"));
+          guest -> terminal.print("  * guest " + guest + " gets its leases while it runs\n"));
       if (arguments.flag("dry-run")) {
         return ExitCode.NO.number();
       }
@@ -348,8 +348,8 @@ public final class SetupCommand implements Command {
           ExitCode.LEASE_BUSY,
           """
           %s leases in another directory, and hosts with leases in %s could start %s, too
-          Shut %s down first, or pause %s until this host has changed over: virsh suspend GUEST, \
-          and when this command has ended, virsh resume GUEST.\
+          Shut %s down first, or save %s until this host has changed over: virsh managedsave \
+          GUEST, and when this command has ended, virsh start GUEST.\
           """
               .formatted(holders.words("has", "have"), directory.path(), them, them, them));
     }
@@ -398,10 +398,6 @@ public final class SetupCommand implements Command {
           new Step("Leasehold answers libvirt, not virtlockd", () -> must(TAKE_OVER.toString())));
     }
     boolean asked = MANAGER.is(LOCKD) || MANAGER.is(SANLOCK);
-    if (!asked) {
-      steps.add(
-          new Step("libvirt asks for leases (" + MANAGER.file() + ")", () -> MANAGER.set(LOCKD)));
-    }
     if (!service("is-enabled")) {
       steps.add(
           new Step("the daemon starts at boot", () -> must("systemctl", "-q", "enable", SERVICE)));
@@ -409,6 +405,11 @@ public final class SetupCommand implements Command {
     // It may run since before the directory was set: by hand, or by a setup that did not get far.
     if (moved || !service("is-active") || !DaemonInquiry.uses(leases)) {
       steps.add(new Step("the daemon is started", () -> must("systemctl", "restart", SERVICE)));
+    }
+    // Only now: from here on the daemon gives running guests leases, in the directory that it has.
+    if (!asked) {
+      steps.add(
+          new Step("libvirt asks for leases (" + MANAGER.file() + ")", () -> MANAGER.set(LOCKD)));
     }
     if (!served || !asked || Doctor.isLibvirtOutdated(host)) {
       steps.add(new Step("libvirt is restarted; guests run on", SetupCommand::restartLibvirt));
@@ -419,7 +420,7 @@ public final class SetupCommand implements Command {
   /** Guests that run and write to disks, and have no leases of the daemon. */
   private static List<String> withoutLeases(LeaseDirectory directory) {
     LocalHost host = LocalHost.ask(directory);
-    return RunningGuest.writers(ConfigFiles.RUNNING_GUESTS).stream()
+    return RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS).stream()
         .filter(guest -> !host.hasLeases(guest))
         .map(RunningGuest::name)
         .toList();
@@ -488,16 +489,16 @@ public final class SetupCommand implements Command {
       throws Failure {
     terminal.progress("joining the other hosts, which takes some ten seconds");
     boolean joined = isJoined(directory);
-    if (joined) {
-      for (String guest : withoutLeases(directory)) {
-        if (guests.contains(guest)) {
-          giveLeases(guest);
-        }
-      }
-    }
     long end = System.nanoTime() + PATIENCE.toNanos();
+    while (joined && lacksLeases(directory, guests) && System.nanoTime() < end) {
+      HostPorts.pause().sleep(Duration.ofMillis(200)); // the daemon gives them their leases
+    }
     Said status = ask("leasehold", "status");
-    while (joined && status.text.contains(WITHOUT) && System.nanoTime() < end) {
+    while (joined
+        && MANAGER.is(LOCKD)
+        && status.text.contains(WITHOUT)
+        && !status.text.contains(SPLIT_BRAIN)
+        && System.nanoTime() < end) {
       HostPorts.pause().sleep(Duration.ofSeconds(1)); // the daemon looks now and then
       status = ask("leasehold", "status");
     }
@@ -526,20 +527,11 @@ public final class SetupCommand implements Command {
     }
   }
 
-  /** libvirt takes the leases of a guest whenever its CPUs begin to run. */
-  private static void giveLeases(String guest) throws Failure {
-    must("virsh", "--connect", SYSTEM, "suspend", guest);
-    Said resumed = ask("virsh", "--connect", SYSTEM, "resume", guest);
-    if (resumed.code != 0) {
-      throw new Failure(
-          ExitCode.LEASE_BUSY,
-          """
-          guest %s stays paused, since it gets no leases: %s
-          %s
-          Then run this again for the other guests.\
-          """
-              .formatted(guest, resumed.text, HostStanding.resume(true, guest)));
-    }
+  /** Whether one of these guests is still waiting for its leases, and may get them. */
+  private static boolean lacksLeases(LeaseDirectory directory, List<String> guests) throws Failure {
+    return MANAGER.is(LOCKD)
+        && withoutLeases(directory).stream().anyMatch(guests::contains)
+        && !ask("leasehold", "status").text.contains(SPLIT_BRAIN);
   }
 
   /** What a program of this system said. */

@@ -7,7 +7,7 @@ import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
-import dev.leasehold.libvirt.cleanup.KnownDisks.GuestDisk;
+import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.ShellWord;
@@ -31,8 +31,8 @@ final class NewerImage {
    * @param leases all that it ever had
    */
   static Optional<StatusVerdict> of(String guest, List<LeaseLine> leases, Instant now) {
-    List<GuestDisk> defined = KnownDisks.ofGuest(guest).orElse(List.of());
-    for (GuestDisk disk : defined) {
+    List<DomainDisk> defined = KnownDisks.ofGuest(guest).orElse(List.of());
+    for (DomainDisk disk : defined) {
       Optional<HolderNote> newer =
           leases.stream()
               .filter(lease -> lease.name().equals(Disk.leaseName(disk.path())))
@@ -49,8 +49,8 @@ final class NewerImage {
 
   /** The image that the guest took for itself when it began to share the one below. */
   private static Optional<HolderNote> above(
-      HolderNote below, List<GuestDisk> defined, List<LeaseLine> leases) {
-    List<String> paths = defined.stream().map(GuestDisk::path).toList();
+      HolderNote below, List<DomainDisk> defined, List<LeaseLine> leases) {
+    List<String> paths = defined.stream().map(DomainDisk::path).toList();
     return leases.stream()
         .flatMap(lease -> lease.lastNoteOf(below.holderName()).stream())
         .filter(note -> !note.shared() && !paths.contains(note.diskPath()))

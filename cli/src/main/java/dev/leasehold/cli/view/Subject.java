@@ -18,6 +18,7 @@ import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.disklease.LeaseDevices;
+import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.libvirt.restart.GuestFiles;
@@ -251,7 +252,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
    * disks before: if its definition is here, that counts.
    */
   boolean isKeptOut(LeaseLine wanted, HolderLine holder) {
-    Optional<List<KnownDisks.GuestDisk>> defined = KnownDisks.ofGuest(operand);
+    Optional<List<DomainDisk>> defined = KnownDisks.ofGuest(operand);
     if (defined.isEmpty()) {
       return !(holder.shared()
           && wanted.lastNoteOf(operand).filter(HolderNote::shared).isPresent());

@@ -44,7 +44,8 @@ public record Disk(String path, DiskMode mode, Optional<String> file) {
 
   /**
    * The name of the lease of a disk: the MD5 of the path's bytes in UTF-8, as 32 lower-case
-   * hexadecimal digits (docs/spec/libvirt-sanlock.md section 4). For a disk in {@code local_directories} it is the MD5 of {@code HOST:PATH}.
+   * hexadecimal digits (docs/spec/libvirt-sanlock.md section 4). For a disk in {@code
+   * local_directories} it is the MD5 of {@code HOST:PATH}.
    */
   public static String leaseName(String path) {
     return DiskLeaseNames.of(path);

@@ -24,8 +24,8 @@ public final class DiskLeaseNames {
   }
 
   /**
-   * Tells whether a lease is named after the disk path in a holder's note, either as a shared disk or
-   * as a local disk of the holder's host. A note has the kernel's host name and not {@code
+   * Tells whether a lease is named after the disk path in a holder's note, either as a shared disk
+   * or as a local disk of the holder's host. A note has the kernel's host name and not {@code
    * host_name}, so this host's configured name is tried too. The disk is not touched.
    */
   public static boolean isNamedAfter(String lease, HolderNote note) {

@@ -50,6 +50,7 @@ public record DaemonEvent(
       case LEASE_TAKEN_OVER, UNKNOWN_LEASE_FORMAT ->
           facts.containsKey("lease") ? lockspace + " lease " + facts.get("lease") : lockspace;
       case GUEST_RESTARTED, GUEST_DOWN, GUEST_SETTLED -> "guest " + facts.get("uuid");
+      case GUEST_UNPROTECTED, SPLIT_BRAIN, GUEST_PROTECTED -> "leases of " + facts.get("guest");
       case AUTOSTART_SKIPPED -> "autostart " + facts.get("uuid");
       case NO_WATCHDOG, WATCHDOG_FOUND -> WATCHDOG;
       case CONFIGURATION_IGNORED, CONFIGURATION_USED -> "configuration " + facts.get("part");

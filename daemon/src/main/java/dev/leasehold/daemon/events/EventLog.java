@@ -19,6 +19,7 @@ import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
@@ -107,6 +108,11 @@ public final class EventLog implements LeaseListener {
   /** Tells that something has happened now. */
   public void add(EventName name, Name lockspace, Map<String, Object> facts, String words) {
     add(event(name, lockspace, facts, words));
+  }
+
+  /** Tells how it stands with the leases of a guest that runs on this host. */
+  public void guestLeases(EventName name, String guest, String words) {
+    add(name, Name.of(LeaseholdConfig.LOCKSPACE), Map.of("guest", guest), words);
   }
 
   private synchronized void add(DaemonEvent event) {

@@ -54,6 +54,12 @@ public enum EventName {
   HOST_BACK(System.Logger.Level.WARNING, true),
   /** {@code fence_command} did not switch a host off. */
   FENCE_FAILED(System.Logger.Level.ERROR, false),
+  /** A guest runs on this host without the lease of a disk. */
+  GUEST_UNPROTECTED(System.Logger.Level.ERROR, false),
+  /** A guest runs on this host, and somebody else holds the lease of one of its disks. */
+  SPLIT_BRAIN(System.Logger.Level.ERROR, false),
+  /** A guest that ran without a lease has got it, or has ended. */
+  GUEST_PROTECTED(System.Logger.Level.WARNING, true),
   /** A guest that was lost with its host runs again, on this one. */
   GUEST_RESTARTED(System.Logger.Level.WARNING, true),
   /** Such a guest is down, and this host does not start it. */

@@ -273,7 +273,7 @@ public final class LostJournal {
 
   /** Of those who share a lease here, its note names one. libvirt knows who else may. */
   private void knowGuests() {
-    for (RunningGuest guest : RunningGuest.writers(DiskLeases.World.GUESTS)) {
+    for (RunningGuest guest : RunningGuest.allWriters(DiskLeases.World.GUESTS)) {
       Optional<Processes.Handle> found = processes.find(guest.pid());
       if (found.isPresent()) {
         know(found.get().id(), new HolderLabel(guest.name(), true, Optional.empty()));

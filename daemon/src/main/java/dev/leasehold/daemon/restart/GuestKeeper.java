@@ -8,11 +8,11 @@ import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
-import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.disklease.DiskLeases;
 import dev.leasehold.libvirt.disklease.Guest;
 import dev.leasehold.libvirt.disklease.LeaseFailure;
+import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.restart.GuestFiles;
 import dev.leasehold.libvirt.restart.GuestRecord;
 import dev.leasehold.libvirt.restart.GuestRecord.Held;
@@ -82,11 +82,10 @@ final class GuestKeeper implements DiskLeases.Witness {
   // ---- while libvirt waits for a lease ----
 
   @Override
-  public void asks(Guest guest) throws LeaseFailure {
-    Optional<GuestFiles> files = files(guest).filter(it -> !it.migrates());
+  public void starts(Guest guest, DomainStatus status) throws LeaseFailure {
     Optional<GuestRecord> last;
     try {
-      last = files.isEmpty() ? Optional.empty() : store.record(guest.uuid());
+      last = store.record(guest.uuid());
     } catch (GuestStore.Untrusted e) {
       return; // no host believes what is there
     } catch (IOException e) {
@@ -94,13 +93,7 @@ final class GuestKeeper implements DiskLeases.Witness {
           "what guest %s ran with last cannot be read in %s: %s; look at the storage"
               .formatted(guest.name(), config.diskLeaseDir(), Reason.of(e)));
     }
-    // After a boot a new process may have the pid of the last one.
-    if (last.isEmpty()
-        || (isOf(last.get(), guest.pid())
-            && member().equals(Optional.of(last.get().run().member())))) {
-      return;
-    }
-    Optional<String> older = last.get().refusal(guest.name(), files.orElseThrow().domain());
+    Optional<String> older = last.flatMap(it -> it.refusal(guest.name(), status.domain()));
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
     }
@@ -155,6 +148,9 @@ final class GuestKeeper implements DiskLeases.Witness {
     written.keySet().retainAll(all);
     List<LeaseSnapshot> leases = leases();
     for (GuestFiles files : guests) {
+      if (files.status().isStarting()) {
+        continue; // it has leases, but the start may still fail
+      }
       Guest guest = new Guest(files.uuid(), files.name(), files.pid());
       List<Object> version =
           List.of(files.version(), held(leases, guest.pid()), context.watchdog().protects());
@@ -180,9 +176,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * While this host's leases are lost: kills guests that others are going to start, and that are
-   * left over because they have no lease any more. A copy that was paused for the loss would stay
-   * for ever, and a snapshot of it writes to its disk. No I/O.
+   * While this host's leases are lost: kills guests that others are going to start, and that the
+   * loss does not end because they have no lease any more. No I/O.
    */
   void endLeftOvers() {
     List<GuestFiles> guests = local.look();
@@ -203,7 +198,9 @@ final class GuestKeeper implements DiskLeases.Witness {
               .filter(record -> record.guest().unfit().isEmpty())
               .isPresent();
       if (config.restarts().wants(guest.autostart())
-          && (guest.paused() ? wasTold : runsOn && !wasTold)
+          && runsOn
+          && !wasTold
+          && !guest.status().isSuspended()
           && held(leases, guest.pid()).isEmpty()) {
         local.kill(guest);
       }
@@ -226,7 +223,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       Optional<GuestRecord> own = before.filter(record -> isOf(record, guest.pid()));
       Optional<GuestRecord> sameDisks = own.filter(it -> it.guest().disks().equals(files.disks()));
       // Without its leases a guest may be somebody else's. But a paused one can get a snapshot.
-      if (!hasAll && (own.isEmpty() || sameDisks.isPresent() || files.migrates())) {
+      if (!hasAll && (own.isEmpty() || sameDisks.isPresent() || files.status().migrates())) {
         return before;
       }
       Map<String, byte[]> definition = files.definition();
@@ -268,11 +265,11 @@ final class GuestKeeper implements DiskLeases.Witness {
     return new Traits(
         files.uuid(),
         files.name(),
-        config.restarts().wants(files.autostart()),
+        config.restarts().wants(files.autostart()) && !files.status().isSuspended(),
         files.autostart(),
         files.memory(),
         files.disks(),
-        KnownDisks.networkDisks(files.domain()),
+        files.domain().networkDisks(),
         files.below(),
         before.map(record -> record.leftFor(files.disks())).orElse(List.of()),
         GuestFiles.devices(files.disks()),

@@ -2,8 +2,8 @@
 package dev.leasehold.daemon.restart;
 
 import dev.leasehold.daemon.DaemonContext;
-import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.restart.GuestFiles;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -50,7 +50,7 @@ final class LocalGuests {
         hasEnded(seen.guest());
       }
     }
-    for (String name : KnownDisks.names(ConfigFiles.RUNNING_GUESTS)) {
+    for (String name : LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS)) {
       Optional<Instant> noted = GuestFiles.noted(name);
       if (!guests.containsKey(name) || !guests.get(name).noted().equals(noted)) {
         GuestFiles.of(name).ifPresent(guest -> guests.put(name, new Seen(guest, noted)));
@@ -77,7 +77,9 @@ final class LocalGuests {
   }
 
   private void hasEnded(GuestFiles guest) {
-    if (!killed.remove(guest.pid()) && !wasToldToStop(guest)) {
+    boolean wasLost = killed.remove(guest.pid()) || wasToldToStop(guest);
+    // The other hosts do not know of a suspension while this host cannot reach the storage.
+    if (!wasLost || guest.status().isSuspended()) {
       try {
         Files.createDirectories(ended);
         Path mark = mark(guest.uuid(), guest.pid());
@@ -99,7 +101,7 @@ final class LocalGuests {
     for (GuestFiles here : look()) {
       if (here.uuid().equals(guest)
           && here.pid() == pid
-          && here.paused()
+          && here.status().isSuspended()
           && !killed.contains(pid)) {
         return true;
       }

@@ -30,7 +30,6 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -469,7 +468,8 @@ public final class RestartDoor implements Door {
       return store
           .kept(guest.uuid())
           .flatMap(kept -> Optional.ofNullable(kept.definition().get(GuestFiles.DEFINED)))
-          .map(xml -> GuestFiles.disksIn(new String(xml, StandardCharsets.UTF_8)))
+          .flatMap(GuestFiles::parse)
+          .map(GuestFiles::disksIn)
           .filter(then -> !now.equals(then) && !now.equals(guest.guest().disks()))
           .isPresent();
     }

@@ -4,9 +4,10 @@ package dev.leasehold.daemon.restart;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
-import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.restart.GuestFiles;
 import dev.leasehold.libvirt.restart.GuestRecord;
 import dev.leasehold.libvirt.restart.GuestStore;
@@ -14,7 +15,6 @@ import dev.leasehold.libvirt.restart.ThisMachine;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -115,9 +115,10 @@ record VirshStarts(
     // Who has given it other disks here since its last run began has taken it in hand.
     byte[] defined = parts.get(GuestFiles.DEFINED);
     List<String> kept =
-        defined == null
-            ? List.of()
-            : GuestFiles.disksIn(new String(defined, StandardCharsets.UTF_8));
+        Optional.ofNullable(defined)
+            .flatMap(GuestFiles::parse)
+            .map(GuestFiles::disksIn)
+            .orElse(List.of());
     List<String> here = GuestFiles.definedDisks(name);
     if (!here.equals(kept) && isEditedSince(record, here)) {
       throw new IOException("its definition here has other disks by now; start it by hand");
@@ -138,7 +139,7 @@ record VirshStarts(
       }
     }
     byte[] variables = parts.get(GuestFiles.NVRAM);
-    Optional<Path> file = GuestFiles.variables(new String(running, StandardCharsets.UTF_8));
+    Optional<Path> file = GuestFiles.parse(running).flatMap(GuestFiles::variables);
     if (variables != null
         && file.isPresent()
         && Sharing.ofFile(file.get().toString()) != Sharing.SHARED) {
@@ -160,9 +161,10 @@ record VirshStarts(
   /** A guest that was renamed keeps the file of its old name. */
   private static void requireUnused(Path variables, String guest) throws IOException {
     for (Path directory : List.of(GuestFiles.DEFINITIONS, ConfigFiles.RUNNING_GUESTS)) {
-      for (String other : KnownDisks.names(directory)) {
+      for (String other : LibvirtFiles.names(directory)) {
         if (!other.equals(guest)
-            && GuestFiles.variables(Files.readString(directory.resolve(other + ".xml")))
+            && Domain.read(directory, other)
+                .flatMap(GuestFiles::variables)
                 .equals(Optional.of(variables))) {
           throw new IOException(
               "guest %s here has its UEFI variables in %s, too; give it a file of its own"
@@ -210,7 +212,7 @@ record VirshStarts(
     }
     try {
       Files.write(
-          AUTOSTARTED, KnownDisks.names(GuestFiles.AUTOSTART), StandardOpenOption.CREATE_NEW);
+          AUTOSTARTED, LibvirtFiles.names(GuestFiles.AUTOSTART), StandardOpenOption.CREATE_NEW);
     } catch (FileAlreadyExistsException e) {
       // libvirt's, which is empty, or that of a daemon before this one.
     }

@@ -271,9 +271,9 @@ public record HostStanding(
   }
 
   /**
-   * Advice for a guest that libvirt's sanlock plugin has paused because its leases were lost. If the
-   * guest has run on another host since, it must get SIGKILL: on "virsh destroy" a paused QEMU still
-   * writes to its images.
+   * Advice for a guest that libvirt's sanlock plugin has paused because its leases were lost. If
+   * the guest has run on another host since, it must get SIGKILL: on "virsh destroy" a paused QEMU
+   * still writes to its images.
    *
    * @param guest its name for virsh
    */
@@ -281,7 +281,8 @@ public record HostStanding(
     String name = ShellWord.of(guest);
     return ("resume %s: virsh resume %s, but only if it has run nowhere else since; else kill"
             + " its QEMU, because virsh destroy would write to its disks: kill -9 $(cat %s)")
-        .formatted(isOne ? "it" : "them", name, ShellWord.of("/run/libvirt/qemu/" + guest + ".pid"));
+        .formatted(
+            isOne ? "it" : "them", name, ShellWord.of("/run/libvirt/qemu/" + guest + ".pid"));
   }
 
   private static StatusVerdict stopped(

@@ -25,12 +25,14 @@ import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
@@ -53,6 +55,7 @@ public final class HolderCommands implements Leases {
   private final LeaseAreas areas;
   private final ResumeCommand resumeCommand;
   private final UnsettledLeases lateWrites;
+  private final Map<HolderId, Predicate<List<GrantedLease>>> successors = new ConcurrentHashMap<>();
 
   /**
    * No holders, no resources.
@@ -138,7 +141,12 @@ public final class HolderCommands implements Leases {
 
   private void giveUpLeasesOf(HolderId holder) {
     Optional<PendingWrites> pendingWrites = context.holders().pendingWritesOf(holder);
+    Predicate<List<GrantedLease>> hasSuccessor = successors.remove(holder);
+    boolean keep = hasSuccessor != null && hasSuccessor.test(context.table().leasesOf(holder));
     for (Token token : context.table().tokensOf(holder)) {
+      if (keep) {
+        token.resource.keepForSuccessor(token);
+      }
       // In a dead lockspace even a persistent lease is lost.
       switch (drop(token, !token.resource.member().dead(), pendingWrites)) {
         case TO_RELEASE -> releaser.later(token.resource);
@@ -190,6 +198,14 @@ public final class HolderCommands implements Leases {
   public void remember(HolderId holder, String memo) {
     context.holders().remember(holder, memo);
     context.journal().writeIfPossible();
+  }
+
+  @Override
+  public void keepForSuccessor(HolderId holder, Predicate<List<GrantedLease>> hasSuccessor) {
+    successors.put(holder, hasSuccessor);
+    if (context.holders().get(holder).isEmpty()) {
+      successors.remove(holder);
+    }
   }
 
   @Override
@@ -438,6 +454,21 @@ public final class HolderCommands implements Leases {
   @Override
   public List<HolderNote> notes(ResourceLocation where) throws LeaseException {
     return areas.notes(where);
+  }
+
+  @Override
+  public Optional<LastWriter> lastWriter(ResourceLocation where) throws LeaseException {
+    return areas.lastWriter(where);
+  }
+
+  @Override
+  public void setLastWriter(HolderId holder, ResourceId resource, LastWriter writer)
+      throws LeaseException {
+    Token token =
+        context.table().tokensOf(holder, resource).stream()
+            .findFirst()
+            .orElseThrow(() -> Resource.notHeldHere(resource));
+    notes.write(token.resource, writer);
   }
 
   // ---- the whole ----

@@ -7,6 +7,7 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.PaxosHold;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
@@ -54,6 +55,25 @@ record HolderNotes(EngineContext context) {
     }
   }
 
+  /** Writes the record of the last writer, which lies beside the notes, and waits for that. */
+  void write(Resource resource, LastWriter writer) throws LeaseException {
+    if (!resource.takeDiskIfKept()) {
+      throw Resource.notHeldHere(resource.id());
+    }
+    try {
+      Resource.InUse lease =
+          resource.inUse().orElseThrow(() -> Resource.notHeldHere(resource.id()));
+      Geometry sizes = lease.hold().geometry();
+      write(
+          resource.member(),
+          lease,
+          sizes.lastWriterOffset(),
+          sector -> writer.encode(sector, 0, sizes.sectorSize()));
+    } finally {
+      resource.giveDisk();
+    }
+  }
+
   private HolderNote note(Resource resource, Resource.InUse lease, HolderSnapshot holder) {
     PaxosHold hold = lease.hold();
     boolean shared = hold.mode() == HoldMode.SHARED;
@@ -76,10 +96,15 @@ record HolderNotes(EngineContext context) {
       throws LeaseException {
     Geometry sizes = lease.hold().geometry();
     long at = note.shared() ? sizes.sharedNoteOffset(member.hostId()) : sizes.noteOffset();
-    Consumer<MemorySegment> content = sector -> note.encode(sector, 0, sizes.sectorSize());
+    write(member, lease, at, sector -> note.encode(sector, 0, sizes.sectorSize()));
+  }
+
+  private static void write(
+      MemberLockspace member, Resource.InUse lease, long at, Consumer<MemorySegment> content)
+      throws LeaseException {
     lease
         .open()
-        .firstArea(sizes)
+        .firstArea(lease.hold().geometry())
         .writeSector(at, content, Duration.ZERO, member.timing().io(), member);
   }
 }

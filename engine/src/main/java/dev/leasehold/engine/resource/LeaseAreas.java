@@ -5,11 +5,13 @@ import dev.leasehold.engine.AreaCheck;
 import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.engine.spi.MemberLockspace;
 import dev.leasehold.lease.AreaFormat;
+import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.LeaseDisk;
 import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.BlockStore;
@@ -74,6 +76,20 @@ record LeaseAreas(EngineContext context, LeaseHolders holders) {
         where,
         (disk, timeout) ->
             LeaseHolders.notes(disk, owners(where, disk, timeout).geometry(), timeout));
+  }
+
+  Optional<LastWriter> lastWriter(ResourceLocation where) throws LeaseException {
+    ResourceId id = where.id();
+    return look(
+        where,
+        (disk, timeout) -> {
+          Optional<Geometry> sizes =
+              LeaseOwners.readLeader(disk, id.lockspace(), id.resource(), timeout).geometry();
+          return sizes.isEmpty()
+              ? Optional.empty()
+              : new LeaseArea(disk.store(), disk.offset(), sizes.get())
+                  .readRecord(sizes.get().lastWriterOffset(), timeout, LastWriter::decode);
+        });
   }
 
   void write(

@@ -88,6 +88,9 @@ final class Resource {
   /** An orphan whose new holder was not told yet that he has it. */
   private boolean beingAdopted;
 
+  /** An orphan that waits for a successor of its holder; the next program is to release it. */
+  private boolean awaitsSuccessor;
+
   /**
    * One that is to be acquired.
    *
@@ -200,7 +203,7 @@ final class Resource {
     synchronized (lock) {
       return new LeaseSnapshot(
           where,
-          beingAdopted ? ResourceState.ORPHAN : state,
+          awaitsSuccessor ? ResourceState.RELEASING : beingAdopted ? ResourceState.ORPHAN : state,
           mode,
           member.member(),
           Optional.ofNullable(hold),
@@ -268,10 +271,18 @@ final class Resource {
     synchronized (lock) {
       requireHeld();
       beingAdopted = false;
+      awaitsSuccessor = false;
       if (state == ResourceState.ACQUIRING) {
         state = ResourceState.HELD;
         changed.add(id());
       }
+    }
+  }
+
+  /** Has {@link #leave} make it an orphan if this holder is the last one. */
+  void keepForSuccessor(Token token) {
+    synchronized (lock) {
+      token.hasSuccessor = true;
     }
   }
 
@@ -305,10 +316,11 @@ final class Resource {
       require("left by its last holder", ResourceState.ACQUIRING, ResourceState.HELD);
       tokens.clear();
       if (orphaning
-          && token.persistent
+          && (token.persistent || token.hasSuccessor)
           && hold != null
           && conversionFault != ConversionFault.TWO_MODES) {
         state = ResourceState.ORPHAN;
+        awaitsSuccessor = !token.persistent;
         return Outcome.ORPHANED;
       }
       state = ResourceState.RELEASING;

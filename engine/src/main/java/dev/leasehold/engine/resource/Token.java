@@ -21,6 +21,9 @@ final class Token {
   final Optional<KillPath> killPath;
   final Restrictions restrictions;
 
+  /** Whether the lease is to become an orphan for a moment, for a successor of the holder. */
+  boolean hasSuccessor;
+
   /** The holder's slot once the lease is granted. */
   int slot = NO_SLOT;
 

@@ -2,11 +2,12 @@
 package dev.leasehold.libvirt.check;
 
 import dev.leasehold.libvirt.check.Finding.Topic;
-import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfException;
 import dev.leasehold.libvirt.conf.ConfFile;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -75,20 +76,16 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
 
   private void networkDisks() {
     Path running = host.file(ConfigFiles.RUNNING_GUESTS.toString());
-    for (String name : KnownDisks.names(running)) {
-      try {
-        String guest = Files.readString(running.resolve(name + ".xml"));
-        List<String> disks = KnownDisks.networkDisks(guest);
-        if (!disks.isEmpty() && !guest.contains("<lease>")) {
-          found.warning(
-              Topic.LEASES,
-              "guest %s writes to %s, and libvirt asks for no lease of a network disk"
-                  .formatted(name, String.join(", ", disks)),
-              "leasehold guests %s --lease | virsh attach-device %1$s /dev/stdin --persistent"
-                  .formatted(ShellWord.of(name)));
-        }
-      } catch (IOException e) {
-        // It has ended, or only root may know.
+    for (String name : LibvirtFiles.names(running)) {
+      Optional<Domain> guest = Domain.read(running, name).filter(it -> it.leases().isEmpty());
+      List<String> disks = guest.map(Domain::networkDisks).orElse(List.of());
+      if (!disks.isEmpty()) {
+        found.warning(
+            Topic.LEASES,
+            "guest %s writes to %s, and libvirt asks for no lease of a network disk"
+                .formatted(name, String.join(", ", disks)),
+            "leasehold guests %s --lease | virsh attach-device %1$s /dev/stdin --persistent"
+                .formatted(ShellWord.of(name)));
       }
     }
   }

@@ -4,14 +4,13 @@ package dev.leasehold.libvirt.check;
 import dev.leasehold.libvirt.check.Finding.Level;
 import dev.leasehold.libvirt.check.Finding.Topic;
 import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
-import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.conf.Place;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.naming.DiskFacts;
 import dev.leasehold.libvirt.naming.LocalDisks;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,8 +24,8 @@ public final class LocalDirectoriesCheck {
 
   /**
    * Returns a warning for each named directory that is on shared storage, and a hint if guests have
-   * local disks that the key does not cover. The hint has the level OK, since nothing is wrong until
-   * another host uses the same path.
+   * local disks that the key does not cover. The hint has the level OK, since nothing is wrong
+   * until another host uses the same path.
    */
   public static List<Finding> of(Surroundings host, LeaseholdConfig config, String leaseDirectory) {
     LocalDisks localDisks =
@@ -55,13 +54,10 @@ public final class LocalDirectoriesCheck {
   private static Optional<Finding> hint(Surroundings host, LocalDisks localDisks) {
     Path definitions = host.file(ConfigFiles.LIBVIRT.resolve("qemu").toString());
     Set<String> missing = new TreeSet<>();
-    for (String guest : KnownDisks.names(definitions)) {
-      try {
-        KnownDisks.disks(Files.readString(definitions.resolve(guest + ".xml")), definitions)
-            .forEach(disk -> missing.addAll(localDisks.missingDirectories(disk.path())));
-      } catch (IOException e) {
-        // The guest has just been undefined, or only root may read its definition.
-      }
+    for (String guest : LibvirtFiles.names(definitions)) {
+      Domain.read(definitions, guest).stream()
+          .flatMap(domain -> domain.writableDisks().stream())
+          .forEach(disk -> missing.addAll(localDisks.missingDirectories(disk.path())));
     }
     if (missing.isEmpty()) {
       return Optional.empty();

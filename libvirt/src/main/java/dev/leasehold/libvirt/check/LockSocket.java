@@ -100,6 +100,11 @@ public final class LockSocket {
     return Optional.empty();
   }
 
+  /** Whether libvirt's configuration on this host says {@code lock_manager = "lockd"}. */
+  public static boolean usesLockd() {
+    return manager().filter("lockd"::equals).isPresent();
+  }
+
   /** Whom libvirt asks; empty if it is not here, or this user may not read that. */
   private static Optional<String> manager() {
     try {

@@ -2,28 +2,23 @@
 package dev.leasehold.libvirt.cleanup;
 
 import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.DomainDisk;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.libvirt.naming.LeaseName;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.UUID;
 import java.util.function.Predicate;
-import java.util.regex.MatchResult;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Which disk a lease is for. Its name is a digest, which cannot be turned round; but whoever says a
@@ -33,33 +28,6 @@ public final class KnownDisks {
   /** Where libvirt keeps the guests of this host, defined and running. */
   private static final List<Path> GUESTS =
       List.of(ConfigFiles.LIBVIRT.resolve("qemu"), ConfigFiles.RUNNING_GUESTS);
-
-  private static final Pattern DISK = Pattern.compile("<disk[\\s>].*?</disk>", Pattern.DOTALL);
-
-  /** A disk with a device of its own kind, for which libvirt asks for no lease. */
-  private static final String VDPA = "type='vhostvdpa'";
-
-  private static final Pattern SOURCE = Pattern.compile("<source\\s[^>]*>");
-
-  private static final Pattern MIGRATES = Pattern.compile("<job [^>]*async='migration ");
-
-  /** What a block job copies a disk to, or commits it into. */
-  private static final Pattern MIRROR =
-      Pattern.compile("<mirror[\\s>].*?</mirror>", Pattern.DOTALL);
-
-  private static final Pattern ATTRIBUTE =
-      Pattern.compile("\\s(file|dev|dir|pool|volume)=(?:'([^']*)'|\"([^\"]*)\")");
-
-  private static final Pattern NETWORK = Pattern.compile("protocol='([a-z]+)'(?: name='([^']*)')?");
-
-  private static final Pattern ID =
-      Pattern.compile("<uuid>(\\p{XDigit}{8}(?:-\\p{XDigit}{4}){3}-\\p{XDigit}{12})</uuid>");
-
-  /** Of pools whose volumes are files or devices in one directory. */
-  private static final Pattern POOL =
-      Pattern.compile(
-          "<pool type=['\"](?:dir|fs|netfs|logical)['\"].*<target>\\s*<path>([^<]*)</path>",
-          Pattern.DOTALL);
 
   private final Map<String, String> byLease = new HashMap<>();
 
@@ -79,184 +47,51 @@ public final class KnownDisks {
   }
 
   /**
-   * A disk as a guest's definition has it.
-   *
-   * @param shared whether the guest shares it with others that do
-   * @param below the images that it is based on, from the top down, if libvirt has noted them
-   */
-  public record GuestDisk(String path, boolean shared, List<String> below) {}
-
-  /**
-   * The disks that a guest writes to which is defined on this host: it needs their leases.
+   * The disks that a guest of this host needs leases for.
    *
    * @return empty if there is no guest of that name, or this user may not read it
    */
-  public static Optional<List<GuestDisk>> ofGuest(String name) {
+  public static Optional<List<DomainDisk>> ofGuest(String name) {
     return ofGuest(name, GUESTS);
   }
 
-  static Optional<List<GuestDisk>> ofGuest(String name, List<Path> directories) {
-    for (Path directory : directories) {
-      try {
-        return Optional.of(disks(Files.readString(directory.resolve(name + ".xml")), directory));
-      } catch (IOException e) {
-        // It is not there, or not for us to see.
-      }
-    }
-    return Optional.empty();
+  static Optional<List<DomainDisk>> ofGuest(String name, List<Path> directories) {
+    return directories.stream()
+        .flatMap(directory -> Domain.read(directory, name).stream())
+        .findFirst()
+        .map(KnownDisks::leased);
   }
 
   /**
-   * The disks that a guest writes to; the target of a block job is one of its own, and so is its
-   * {@link GuestLease}.
-   *
-   * @param guest libvirt's XML
-   * @param directory where that is
+   * The disks that a guest needs leases for, without the targets of block jobs. Its {@link
+   * GuestLease} counts as a disk.
    */
-  public static List<GuestDisk> disks(String guest, Path directory) {
-    // Block jobs have chains of disks of their own, which stand before it.
-    String domain = guest.substring(Math.max(0, guest.indexOf("<domain ")));
-    Stream<GuestDisk> files =
-        DISK.matcher(domain)
-            .results()
-            .map(MatchResult::group)
-            .filter(disk -> !disk.contains("<readonly") && !disk.contains(VDPA))
-            .flatMap(
-                disk ->
-                    Stream.concat(
-                            Stream.of(withoutMirrors(disk)),
-                            MIRROR.matcher(disk).results().map(MatchResult::group))
-                        .flatMap(
-                            part -> disk(part, disk.contains("<shareable"), directory).stream()));
-    Stream<GuestDisk> network =
-        uuid(domain).map(GuestLease::new).stream()
-            .filter(own -> domain.contains("<key>" + own.key() + "</key>"))
-            .map(own -> new GuestDisk(own.disk(), false, List.of()));
-    return Stream.concat(files, network).toList();
-  }
-
-  /** The names of the guests or networks in a directory of libvirt; none if there is none. */
-  public static List<String> names(Path directory) {
-    List<String> names = new ArrayList<>();
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*.xml")) {
-      for (Path file : files) {
-        String name = String.valueOf(file.getFileName());
-        if (name.indexOf('\uFFFD') < 0) { // no letter of this locale: no path can be made of it
-          names.add(name.substring(0, name.length() - ".xml".length()));
-        }
-      }
-    } catch (IOException e) {
-      // libvirt has not run yet.
-    }
-    return names.stream().sorted().toList();
-  }
-
-  /** Of a guest's definition. */
-  public static Optional<UUID> uuid(String domain) {
-    return ID.matcher(domain).results().findFirst().map(found -> UUID.fromString(found.group(1)));
-  }
-
-  /** Whether a guest moves to this host or from it, by what libvirt has noted of it. */
-  public static boolean migrates(String status) {
-    return MIGRATES.matcher(status).find();
-  }
-
-  /** The network disks that a guest writes to, as in {@code rbd:pool/web}. They have no leases. */
-  public static List<String> networkDisks(String guest) {
-    return DISK.matcher(withoutMirrors(guest))
-        .results()
-        .map(MatchResult::group)
-        .filter(disk -> !disk.contains("<readonly"))
-        .flatMap(disk -> SOURCE.matcher(disk).results().limit(1))
-        .flatMap(source -> NETWORK.matcher(source.group()).results())
-        .map(source -> source.group(1) + ":" + unescaped(Objects.toString(source.group(2), "")))
-        .toList();
-  }
-
-  /** libvirt's XML without the targets of block jobs. */
-  public static String withoutMirrors(String xml) {
-    return MIRROR.matcher(xml).replaceAll("");
-  }
-
-  /** The first source is the disk itself; what follows is below it. */
-  private static Optional<GuestDisk> disk(String xml, boolean shared, Path directory) {
-    List<Optional<String>> images =
-        SOURCE.matcher(xml).results().map(found -> path(found.group(), directory)).toList();
-    return images.isEmpty()
-        ? Optional.empty()
-        : images
-            .getFirst()
+  public static List<DomainDisk> leased(Domain domain) {
+    GuestLease own = new GuestLease(domain.uuid());
+    Stream<DomainDisk> network =
+        domain.leases().stream()
+            .filter(lease -> lease.key().equals(own.key()))
+            .limit(1)
             .map(
-                top ->
-                    new GuestDisk(
-                        top, shared, images.stream().skip(1).flatMap(Optional::stream).toList()));
+                _ -> new DomainDisk(own.disk(), DomainDisk.Access.EXCLUSIVE, List.of(), List.of()));
+    return Stream.concat(domain.writableDisks().stream(), network).toList();
   }
 
   static KnownDisks of(List<Path> directories) {
     KnownDisks known = new KnownDisks();
     for (Path directory : directories) {
-      try (DirectoryStream<Path> guests = Files.newDirectoryStream(directory, "*.xml")) {
-        for (Path guest : guests) {
-          known.read(guest, directory);
-        }
-      } catch (IOException e) {
-        // No libvirt here, or not for us to see.
+      for (String name : LibvirtFiles.names(directory)) {
+        Domain.read(directory, name).ifPresent(known::add);
       }
     }
     return known;
   }
 
-  private void read(Path guest, Path directory) {
-    try {
-      SOURCE
-          .matcher(Files.readString(guest))
-          .results()
-          .flatMap(source -> path(source.group(), directory).stream())
-          .forEach(path -> byLease.put(LeaseName.ofPath(path), path));
-    } catch (IOException e) {
-      // Then its disks are not known; those of the others are.
-    }
-  }
-
-  /**
-   * What libvirt makes of a source.
-   *
-   * @param guests the directory of the guest's definition; that of the pools is beside it
-   */
-  private static Optional<String> path(String source, Path guests) {
-    Map<String, String> has = new HashMap<>();
-    Matcher found = ATTRIBUTE.matcher(source);
-    while (found.find()) {
-      has.put(found.group(1), unescaped(found.group(2) != null ? found.group(2) : found.group(3)));
-    }
-    return Stream.of("file", "dev", "dir")
-        .flatMap(name -> Stream.ofNullable(has.get(name)))
-        .findFirst()
-        .or(() -> volume(guests.resolveSibling("storage"), has.get("pool"), has.get("volume")));
-  }
-
-  private static Optional<String> volume(
-      Path pools, @Nullable String pool, @Nullable String volume) {
-    if (pool == null || volume == null) {
-      return Optional.empty();
-    }
-    try {
-      Matcher found = POOL.matcher(Files.readString(pools.resolve(pool + ".xml")));
-      return found.find()
-          ? Optional.of(unescaped(found.group(1)) + "/" + volume)
-          : Optional.empty();
-    } catch (IOException | InvalidPathException e) {
-      return Optional.empty();
-    }
-  }
-
-  /** The text that libvirt's XML stands for. */
-  public static String unescaped(String xml) {
-    return xml.replace("&lt;", "<")
-        .replace("&gt;", ">")
-        .replace("&quot;", "\"")
-        .replace("&apos;", "'")
-        .replace("&amp;", "&");
+  private void add(Domain domain) {
+    Stream.concat(domain.disks().stream(), domain.mirrors().stream())
+        .flatMap(disk -> Stream.of(List.of(disk.path()), disk.dataFiles(), disk.backing()))
+        .flatMap(List::stream)
+        .forEach(path -> byLease.put(LeaseName.ofPath(path), path));
   }
 
   /**

@@ -3,16 +3,17 @@ package dev.leasehold.libvirt.cleanup;
 
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.libvirt.conf.Place;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.DomainDisk;
+import dev.leasehold.libvirt.domain.DomainStatus;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.naming.LeaseName;
-import java.io.IOException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * A guest that runs on this host, as libvirt notes it (docs/spec/libvirt-lockd.md 7.4).
@@ -21,12 +22,6 @@ import java.util.regex.Pattern;
  * @param disks that it writes to
  */
 public record RunningGuest(String name, int pid, List<String> disks) {
-  private static final String SUFFIX = ".xml";
-  private static final Pattern RUNS =
-      Pattern.compile("<domstatus state='running'[^>]* pid='([0-9]+)'");
-  private static final Pattern LIVES =
-      Pattern.compile("<domstatus state='[a-z]+'[^>]* pid='([0-9]+)'");
-
   /** Copies the list. */
   public RunningGuest {
     disks = List.copyOf(disks);
@@ -64,47 +59,36 @@ public record RunningGuest(String name, int pid, List<String> disks) {
   }
 
   /**
-   * All that write to a disk; one that is paused does not.
+   * The guests with writable disks whose CPUs run.
    *
-   * @param directory where libvirt notes them; no such directory: none
+   * @param directory where libvirt keeps status files; there are no guests if it is missing
    */
   public static List<RunningGuest> writers(Path directory) {
-    return writers(directory, RUNS);
+    return writers(directory, DomainStatus::isRunning);
   }
 
-  /** The same with those that are paused. */
+  /** The guests with writable disks that have a process, whether they run or are paused. */
   public static List<RunningGuest> allWriters(Path directory) {
-    return writers(directory, LIVES);
+    return writers(directory, _ -> true);
   }
 
-  private static List<RunningGuest> writers(Path directory, Pattern state) {
+  private static List<RunningGuest> writers(Path directory, Predicate<DomainStatus> state) {
     List<RunningGuest> found = new ArrayList<>();
-    try (DirectoryStream<Path> notes = Files.newDirectoryStream(directory, "*" + SUFFIX)) {
-      for (Path note : notes) {
-        writer(note, directory, state).ifPresent(found::add);
-      }
-    } catch (IOException e) {
-      // There is no libvirt.
+    for (String name : LibvirtFiles.names(directory)) {
+      DomainStatus.read(directory, name)
+          .filter(state)
+          // A status file may be left of a guest that has ended while libvirt was down.
+          .filter(status -> Files.exists(Path.of("/proc", Integer.toString(status.pid()))))
+          .map(status -> new RunningGuest(name, status.pid(), disks(status.domain())))
+          .filter(guest -> !guest.disks().isEmpty())
+          .ifPresent(found::add);
     }
     return found;
   }
 
-  private static Optional<RunningGuest> writer(Path note, Path directory, Pattern state) {
-    try {
-      String text = Files.readString(note);
-      Matcher runs = state.matcher(text);
-      // A note may be left of a guest that has ended while libvirt was down.
-      if (runs.find() && Files.exists(Path.of("/proc", runs.group(1)))) {
-        String file = note.getFileName().toString();
-        String name = file.substring(0, file.length() - SUFFIX.length());
-        List<String> disks =
-            KnownDisks.disks(text, directory).stream().map(KnownDisks.GuestDisk::path).toList();
-        return Optional.of(new RunningGuest(name, Integer.parseInt(runs.group(1)), disks))
-            .filter(guest -> !guest.disks().isEmpty());
-      }
-    } catch (IOException e) {
-      // It has just ended; the others have not.
-    }
-    return Optional.empty();
+  private static List<String> disks(Domain domain) {
+    return Stream.concat(KnownDisks.leased(domain).stream(), domain.mirrors().stream())
+        .map(DomainDisk::path)
+        .toList();
   }
 }

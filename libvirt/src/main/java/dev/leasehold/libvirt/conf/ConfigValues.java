@@ -115,7 +115,7 @@ final class ConfigValues {
             words(Key.RESTART_FIRST),
             number(Key.RESTART_RESERVE).orElse(RestartPolicy.USUAL.reserve())),
         places.subList(1, places.size()),
- localDirectories());
+        localDirectories());
   }
 
   /**

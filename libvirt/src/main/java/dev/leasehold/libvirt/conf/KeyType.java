@@ -18,7 +18,9 @@ record KeyType(String accepted, Predicate<ConfValue> accepts) {
   static final KeyType ABSOLUTE_PATH_WORDS =
       text(
           "a string of absolute paths with spaces between them",
-          paths -> Stream.of(paths.split("\\s+", -1)).allMatch(path -> path.isEmpty() || path.startsWith("/")));
+          paths ->
+              Stream.of(paths.split("\\s+", -1))
+                  .allMatch(path -> path.isEmpty() || path.startsWith("/")));
   static final KeyType PATHS =
       PATH.or(
           "a list of them",

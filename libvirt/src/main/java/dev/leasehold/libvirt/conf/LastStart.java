@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.conf;
 
-import dev.leasehold.libvirt.naming.LocalDisks;
 import dev.leasehold.libvirt.naming.DiskFacts;
+import dev.leasehold.libvirt.naming.LocalDisks;
 import dev.leasehold.linux.HostName;
-import java.util.List;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -30,9 +30,9 @@ public final class LastStart {
   }
 
   /**
-   * Returns the rule by which this host's daemon names the leases of local disks. The copy of {@code
-   * leasehold.conf} counts before the file, because an edit takes effect only when the daemon is
-   * restarted. If neither can be read, no disk is local.
+   * Returns the rule by which this host's daemon names the leases of local disks. The copy of
+   * {@code leasehold.conf} counts before the file, because an edit takes effect only when the
+   * daemon is restarted. If neither can be read, no disk is local.
    */
   public static LocalDisks localDisks() {
     return readUsual()
@@ -41,7 +41,9 @@ public final class LastStart {
         .orElseGet(() -> new LocalDisks(HostName.current(), List.of(), new DiskFacts()));
   }
 
-  /** Leaves libvirt's file out, which has no key for local disks and may be readable by root only. */
+  /**
+   * Leaves libvirt's file out, which has no key for local disks and may be readable by root only.
+   */
   private static Optional<ConfigFiles> readCurrentFile() {
     try {
       return Optional.of(

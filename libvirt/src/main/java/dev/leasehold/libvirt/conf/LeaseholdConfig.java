@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.conf;
 
-import dev.leasehold.libvirt.naming.LocalDisks;
-import dev.leasehold.libvirt.naming.DiskFacts;
-import dev.leasehold.linux.HostName;
 import dev.leasehold.engine.resource.CreatePolicy;
+import dev.leasehold.libvirt.naming.DiskFacts;
 import dev.leasehold.libvirt.naming.LeaseIdentity;
+import dev.leasehold.libvirt.naming.LocalDisks;
+import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.ShellWord;
@@ -76,7 +76,7 @@ public record LeaseholdConfig(
     List<String> metricsNames,
     RestartPolicy restarts,
     List<String> furtherPlaces,
- List<String> localDirectories) {
+    List<String> localDirectories) {
 
   /** Name of the lockspace, and of its file in the lease directory. */
   public static final String LOCKSPACE = "__LIBVIRT__DISKS__";

@@ -2,8 +2,8 @@
 package dev.leasehold.libvirt.conf;
 
 /**
- * How a guest is ended when its leases are lost. Pausing is not offered: a paused QEMU writes to its
- * images when it is ended later, and by then another host may be using them.
+ * How a guest is ended when its leases are lost. Pausing is not offered: a paused QEMU writes to
+ * its images when it is ended later, and by then another host may be using them.
  */
 public enum LostLeaseAction {
   /** libvirt destroys the guest. QEMU gets SIGKILL if it still runs after the grace period. */

@@ -7,163 +7,163 @@ import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.AcquireOptions;
 import dev.leasehold.engine.resource.AcquireOptions.Choice;
-import dev.leasehold.engine.resource.AcquireRequest;
-import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.GrantedLease;
 import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
-import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HoldMode;
-import dev.leasehold.libvirt.cleanup.Claim;
 import dev.leasehold.libvirt.conf.Place;
-import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.libvirt.disklease.Handover.Role;
+import dev.leasehold.libvirt.domain.DomainStatus;
+import dev.leasehold.libvirt.domain.DomainStatus.Operation;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
-import java.nio.file.attribute.FileTime;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.Supplier;
 
 /**
- * The process of one guest, and what it wants. Which leases it has for that the engine knows, and
- * is asked each time. One lease may serve several wanted things: an image that two of its disks are
- * based on. Its commands run one after the other; its end takes its leases without waiting for any
- * (the engine watches the process).
+ * The QEMU process of one guest. This is the one place that compares the leases that a guest has
+ * with those that it needs, and mends the difference.
  *
- * <p>What is wanted is on record before the leases for it are granted. A lease is given back only
- * if the guest gives up what it is for, never because a record does not name it.
+ * <p><b>The process has the leases of its disks from before QEMU is executed until it cannot write
+ * to them any more.</b> What it needs is what libvirt's status file lists, and the {@link
+ * Announcements} that the file does not list yet. libvirt's calls are hints to look: they only
+ * bracket the time in which the guest's CPUs run, and QEMU uses its images outside that time, too.
+ * Only a migration takes leases from a process that lives ({@link Handover}). The engine watches
+ * the process, and releases its leases when it has ended.
+ *
+ * <p>Thread-safe: one command at a time. Commands block on storage.
  */
 final class GuestHolder {
-  /** Another guest of this host may be giving the lease back, or finding out that it cannot. */
-  private static final int PATIENCE = 50;
+  /** For how long the destination of a migration waits for the source to offer the leases. */
+  private static final Duration OFFER = Duration.ofSeconds(30);
 
-  /** How often somebody without a name is asked for. */
-  private static final int LOOKS = 5;
+  /** For how long a process waits for the other process of a migration that is over to end. */
+  private static final Duration OTHER_END = Duration.ofSeconds(5);
 
-  private static final Duration PAUSE = Duration.ofMillis(100);
+  /** After a wait of this length, another guest may have come and gone since the checks. */
+  private static final Duration CHECKS_EXPIRE = Duration.ofSeconds(1);
 
-  private final LeaseManager manager;
-  private final Tasks tasks;
-  private final Guest guest;
-  private final HolderId id;
-  private final Processes.Handle process;
-  private final Clock clock;
-  private final Log log;
-  private final Gate gate;
-  private final Repeats repeats;
-  private final ReentrantLock turn = new ReentrantLock(true);
-  private final Map<Wanted.Key, Entry> wants = new ConcurrentHashMap<>();
-  private List<String> unread = List.of();
-  private Optional<SavedMemory> saved = Optional.empty();
-  private FileTime followed = FileTime.fromMillis(0);
+  private static final AcquireOptions NO_WAIT = AcquireOptions.DEFAULT.withoutWaiting();
 
-  /** What went wrong at the last look at what it needs. */
-  private List<LeaseFailure> unmet = List.of();
-
-  private record Entry(Wanted wanted, List<Need> needs) {
-    /** What is asked for again; a use that needs the lease alone may still be there. */
-    private Entry again(Entry asked) {
-      return asked.wanted.shared() && !wanted.shared() ? this : asked;
-    }
-
-    private boolean isHeld(Map<ResourceId, HoldMode> held) {
-      return needs.stream().map(Need::id).anyMatch(held::containsKey);
-    }
-
-    /** Whether nothing is missing; its own lease is the first. */
-    private boolean isMet(Map<ResourceId, HoldMode> held) {
-      return isHeld(held)
-          && needs.stream().map(Need::id).allMatch(held::containsKey)
-          && (wanted.shared() || held.get(needs.getFirst().id()) == HoldMode.EXCLUSIVE);
-    }
-  }
-
-  /** Is asked before the guest gets a lease, or gets alone one that it shares. */
-  @FunctionalInterface
-  interface Gate {
-    void requireOpen(String lockspace) throws LeaseFailure;
-  }
-
-  GuestHolder(
+  /** What the guests of a host have in common. */
+  record Services(
       LeaseManager manager,
       DiskLeases.World world,
-      Guest guest,
-      HolderId id,
-      Processes.Handle process,
-      Gate gate,
-      Log log) {
-    this.gate = gate;
-    this.manager = manager;
-    this.tasks = world.tasks();
-    this.guest = guest;
-    this.id = id;
-    this.process = process;
-    this.clock = world.clock();
-    this.repeats = new Repeats(clock::bootNanos);
-    this.log = log;
-  }
-
-  /** Goes on with what the daemon before this one has kept of it. */
-  void goOn(GuestMemo before) {
-    turn.lock();
-    try {
-      Map<Wanted.Key, Repeats.Uses> uses = new HashMap<>();
-      for (GuestMemo.Entry entry : before.entries()) {
-        wants.put(entry.wanted().key(), new Entry(entry.wanted(), entry.needs()));
-        entry.uses().ifPresent(known -> uses.put(entry.wanted().key(), known));
-      }
-      repeats.goBackTo(uses);
-      unread = before.unread();
-    } finally {
-      turn.unlock();
-    }
-  }
-
-  private void remember() {
-    List<GuestMemo.Entry> entries =
-        wants.values().stream()
-            .map(
-                entry ->
-                    new GuestMemo.Entry(
-                        entry.wanted(), entry.needs(), repeats.of(entry.wanted().key())))
-            .toList();
-    manager.leases().remember(id, new GuestMemo(entries, unread).encode());
-  }
+      Planner planner,
+      Places places,
+      MigrationLeases migrations,
+      TimedCalls files,
+      String hostName,
+      Log log) {}
 
   /**
-   * The leases that it has. What is wanted without any was asked for when a former daemon ended,
-   * and never granted, or its leases were lost: it is forgotten.
+   * What a comparison has found.
    *
-   * @throws LeaseFailure if that is not known yet, since the daemon was restarted
+   * @param runs whether the guest's CPUs run
+   * @param late the disks that the guest has been without, and has got now
+   * @param failures why the guest still lacks leases
+   * @param isSettled whether there is nothing to do until libvirt changes the status file
    */
-  private Map<ResourceId, HoldMode> held() throws LeaseFailure {
-    for (int i = 0; ; i++) {
-      try {
-        Map<ResourceId, HoldMode> held = new HashMap<>();
-        manager.leases().inquire(id).forEach(lease -> held.put(lease.where().id(), lease.mode()));
-        wants.values().removeIf(entry -> !entry.isHeld(held));
-        return held;
-      } catch (LeaseException e) {
-        if (e.code() != ErrorCode.EBUSY) {
-          throw Refusals.of("the leases of guest " + guest.name(), e);
-        }
-        if (i == PATIENCE) {
-          throw LeaseFailure.unavailable(
-              "the daemon was restarted, and the storage has not told it yet which leases guest "
-                  + guest.name()
-                  + " has; try again in some seconds");
-        }
-      }
-      tasks.sleep(PAUSE);
+  record Outcome(boolean runs, List<Wanted> late, List<LeaseFailure> failures, boolean isSettled) {}
+
+  /**
+   * What is known at the beginning of a command.
+   *
+   * @param listed what the status file lists
+   * @param wanted the same, with the announcements
+   */
+  private record View(
+      Optional<DomainStatus> status,
+      Map<Wanted.Key, Wanted> listed,
+      Map<Wanted.Key, Wanted> wanted) {
+    boolean is(Operation operation) {
+      return status.filter(it -> it.is(operation)).isPresent();
     }
+
+    boolean runs() {
+      return status.filter(DomainStatus::isRunning).isPresent();
+    }
+
+    boolean isBackingFile(String path) {
+      return status.stream()
+          .flatMap(it -> it.domain().disks().stream())
+          .anyMatch(disk -> disk.backing().contains(path));
+    }
+
+    /** Whether a lease that nothing wants is surely not needed. */
+    boolean isComplete() {
+      return status.filter(it -> it.domain().unresolvedVolumes().isEmpty()).isPresent();
+    }
+  }
+
+  /** Refuses a lease that the guest does not have yet, by what has happened to its disk. */
+  @FunctionalInterface
+  private interface Check {
+    void require(Wanted wanted, Need lease, Optional<LastWriter> last) throws LeaseFailure;
+  }
+
+  private final Services services;
+  private final Guest guest;
+  private final Processes.Handle process;
+  private final HeldLeases leases;
+  private final DiskHistory history;
+  private final Handover handover;
+  private final Need migrationLease;
+  private final Announcements announcements = new Announcements();
+  private final ReentrantLock turn = new ReentrantLock(true);
+
+  /** The leases of wanted things, where they lie; the first of each list is the thing's own. */
+  private final Map<Wanted, List<Need>> plans = new LinkedHashMap<>();
+
+  /** The announcements as the engine has noted them. */
+  private String memo;
+
+  /** Whether the guest's CPUs have run in this process, or a snapshot has changed its disks. */
+  private boolean hasWritten;
+
+  /** Whether the memory that the process may have got from a file still has to be checked. */
+  private boolean mayBeRestored;
+
+  private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();
+  private volatile Optional<String> limitation = Optional.empty();
+
+  /**
+   * @param memo what the daemon before this one has noted of the process; empty for a new one
+   */
+  GuestHolder(Services services, Guest guest, HolderId id, Processes.Handle process, String memo) {
+    this.services = services;
+    this.guest = guest;
+    this.process = process;
+    LeaseManager manager = services.manager();
+    this.leases = new HeldLeases(manager, services.world(), guest, id, services.log());
+    this.history =
+        new DiskHistory(
+            manager, services.world().clock(), services.hostName(), guest, id, process.id());
+    this.handover =
+        new Handover(
+            () -> services.migrations().destination(guest.uuid()).filter(it -> !it.local()));
+    this.migrationLease = services.migrations().of(guest.uuid());
+    this.memo = memo;
+    GuestMemo.decode(memo).forEach(wanted -> announcements.add(wanted, Optional.empty()));
   }
 
   Guest guest() {
@@ -178,453 +178,799 @@ final class GuestHolder {
     return process.alive();
   }
 
-  /** Whether it has the leases of this; no promise about the next moment. */
+  /** Whether the process holds a lease for this thing; no promise about the next moment. */
   boolean has(Wanted.Key key) {
-    return wants.containsKey(key);
+    return !leases.forThing(key).isEmpty();
   }
 
-  /** Whether it has this for itself now; false also if that is not known yet. */
-  boolean hasAlone(Wanted.Key key) {
-    return Optional.ofNullable(wants.get(key))
-        .flatMap(entry -> manager.leases().modeOf(id, entry.needs().getFirst().id()))
-        .equals(Optional.of(HoldMode.EXCLUSIVE));
-  }
-
-  /** Where the lease of a disk is that it has under this name now. */
-  Optional<ResourceLocation> held(Name lease) {
-    return wants.values().stream()
-        .flatMap(entry -> entry.needs().stream())
-        .filter(need -> need.disk().isPresent() && need.id().resource().sameName(lease))
-        .filter(need -> manager.leases().modeOf(id, need.id()).isPresent())
-        .map(Need::where)
-        .findFirst();
-  }
-
-  /** Checks the condition of getting something, unless it has that. */
-  void require(Wanted wanted, Condition condition) throws LeaseFailure {
-    turn.lock();
-    try {
-      if (!has(wanted.key())) {
-        condition.require(process.id(), saved);
-      }
-    } finally {
-      turn.unlock();
-    }
-  }
-
-  /** Where its process gets its memory from, which is older than the process. */
-  void restoredFrom(Optional<SavedMemory> file) {
-    turn.lock();
-    try {
-      saved = file;
-    } finally {
-      turn.unlock();
-    }
-  }
-
-  /** Whether it has any lease. */
+  /** Whether the process holds any lease. */
   boolean hasAny() throws LeaseFailure {
     turn.lock();
     try {
-      return !held().isEmpty();
+      return !leases.all().isEmpty();
     } finally {
       turn.unlock();
+    }
+  }
+
+  /** Why the guest's leases follow libvirt's calls and not the process, if they do. */
+  Optional<String> limitation() {
+    return limitation;
+  }
+
+  /** The guest's status file as it is now; empty if it is missing or of an unknown shape. */
+  Optional<DomainStatus> status() {
+    return DomainStatus.read(services.world().guests(), guest.name())
+        .filter(status -> status.domain().uuid().equals(guest.uuid()));
+  }
+
+  /** When libvirt has written the guest's status file. */
+  Optional<Instant> statusWritten() {
+    return LibvirtFiles.written(services.world().guests(), guest.name());
+  }
+
+  /** To be asked when the process has ended: whether libvirt has ended it for a revert. */
+  boolean hasSuccessor() {
+    return status()
+        .filter(status -> status.is(Operation.START) || status.is(Operation.SNAPSHOT))
+        .filter(status -> !status.isStarting())
+        .filter(status -> startedBy.filter(job -> isSame(job, status.job())).isEmpty())
+        .isPresent();
+  }
+
+  private static boolean isSame(DomainStatus.Job one, DomainStatus.Job other) {
+    return one.operation() == other.operation() && one.started().equals(other.started());
+  }
+
+  // ---- before QEMU is executed ----
+
+  /**
+   * Gives a new process all the leases that its status file calls for, or none. Waits for hosts
+   * that may be dead.
+   *
+   * @param inherited the leases that are kept for it, if it follows another process in a revert
+   * @throws LeaseFailure if QEMU must not be executed
+   */
+  void start(DomainStatus status, List<GrantedLease> inherited) throws LeaseFailure {
+    turn.lock();
+    try {
+      startedBy = Optional.of(status.job());
+      View view = view(Optional.of(status));
+      if (status.is(Operation.MIGRATION_IN)) {
+        prepareArrival(view, status);
+      } else if (status.is(Operation.SNAPSHOT) || !inherited.isEmpty()) {
+        // A revert puts memory, disks and definition back together, so nothing can be stale.
+        take(view.wanted().values(), this::requireNoMigration, waiting(), Duration.ZERO, inherited);
+        hasWritten = true;
+      } else {
+        Optional<SavedMemory> saved =
+            services.files().get("the memory of " + guest, () -> SavedMemory.ofStart(guest));
+        mayBeRestored = saved.isEmpty();
+        Check check = (wanted, lease, last) -> requireFitToStart(wanted, lease, last, saved);
+        take(view.wanted().values(), check, waiting(), Duration.ZERO, List.of());
+      }
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  private AcquireOptions waiting() {
+    return AcquireOptions.DEFAULT.reportingTo(
+        new WaitsInLog(guest, services.world().clock(), services.log()));
+  }
+
+  private void requireFitToStart(
+      Wanted wanted, Need lease, Optional<LastWriter> last, Optional<SavedMemory> saved)
+      throws LeaseFailure {
+    requireNoMigration(wanted, lease, last);
+    if (wanted instanceof Wanted.Disk(String path, boolean shared) && !shared) {
+      Optional<String> overlay = last.flatMap(history::overlay);
+      if (overlay.isPresent()
+          && services.files().get(lease.described(), () -> exists(overlay.get()))) {
+        throw history.olderDefinition(path, last.orElseThrow());
+      }
+      if (saved.isPresent()) {
+        history.requireUnchangedSince(saved.get(), lease, last);
+      }
+    }
+  }
+
+  private static boolean exists(String image) {
+    return !Files.notExists(Path.of(image));
+  }
+
+  /**
+   * The lease of a migrating guest's disk may be shared or free for a moment, but is spoken for.
+   */
+  private void requireNoMigration(Wanted wanted, Need lease, Optional<LastWriter> last)
+      throws LeaseFailure {
+    Optional<UUID> owner = last.map(LastWriter::guest);
+    if (owner.isEmpty()
+        || (owner.get().equals(guest.uuid()) && isDestination())
+        || (wanted.shared() && !last.orElseThrow().overlay().isEmpty())
+        || services.migrations().destination(owner.get()).isEmpty()) {
+      return;
+    }
+    // The destination may be silent or just ending: an acquisition waits until that is known.
+    Need migration = services.migrations().of(owner.get());
+    Optional<Refusal> refusal =
+        leases.acquire(List.of(migration.request(HoldMode.SHARED)), waiting(), Duration.ZERO);
+    if (refusal.isEmpty()) {
+      leases.release(List.of(migration.id()));
+    } else if (refusal.get().code().isInUse()) {
+      throw Refusals.migrating(lease, last.orElseThrow(), refusal.get());
     }
   }
 
   /**
-   * Acquires what is needed, all or nothing; what is held already is confirmed.
-   *
-   * @param asks what the connection has asked for, this included
-   * @param condition of getting what it has not
+   * An incoming QEMU takes every lease that is free: those of backing files, and of disks that the
+   * migration copies. The source keeps the disks that both sides share until the switch-over.
    */
-  void acquire(Wanted wanted, List<Need> needs, Asks asks, Condition condition)
-      throws LeaseFailure {
-    turn.lock();
-    try {
-      Map<ResourceId, HoldMode> held = held();
-      require(wanted, condition);
-      Map<Wanted.Key, Entry> wantedBefore = Map.copyOf(wants);
-      Map<Wanted.Key, Repeats.Uses> usesBefore = repeats.all();
-      wants.merge(wanted.key(), new Entry(wanted, needs), Entry::again);
-      repeats.granted(wanted, wantedBefore.containsKey(wanted.key()), wants.size() == 1, asks);
-      remember(); // at the latest with the leases: what cannot be noted is refused
-      boolean granted = false;
-      try {
-        take(needs, held, AcquireOptions.DEFAULT.reportingTo(new WaitsInLog(guest, clock, log)));
-        granted = true;
-      } finally {
-        if (!granted) {
-          wants.clear();
-          wants.putAll(wantedBefore);
-          repeats.goBackTo(usesBefore);
-          remember();
-        }
+  private void prepareArrival(View view, DomainStatus status) throws LeaseFailure {
+    List<Wanted> own = view.wanted().values().stream().filter(it -> !it.shared()).toList();
+    take(view.wanted().values().stream().filter(Wanted::shared).toList(), waiting());
+    Map<Wanted, List<Need>> planned = plan(own, Optional.of((_, _, _) -> {}));
+    if (!planned.isEmpty() && services.migrations().isUsable().getAsBoolean()) {
+      List<LeaseRequest> request = List.of(migrationLease.request(HoldMode.EXCLUSIVE));
+      Optional<Refusal> refusal = leases.acquire(request, waiting(), OTHER_END);
+      if (refusal.isPresent() && refusal.get().code().isInUse()) {
+        throw Refusals.stillMigrating(guest, refusal.get());
       }
-      log.info(guest + " has " + wanted.described());
-    } finally {
-      turn.unlock();
+      refusal.ifPresent(why -> services.log().warn(guest + ": " + why.message()));
+    }
+    List<Refusal> atSource = new ArrayList<>();
+    for (List<Need> needs : planned.values()) {
+      takeUnlessAtSource(needs).ifPresent(atSource::add);
+    }
+    // libvirt does not say which disks it copies. But if none is a new one, it copies a shared one.
+    long disks = own.stream().filter(wanted -> Planner.isImage(wanted)).count();
+    List<Refusal> shared = atSource.stream().filter(Refusals::isOfImage).toList();
+    if (status.job().copiesStorage() && disks > 0 && shared.size() >= disks) {
+      throw Refusals.copiedOntoItself(shared.getFirst(), services.planner());
     }
   }
+
+  /** Returns the refusal if the source of the migration seems to hold the leases. */
+  private Optional<Refusal> takeUnlessAtSource(List<Need> needs) throws LeaseFailure {
+    List<LeaseRequest> requests = needs.stream().map(need -> need.request(need.mode())).toList();
+    Optional<Refusal> refusal = leases.tryAcquire(requests);
+    if (refusal.isPresent()
+        && !(refusal.get().code().isInUse()
+            && refusal.get().culprit().map(this::mayBeSameGuest).orElse(true))) {
+      throw Refusals.of(refusal.get(), List.of(), services.planner());
+    }
+    return refusal;
+  }
+
+  private boolean mayBeSameGuest(LeaseHolder holder) {
+    return !holder.local() && holder.guestUuid().map(guest.uuid()::equals).orElse(true);
+  }
+
+  // ---- libvirt's calls ----
 
   /**
-   * Confirms what it has already, as it was granted, though it could not be granted now: libvirt
-   * asks for it again at a reboot, and ends a guest that is refused.
+   * libvirt asks for one thing: it is about to let QEMU open it, or to start the guest's CPUs.
    *
-   * @return whether it has all of it
+   * @return whether the guest did not have the thing, or has not run with it yet
+   * @throws LeaseFailure if libvirt must not go on
    */
-  boolean confirm(Wanted wanted, Asks asks) {
+  boolean acquire(Wanted asked) throws LeaseFailure {
     turn.lock();
     try {
-      Optional<Entry> known =
-          Optional.ofNullable(wants.get(wanted.key()))
-              .filter(entry -> entry.wanted().equals(wanted));
-      if (known.isEmpty() || !known.get().isMet(held())) {
-        return false;
+      View view = view(status());
+      noteLimitation(view);
+      Wanted listed = view.listed().get(asked.key());
+      boolean isStarting = view.status().filter(DomainStatus::isStarting).isPresent();
+      boolean isNew = isStarting;
+      // The image of a transient disk is asked for as if the guest were to write to it.
+      if (listed != null
+          && (asked.shared()
+              || !listed.shared()
+              || (isStarting && listed instanceof Wanted.Disk))) {
+        startCpus(view, view.status().orElseThrow(), listed);
+      } else {
+        isNew = announce(view, asked);
       }
-      for (Need need : known.get().needs()) {
-        manager.lockspaces().ensureValid(need.id().lockspace());
-      }
-      repeats.granted(wanted, true, wants.size() == 1, asks);
-      remember();
-      return true;
-    } catch (LeaseFailure | LeaseException e) {
-      return false; // what was wrong first is said
+      services.log().info(guest + " has " + asked.described());
+      return isNew;
     } finally {
       turn.unlock();
     }
   }
 
-  /** What must be so before a guest gets something. */
-  @FunctionalInterface
-  interface Condition {
-    /**
-     * Looks.
-     *
-     * @param saved where the process has its memory from, if it has not run yet
-     */
-    void require(Processes.ProcessId process, Optional<SavedMemory> saved) throws LeaseFailure;
+  private void noteLimitation(View view) {
+    if (view.status().isEmpty()) {
+      Path file = services.world().guests();
+      limitation = Optional.of("its status file in " + file + " is missing or cannot be read");
+    } else {
+      limitation =
+          view.status().get().domain().unresolvedVolumes().stream()
+              .findFirst()
+              .map(volume -> "only libvirt knows the path of its volume " + volume);
+    }
   }
 
-  /** All or nothing, beside those that it has. */
-  private void take(List<Need> needs, Map<ResourceId, HoldMode> held, AcquireOptions options)
-      throws LeaseFailure {
-    List<Need> stronger = new ArrayList<>();
-    List<LeaseRequest> requests = new ArrayList<>();
-    for (Need need : needs) {
-      HoldMode mode = held.getOrDefault(need.id(), need.mode());
-      requests.add(need.request(mode));
-      if (mode == HoldMode.SHARED && need.mode() == HoldMode.EXCLUSIVE) {
-        stronger.add(need);
-      }
-      if (!held.containsKey(need.id()) || stronger.contains(need)) {
-        gate.requireOpen(need.id().lockspace().toString());
-      }
-    }
-    take(requests, options);
+  private boolean announce(View view, Wanted asked) throws LeaseFailure {
+    Optional<Wanted> before = announcements.get(asked.key());
+    announcements.add(asked, view.status());
+    remember(); // before the leases are granted: what cannot be noted is refused
+    Wanted wanted = announcements.get(asked.key()).orElseThrow();
     try {
-      strengthen(stronger);
+      boolean isNew = before.isEmpty() || !before.get().equals(wanted);
+      Check check = view.is(Operation.MIGRATION_IN) ? (_, _, _) -> {} : this::requireNoMigration;
+      take(List.of(wanted), check, waiting(), patience(view), List.of());
+      return isNew;
     } catch (LeaseFailure e) {
-      giveBack(needs.stream().map(Need::id).filter(taken -> !held.containsKey(taken)).toList());
+      announcements.remove(asked.key());
+      before.ifPresent(known -> announcements.add(known, view.status()));
+      remember();
       throw e;
     }
   }
 
-  private void take(List<LeaseRequest> requests, AcquireOptions options) throws LeaseFailure {
-    AcquireRequest request = new AcquireRequest(requests, options.with(Choice.REENTRANT));
-    AcquireResult result = manager.leases().acquire(id, request);
-    for (int i = 0; i < PATIENCE && isPassing(result, i); i++) {
-      tasks.sleep(PAUSE);
-      result = manager.leases().acquire(id, request);
+  private static Duration patience(View view) {
+    if (view.is(Operation.MIGRATION_IN)) {
+      return OFFER;
     }
-    if (result instanceof AcquireResult.Refused(Refusal refusal)) {
-      throw refused(refusal, requests.getFirst().diskPath());
+    return view.is(Operation.MIGRATION_OUT) ? OTHER_END : Duration.ZERO;
+  }
+
+  /** The first call gets the guest all its own disks at once: it may be in its downtime. */
+  private void startCpus(View view, DomainStatus status, Wanted asked) throws LeaseFailure {
+    requireFreshMemory(view, status);
+    List<Wanted> all =
+        view.listed().values().stream().filter(it -> !it.shared() || it.equals(asked)).toList();
+    take(all, staleProcessCheck(view), waiting(), patience(view), List.of());
+    handover.cpusStart(status);
+    // The destination of a migration is recorded when it runs: until then the source may go on.
+    hasWritten |= !status.is(Operation.MIGRATION_IN);
+    record(view, hasWritten);
+  }
+
+  /** With {@code --bypass-cache} a helper reads the saved memory, so it was not found earlier. */
+  private void requireFreshMemory(View view, DomainStatus status) throws LeaseFailure {
+    if (!mayBeRestored || !status.isRestored()) {
+      return;
+    }
+    Optional<SavedMemory> saved =
+        services.files().get("the memory of " + guest, () -> SavedMemory.managed(guest));
+    mayBeRestored = false;
+    if (saved.isEmpty()) {
+      services
+          .log()
+          .warn(
+              guest
+                  + " is restored from a file that is not known here: if somebody else has used"
+                  + " its disks since it was saved, end it and start it anew");
+      return;
+    }
+    for (Map.Entry<Wanted, List<Need>> plan : plans.entrySet()) {
+      if (!plan.getKey().shared() && view.listed().containsKey(plan.getKey().key())) {
+        Need lease = plan.getValue().getFirst();
+        history.requireUnchangedSince(saved.get(), lease, history.read(lease));
+      }
     }
   }
 
-  /**
-   * Being acquired, converted or released on this host at this moment, or held by a cleanup, which
-   * has it for a few milliseconds.
-   */
-  private static boolean isPassing(AcquireResult result, int looks) {
-    return result instanceof AcquireResult.Refused(Refusal refusal)
-        && (refusal.code() == ErrorCode.EBUSY
-            || (refusal.code() == ErrorCode.EAGAIN
-                && refusal.culprit().map(culprit -> culprit.local()).orElse(true))
-            || isCleanup(refusal, looks));
-  }
-
-  /** Who shows no name may be a cleanup that was over before its note was written. */
-  private static boolean isCleanup(Refusal refusal, int looks) {
-    return refusal.code().isInUse()
-        && refusal
-            .culprit()
-            .map(LeaseHolder::who)
-            .map(who -> who.map(Claim.HOLDER::equals).orElse(looks < LOOKS))
-            .orElse(false);
-  }
-
-  private LeaseFailure refused(Refusal refusal, Optional<String> disk) {
-    return switch (refusal.code()) {
-      case ESRCH, ESTALE, ENOTTY ->
-          LeaseFailure.unavailable(
-              "process " + guest.pid() + " of guest " + guest.name() + " has ended");
-      default -> Refusals.of(refusal, disk);
+  private Check staleProcessCheck(View view) {
+    return (wanted, lease, last) -> {
+      // A guest that runs writes anyway. For a destination the last writer is its own source.
+      if (!wanted.shared()
+          && !view.runs()
+          && !view.is(Operation.MIGRATION_IN)
+          && !isDestination()
+          && view.listed().containsKey(wanted.key())) {
+        history.requireNoLaterWriter(lease, last);
+      }
     };
   }
 
-  private void strengthen(List<Need> needs) throws LeaseFailure {
-    List<ResourceId> done = new ArrayList<>();
-    for (Need need : needs) {
-      try {
-        convert(need.id(), HoldMode.EXCLUSIVE);
-        done.add(need.id());
-      } catch (LeaseException e) {
-        done.forEach(this::weaken);
-        String subject = need.disk().map(disk -> "disk " + disk).orElse("lease " + need.id());
-        throw Refusals.of(subject, e);
-      }
-    }
-  }
-
-  private void convert(ResourceId resource, HoldMode mode) throws LeaseException {
-    manager.leases().convert(id, resource, mode, true);
-  }
-
-  private void weaken(ResourceId resource) {
-    try {
-      convert(resource, HoldMode.SHARED);
-    } catch (LeaseException e) {
-      // Stronger than needed is safe; others are kept off.
-      log.warn(guest + ": " + resource + " stays exclusive: " + e.detail());
-    }
-  }
-
   /**
-   * Gives up what only this needs, or one of several uses of it.
-   *
-   * @param replan what the other wanted things need now: images may have changed meanwhile
-   * @return whether it had leases for it
-   * @throws LeaseFailure if that is not known yet; it keeps them
+   * libvirt gives one thing up: the guest's CPUs have stopped, or QEMU has closed the image. The
+   * leases stay for as long as the status file lists the thing.
    */
-  boolean release(Wanted.Key key, Replan replan) throws LeaseFailure {
+  void release(Wanted.Key key) throws LeaseFailure {
     turn.lock();
     try {
-      Map<ResourceId, HoldMode> held = held();
-      Optional<Entry> gone = Optional.ofNullable(wants.get(key));
-      if (gone.isEmpty()) {
-        return releaseUnnoted(key);
+      announcements.withdraw(key);
+      View view = view(status());
+      if (view.listed().containsKey(key)) {
+        handover.cpusStopped(view.status().orElseThrow());
       }
-      if (repeats.oneEnds(gone.get().wanted(), wants.size() == 1)) {
-        remember();
-        log.info(guest + " keeps " + key.described() + ": it had asked for it twice");
-        return true;
+      if (!view.wanted().containsKey(key) && !view.isComplete()) {
+        leases.release(leases.forThing(key).stream().map(ResourceLocation::id).toList());
+        services.log().info(guest + " gave up " + key.described());
       }
-      held.keySet().retainAll(needed().keySet()); // another one's purpose is not known
-      wants.remove(key);
-      saved = Optional.empty(); // it has run
-      replan(held, replan, gone.get().needs());
-      log.info(guest + " gave up " + key.described());
-      return true;
+      if (view.status().isPresent()) {
+        boolean _ = giveUpUnneeded(view, role(view));
+      }
     } finally {
       turn.unlock();
     }
   }
 
-  /** Nothing says what its leases are for but the leases themselves. */
-  private boolean releaseUnnoted(Wanted.Key key) {
-    Map<ResourceId, HoldMode> needed = needed();
-    List<ResourceId> found =
-        manager.leases().snapshot().leases().stream()
-            .filter(lease -> lease.holders().stream().anyMatch(share -> share.holder().equals(id)))
-            .filter(key::isOf)
-            .map(lease -> lease.where().id())
-            .filter(lease -> !needed.containsKey(lease))
-            .toList();
-    giveBack(found);
-    return !found.isEmpty();
-  }
+  // ---- the comparison ----
 
-  /**
-   * Goes by what libvirt has noted by now: snapshots, commits and pulls change what is below a
-   * disk.
-   *
-   * @param noted when libvirt has noted something last
-   */
-  void follow(FileTime noted, Supplier<Replan> replan) {
-    if (!turn.tryLock()) {
-      return; // the next look will do
-    }
+  /** Mends the difference between the guest's leases and its needs. Waits for no other holder. */
+  Outcome reconcile() {
+    turn.lock();
     try {
-      if ((!noted.equals(followed) || isToTryAgain()) && !wants.isEmpty()) {
-        Map<ResourceId, HoldMode> held = held();
-        held.keySet().retainAll(needed().keySet());
-        replan(held, replan.get(), List.of());
-        followed = noted;
+      Optional<DomainStatus> status = status();
+      if (status.isEmpty() || status.get().state().equals("shutdown")) {
+        return new Outcome(false, List.of(), List.of(), true);
       }
+      // A start takes its leases by itself, with the checks that a start needs.
+      if (status.get().isStarting() && leases.all().isEmpty()) {
+        return new Outcome(false, List.of(), List.of(), true);
+      }
+      return reconcile(view(status));
     } catch (LeaseFailure e) {
-      log.debug(guest + ": " + e.words()); // not known yet
+      return new Outcome(false, List.of(), List.of(e), false);
     } finally {
       turn.unlock();
     }
   }
 
-  /** Returns when the command has ended that may be under way: the next one meets the gate anew. */
-  void awaitTurn() {
-    turn.lock();
+  private Outcome reconcile(View view) throws LeaseFailure {
+    hasWritten |= view.runs();
+    Role role = role(view);
+    List<Wanted> late = new ArrayList<>();
+    List<LeaseFailure> failures = new ArrayList<>();
+    for (Wanted wanted : view.wanted().values()) {
+      try {
+        if ((role == Role.OWNER || wanted.shared()) && mend(view, wanted)) {
+          late.add(wanted);
+        }
+      } catch (LeaseFailure e) {
+        failures.add(e);
+      }
+    }
+    boolean isDone = giveUpUnneeded(view, role) && record(view, hasWritten);
+    boolean hasAll = failures.isEmpty() && role == Role.OWNER && !sharesOwnDisk(view);
+    if (hasAll && isDestination()) {
+      leases.release(List.of(migrationLease.id()));
+    }
+    boolean waitsForPeer = role != Role.ARRIVING && sharesOwnDisk(view);
+    return new Outcome(view.runs(), late, failures, failures.isEmpty() && isDone && !waitsForPeer);
+  }
+
+  /** Returns whether the guest ran without the lease of a disk, and has it now. */
+  private boolean mend(View view, Wanted wanted) throws LeaseFailure {
+    List<Need> needs = plan(List.of(wanted), Optional.empty()).getOrDefault(wanted, List.of());
+    if (needs.stream().allMatch(leases::meets)) {
+      return false;
+    }
+    boolean lacks = leases.mode(needs.getFirst().id()).isEmpty();
+    if (isDestination() && !wanted.shared()) {
+      take(List.of(wanted), NO_WAIT);
+      for (Need need : needs) {
+        // A ballot that must fail would disturb the source, which still shares the lease.
+        if (!leases.meets(need)
+            && services.migrations().holders(need.where()).stream().allMatch(LeaseHolder::local)) {
+          leases.strengthen(need, Duration.ZERO);
+        }
+      }
+      return false;
+    }
+    take(List.of(wanted), staleProcessCheck(view), NO_WAIT, Duration.ZERO, List.of());
+    return lacks && !(wanted instanceof Wanted.Backing);
+  }
+
+  /**
+   * Works out what the guest wants now.
+   *
+   * @throws LeaseFailure if its leases are not known yet, because the daemon was restarted
+   */
+  private View view(Optional<DomainStatus> status) throws LeaseFailure {
+    List<GrantedLease> _ = leases.all();
+    Map<Wanted.Key, Wanted> listed = status.map(services.planner()::wanted).orElse(Map.of());
+    announcements.expire(status, listed);
+    remember();
+    Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>(listed);
+    announcements.all().forEach(announced -> Planner.add(wanted, announced));
+    return new View(status, listed, wanted);
+  }
+
+  private void remember() {
+    String now = GuestMemo.encode(announcements.all());
+    if (!now.equals(memo)) {
+      services.manager().leases().remember(leases.id(), now);
+      memo = now;
+    }
+  }
+
+  private Role role(View view) {
+    return view.status().map(it -> handover.role(it, sharesOwnDisk(view))).orElse(Role.OWNER);
+  }
+
+  /** Whether the process holds the guest's migration lease. */
+  private boolean isDestination() {
+    return leases.mode(migrationLease.id()).isPresent();
+  }
+
+  /** Whether the process shares a lease that the guest needs for itself, as in a hand-over. */
+  private boolean sharesOwnDisk(View view) {
+    return view.wanted().values().stream()
+        .filter(wanted -> !wanted.shared())
+        .flatMap(wanted -> heldFor(wanted).stream())
+        .anyMatch(need -> leases.mode(need.id()).equals(Optional.of(HoldMode.SHARED)));
+  }
+
+  // ---- which leases a thing needs, and where they lie ----
+
+  /**
+   * The leases of these things; a thing that needs none is left out.
+   *
+   * @param check present if the caller waits for a lockspace to be joined; it is asked before a
+   *     free lease moves to another store, where its records are lost
+   */
+  private Map<Wanted, List<Need>> plan(Collection<Wanted> things, Optional<Check> check)
+      throws LeaseFailure {
+    plans.values().removeIf(needs -> needs.stream().anyMatch(it -> leases.mode(it.id()).isEmpty()));
+    Map<Wanted, List<Need>> found = new LinkedHashMap<>();
+    for (Wanted wanted : things) {
+      List<Need> needs = plans.containsKey(wanted) ? plans.get(wanted) : planAnew(wanted, check);
+      if (!needs.isEmpty()) {
+        plans.put(wanted, needs);
+        found.put(wanted, needs);
+      }
+    }
+    return found;
+  }
+
+  private List<Need> planAnew(Wanted wanted, Optional<Check> check) throws LeaseFailure {
     try {
-      log.debug(guest + " has no request under way");
-    } finally {
-      turn.unlock();
+      List<Need> needs = services.planner().needs(wanted);
+      if (needs.isEmpty()) {
+        return needs;
+      }
+      if (wanted instanceof Wanted.Element element) {
+        services.places().requireJoined(element, check.isPresent());
+        return needs;
+      }
+      if (check.isEmpty()) {
+        return services.places().find(needs, this);
+      }
+      Need own = needs.getFirst();
+      return services
+          .places()
+          .locate(
+              needs,
+              this,
+              () -> {
+                check.get().require(wanted, own, history.read(own));
+                return true;
+              });
+    } catch (LeaseFailure e) {
+      // What the guest has stays its own, though it could not be granted now: libvirt ends a guest
+      // that is refused at a reboot.
+      List<Need> held = heldFor(wanted);
+      if (held.isEmpty()) {
+        throw e;
+      }
+      return held;
     }
   }
 
   /**
-   * Takes the leases that it has in one place in another one, too, and only then gives the old ones
-   * back. May be broken off anywhere, and done again.
-   *
-   * @param from the lockspace of the old place
+   * The leases that the process holds for a thing. They may differ from those that it needs, such
+   * as after a change of the configuration; then it keeps them until it has the others.
    */
-  void move(String from, LockspaceKeeper keeper) {
-    if (!turn.tryLock()) {
-      return; // the next look will do
+  private List<Need> heldFor(Wanted wanted) {
+    List<Need> planned = plans.getOrDefault(wanted, List.of());
+    if (!planned.isEmpty() && planned.stream().allMatch(it -> leases.mode(it.id()).isPresent())) {
+      return planned;
     }
+    HoldMode mode = wanted.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE;
+    Optional<String> disk =
+        wanted.key() instanceof Wanted.DiskKey(String path) ? Optional.of(path) : Optional.empty();
+    return leases.forThing(wanted.key()).stream()
+        .map(where -> new Need(where, mode, Optional.empty(), disk))
+        .toList();
+  }
+
+  /** Where the lease of a disk is that the process holds under this name. */
+  Optional<ResourceLocation> held(Name lease) throws LeaseFailure {
+    return leases.all().stream()
+        .map(GrantedLease::where)
+        .filter(where -> Place.isOfDisks(where.id().lockspace().toString()))
+        .filter(where -> where.id().resource().sameName(lease))
+        .findFirst();
+  }
+
+  // ---- taking leases ----
+
+  private void take(Collection<Wanted> things, AcquireOptions options) throws LeaseFailure {
+    take(things, (_, _, _) -> {}, options, Duration.ZERO, List.of());
+  }
+
+  /**
+   * Gives the process the leases of all these things, or of none.
+   *
+   * @param sameGuest for how long to wait for another process of this guest to give them up
+   * @param inherited leases of its predecessor, which are to be adopted
+   */
+  private void take(
+      Collection<Wanted> things,
+      Check check,
+      AcquireOptions options,
+      Duration sameGuest,
+      List<GrantedLease> inherited)
+      throws LeaseFailure {
+    Optional<Check> waits =
+        options.choices().contains(Choice.OWNER_NOWAIT) ? Optional.empty() : Optional.of(check);
+    Map<Wanted, List<Need>> planned = plan(things, waits);
     try {
-      Map<ResourceId, HoldMode> held = held();
-      List<ResourceId> old =
-          held.keySet().stream().filter(it -> it.lockspace().sameName(Name.of(from))).toList();
-      if (old.isEmpty()) {
+      takePlanned(planned, check, options, sameGuest, inherited);
+    } catch (LeaseFailure e) {
+      if (e.kind() == LeaseFailure.Kind.ELSEWHERE && services.places().areSeveralByNow()) {
+        // Another host has moved the lease in this moment, or to a store that is new to this one.
+        takePlanned(plan(things, waits), check, options, sameGuest, inherited);
         return;
       }
-      keeper.await(); // fails if the move is being given up
-      Place to = keeper.place();
-      Map<ResourceId, LeaseRequest> requests = new HashMap<>();
-      wants.values().stream()
-          .flatMap(entry -> entry.needs().stream())
-          .filter(need -> old.contains(need.id()))
-          .forEach(
-              need -> {
-                Need moved = need.in(to);
-                HoldMode mode = held.getOrDefault(need.id(), need.mode());
-                requests.put(moved.id(), moved.request(held.getOrDefault(moved.id(), mode)));
-              });
-      if (!requests.isEmpty()) {
-        take(List.copyOf(requests.values()), AcquireOptions.DEFAULT.withoutWaiting());
-        wants.replaceAll(
-            (_, entry) ->
-                new Entry(
-                    entry.wanted(),
-                    entry.needs().stream()
-                        .map(need -> old.contains(need.id()) ? need.in(to) : need)
-                        .toList()));
-        remember();
-        log.info(guest + " has its leases in " + to.path() + " now");
+      if (planned.values().stream()
+          .flatMap(List::stream)
+          .anyMatch(
+              need -> services.manager().lockspaces().find(need.id().lockspace()).isEmpty())) {
+        // The lockspace was left meanwhile, because its file is gone: planning again says so.
+        Map<Wanted, List<Need>> _ = plan(things, waits);
       }
-      Map<ResourceId, HoldMode> now = held();
-      giveBack(
-          old.stream()
-              .filter(it -> now.containsKey(new ResourceId(Name.of(to.lockspace()), it.resource())))
-              .toList());
-    } catch (LeaseFailure e) {
-      log.warn(guest + " keeps its leases where they are for now: " + e.words());
-    } finally {
-      turn.unlock();
+      throw e;
     }
   }
 
-  /** What a wanted thing needs, looked at again. */
-  @FunctionalInterface
-  interface Replan {
-    /**
-     * Looks.
-     *
-     * @param gone what something needed that the guest has just given up
-     * @return nothing if it is wanted no more
-     */
-    List<Need> needs(Wanted wanted, List<Need> before, List<Need> gone) throws LeaseFailure;
-  }
-
-  private void replan(Map<ResourceId, HoldMode> held, Replan replan, List<Need> gone) {
-    Map<Wanted.Key, Entry> before = Map.copyOf(wants);
-    List<LeaseFailure> failures = new ArrayList<>();
-    for (Entry entry : before.values()) {
-      try {
-        List<Need> needs = replan.needs(entry.wanted(), entry.needs(), gone);
-        wants.compute(
-            entry.wanted().key(),
-            (_, _) -> needs.isEmpty() ? null : new Entry(entry.wanted(), needs));
-      } catch (LeaseFailure e) {
-        failures.add(failed(entry, e));
-      }
-    }
-    if (!gone.isEmpty() || !before.equals(wants) || isToTryAgain()) {
-      remember();
-      giveBackUnneeded(held, needed());
-      takeMissing(held, failures);
-    }
-    unmet = failures;
-  }
-
-  /** A place may have been away, or been moved. Storage that hangs would hold up other guests. */
-  private boolean isToTryAgain() {
-    return unmet.stream().anyMatch(failure -> failure.kind() == LeaseFailure.Kind.UNAVAILABLE);
-  }
-
-  /** The guest runs on all the same, so it is only said, and once. */
-  private LeaseFailure failed(Entry entry, LeaseFailure e) {
-    if (unmet.stream().noneMatch(known -> known.words().equals(e.words()))) {
-      log.warn(guest + ": " + entry.wanted().described() + ": " + e.words());
-    }
-    return e;
-  }
-
-  /** Also what another wanted thing no longer needs: a block job may have shortened its chain. */
-  private void giveBackUnneeded(Map<ResourceId, HoldMode> held, Map<ResourceId, HoldMode> needed) {
-    held.forEach(
-        (resource, mode) -> {
-          if (mode == HoldMode.EXCLUSIVE && needed.get(resource) == HoldMode.SHARED) {
-            weaken(resource);
-          }
-        });
-    giveBack(held.keySet().stream().filter(resource -> !needed.containsKey(resource)).toList());
-  }
-
-  private Map<ResourceId, HoldMode> needed() {
-    Map<ResourceId, HoldMode> needed = new HashMap<>();
-    wants.values().stream()
-        .flatMap(entry -> entry.needs().stream())
-        .forEach(
-            need ->
-                needed.merge(
-                    need.id(), need.mode(), (one, two) -> one == HoldMode.EXCLUSIVE ? one : two));
-    return needed;
-  }
-
-  /** A chain may have grown, or an image below a disk may be the disk by now. Waits for nobody. */
-  private void takeMissing(Map<ResourceId, HoldMode> held, List<LeaseFailure> failures) {
-    for (Entry entry : wants.values()) {
-      for (Need need : entry.needs()) {
-        HoldMode has = held.get(need.id());
-        if (has == null || (has == HoldMode.SHARED && need.mode() == HoldMode.EXCLUSIVE)) {
-          try {
-            take(List.of(need), held, AcquireOptions.DEFAULT.withoutWaiting());
-          } catch (LeaseFailure e) {
-            failures.add(failed(entry, e));
-          }
+  private void takePlanned(
+      Map<Wanted, List<Need>> planned,
+      Check check,
+      AcquireOptions options,
+      Duration sameGuest,
+      List<GrantedLease> inherited)
+      throws LeaseFailure {
+    // A destination shares its disks with the source until that has given them up.
+    boolean sharesFirst = isDestination();
+    Map<ResourceId, Need> missing = new LinkedHashMap<>();
+    Map<Wanted, Need> unchecked = new LinkedHashMap<>();
+    for (Map.Entry<Wanted, List<Need>> plan : planned.entrySet()) {
+      boolean isOffered = sharesFirst && announcements.get(plan.getKey().key()).isEmpty();
+      for (Need need : plan.getValue()) {
+        Need now = isOffered ? need.shared() : need;
+        if (leases.meets(now)) {
+          leases.requireValid(now);
+        } else {
+          services.places().requireSteady(now.id().lockspace().toString());
+          missing.merge(now.id(), now, Need::stronger);
+          unchecked.putIfAbsent(plan.getKey(), plan.getValue().getFirst());
         }
       }
     }
+    require(check, unchecked);
+    long checked = services.world().clock().bootNanos();
+    List<Need> fresh =
+        missing.values().stream().filter(it -> leases.mode(it.id()).isEmpty()).toList();
+    Optional<Refusal> refusal =
+        leases.acquire(
+            fresh.stream().map(need -> need.request(firstMode(need, inherited))).toList(),
+            inherited.isEmpty() ? options : options.with(Choice.ORPHAN),
+            sameGuest);
+    if (refusal.isPresent()) {
+      throw Refusals.of(refusal.get(), planned.keySet(), services.planner());
+    }
+    List<ResourceId> strengthened = new ArrayList<>();
+    try {
+      for (Need need : missing.values()) {
+        if (!leases.meets(need)) {
+          leases.strengthen(need, sameGuest);
+          strengthened.add(need.id());
+        }
+      }
+      if (services.world().clock().bootNanos() - checked > CHECKS_EXPIRE.toNanos()) {
+        require(check, unchecked);
+      }
+    } catch (LeaseFailure e) {
+      strengthened.forEach(leases::weaken);
+      leases.release(fresh.stream().map(Need::id).toList());
+      throw e;
+    }
   }
 
-  private void giveBack(List<ResourceId> resources) {
-    if (resources.isEmpty()) {
+  /** An inherited lease can be adopted only in the mode that it has. */
+  private static HoldMode firstMode(Need need, List<GrantedLease> inherited) {
+    return inherited.stream()
+        .filter(lease -> lease.where().id().equals(need.id()))
+        .map(GrantedLease::mode)
+        .findFirst()
+        .orElse(need.mode());
+  }
+
+  private void require(Check check, Map<Wanted, Need> things) throws LeaseFailure {
+    for (Map.Entry<Wanted, Need> thing : things.entrySet()) {
+      check.require(thing.getKey(), thing.getValue(), history.read(thing.getValue()));
+    }
+  }
+
+  // ---- giving leases up ----
+
+  /**
+   * Weakens and releases the leases that the process does not need in its role.
+   *
+   * @return false if something has to be tried again
+   */
+  private boolean giveUpUnneeded(View view, Role role) throws LeaseFailure {
+    if (role == Role.OFFERING || role == Role.YIELDING) {
+      // Whoever finds another process in the record later knows that the guest has run there.
+      boolean _ = record(view, true);
+    }
+    Set<ResourceId> unneeded = new HashSet<>();
+    if (view.isComplete()) {
+      leases.all().forEach(lease -> unneeded.add(lease.where().id()));
+    }
+    for (Wanted former : List.copyOf(plans.keySet())) {
+      if (!former.equals(view.wanted().get(former.key()))) {
+        List<Need> needs = plans.remove(former);
+        needs.forEach(need -> unneeded.add(need.id()));
+        leave(view, former, needs.getFirst());
+      }
+    }
+    Map<ResourceId, Need> needed = new HashMap<>();
+    for (Wanted wanted : view.wanted().values()) {
+      heldFor(wanted).forEach(need -> needed.merge(need.id(), need, Need::stronger));
+    }
+    unneeded.removeAll(needed.keySet());
+    unneeded.remove(migrationLease.id());
+    boolean isDone = true;
+    for (Need need : needed.values()) {
+      boolean isOwn = need.mode() == HoldMode.EXCLUSIVE;
+      Optional<HoldMode> mode = leases.mode(need.id());
+      if (isOwn && (role == Role.YIELDING || (role == Role.OFFERING && wasTaken(need, mode)))) {
+        unneeded.add(need.id());
+      } else if (mode.equals(Optional.of(HoldMode.EXCLUSIVE))
+          && (!isOwn || role == Role.OFFERING)) {
+        isDone &= leases.weaken(need.id());
+      }
+    }
+    unneeded.removeIf(lease -> leases.mode(lease).isEmpty());
+    leases.release(unneeded);
+    return isDone;
+  }
+
+  /** The destination shares a lease only when this process has made its images inactive. */
+  private boolean wasTaken(Need need, Optional<HoldMode> mode) {
+    return mode.equals(Optional.of(HoldMode.SHARED))
+        && services.migrations().holders(need.where()).stream().anyMatch(handover::isDestination);
+  }
+
+  /** The guest does not use an image any more, or uses it in another way. */
+  private void leave(View view, Wanted wanted, Need lease) {
+    if (view.wanted().containsKey(wanted.key()) || leases.mode(lease.id()).isEmpty()) {
       return;
     }
     try {
-      manager.leases().release(id, resources);
+      if (wanted instanceof Wanted.Backing image) {
+        history.recordOverlay(image.path(), lease, "");
+      }
     } catch (LeaseException e) {
-      // Lost with its lockspace, or the engine goes on with it in the background.
-      log.debug(guest + ": release: " + e.detail());
+      services.log().warn(guest + ": the record of " + lease.described() + ": " + e.detail());
     }
+    lease.disk().ifPresent(history::forget);
+    services.log().info(guest + " gave up " + wanted.described());
+  }
+
+  // ---- the records of the last writer ----
+
+  /**
+   * Brings the records in the guest's leases up to date.
+   *
+   * @param writes whether this process is to be recorded as the writer of the guest's disks
+   * @return false if a record could not be written
+   */
+  private boolean record(View view, boolean writes) {
+    List<Runnable> jobs = new ArrayList<>();
+    Set<String> failed = ConcurrentHashMap.newKeySet();
+    for (Wanted wanted : view.listed().values()) {
+      List<Need> needs = heldFor(wanted);
+      if (needs.isEmpty()) {
+        continue;
+      }
+      if (writes && wanted instanceof Wanted.Disk(String path, boolean shared) && !shared) {
+        // The base of a commit is written to, but stays the backing file of the guest's overlay.
+        if (!history.isRecorded(path, "") && !view.isBackingFile(path)) {
+          jobs.add(() -> write(path, failed, () -> history.recordRun(path, needs.getFirst())));
+        }
+      } else if (wanted instanceof Wanted.Backing(String path, Wanted.Disk disk)
+          && Planner.isLasting(disk)
+          && !history.isRecorded(path, disk.path())) {
+        jobs.add(
+            () ->
+                write(
+                    path,
+                    failed,
+                    () -> history.recordOverlay(path, needs.getFirst(), disk.path())));
+      }
+    }
+    Tasks tasks = services.world().tasks();
+    tasks.runAll("records of " + guest, jobs);
+    return failed.isEmpty();
+  }
+
+  @FunctionalInterface
+  private interface Writing {
+    void run() throws LeaseException;
+  }
+
+  /** The guest runs without the record, which is tried again. */
+  private void write(String image, Set<String> failed, Writing writing) {
+    try {
+      writing.run();
+    } catch (LeaseException e) {
+      failed.add(image);
+      services.log().debug(guest + ": the record of disk " + image + ": " + e.detail());
+    }
+  }
+
+  // ---- a store that replaces another one ----
+
+  /** Returns when the command has ended that may be under way. */
+  void awaitTurn() {
+    turn.lock();
+    try {
+      services.log().debug(guest + " has no request under way");
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  /**
+   * Takes the leases that the process has in one store in another store, too, and only then gives
+   * the old ones back. May be broken off anywhere, and done again.
+   *
+   * @param from the lockspace of the old store
+   */
+  void move(String from, LockspaceKeeper keeper) {
+    if (!turn.tryLock()) {
+      return; // the next scan will do
+    }
+    try {
+      List<GrantedLease> old =
+          leases.all().stream()
+              .filter(lease -> lease.where().id().lockspace().sameName(Name.of(from)))
+              .toList();
+      if (!old.isEmpty()) {
+        keeper.await(); // fails if the move is being given up
+        move(old, keeper.place());
+      }
+    } catch (LeaseFailure e) {
+      services.log().warn(guest + " keeps its leases where they are for now: " + e.words());
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  private void move(List<GrantedLease> old, Place to) throws LeaseFailure {
+    View view = view(status());
+    List<ResourceId> ids = old.stream().map(lease -> lease.where().id()).toList();
+    Map<ResourceId, LeaseRequest> requests = new HashMap<>();
+    for (Need need : view.wanted().values().stream().flatMap(it -> heldFor(it).stream()).toList()) {
+      if (ids.contains(need.id())) {
+        Need moved = services.planner().creatable(need).in(to);
+        HoldMode mode =
+            leases.mode(moved.id()).or(() -> leases.mode(need.id())).orElse(need.mode());
+        requests.put(moved.id(), moved.request(mode));
+      }
+    }
+    Optional<Refusal> refusal =
+        leases.acquire(List.copyOf(requests.values()), NO_WAIT, Duration.ZERO);
+    if (refusal.isPresent()) {
+      throw Refusals.of(refusal.get(), List.of(), services.planner());
+    }
+    plans.replaceAll(
+        (_, needs) -> needs.stream().map(it -> ids.contains(it.id()) ? it.in(to) : it).toList());
+    requests.values().forEach(request -> request.diskPath().ifPresent(history::forget));
+    services.log().info(guest + " has its leases in " + to.path() + " now");
+    Name lockspace = Name.of(to.lockspace());
+    leases.release(
+        ids.stream()
+            .filter(id -> leases.mode(new ResourceId(lockspace, id.resource())).isPresent())
+            .toList());
+    boolean _ = record(view, hasWritten);
   }
 }

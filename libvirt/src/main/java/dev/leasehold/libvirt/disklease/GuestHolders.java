@@ -8,37 +8,48 @@ import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.holder.KillPath;
 import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.port.Processes;
-import dev.leasehold.engine.resource.CreatePolicy;
+import dev.leasehold.engine.resource.GrantedLease;
+import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.ondisk.LeaseException;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 
 /**
  * The guests of this host that have registered, by the pid of their process. A process is pinned
  * when it is first heard of, so a later one with the same pid is not taken for it. Thread-safe.
  */
 final class GuestHolders {
-  private final LeaseManager manager;
-  private final DiskLeases.World world;
-  private final LossProgram lossProgram;
-  private final GuestHolder.Gate gate;
-  private final Log log;
-  private final Map<Integer, GuestHolder> byPid = new HashMap<>();
+  /**
+   * For how long the leases of a process that a revert has ended are kept for the next process.
+   * Nothing tells whether one will come, and until then no other host can start the guest.
+   */
+  static final Duration SUCCESSOR = Duration.ofSeconds(5);
 
+  private final GuestHolder.Services services;
+  private final LeaseManager manager;
+  private final LossProgram lossProgram;
+  private final Consumer<GuestHolder> follow;
+  private final Map<Integer, GuestHolder> byPid = new HashMap<>();
+  private final Map<UUID, Inheritance> inheritances = new ConcurrentHashMap<>();
+
+  /** The leases that one process has left for its successor. */
+  record Inheritance(int pid, List<GrantedLease> leases) {}
+
+  /**
+   * @param follow is told of each new holder
+   */
   GuestHolders(
-      LeaseManager manager,
-      DiskLeases.World world,
-      LossProgram lossProgram,
-      GuestHolder.Gate gate,
-      Log log) {
-    this.gate = gate;
-    this.manager = manager;
-    this.world = world;
+      GuestHolder.Services services, LossProgram lossProgram, Consumer<GuestHolder> follow) {
+    this.services = services;
+    this.manager = services.manager();
     this.lossProgram = lossProgram;
-    this.log = log;
+    this.follow = follow;
   }
 
   /** The holder of a guest's process, if it is known and lives. */
@@ -46,71 +57,38 @@ final class GuestHolders {
     return Optional.ofNullable(byPid.get(guest.pid())).filter(GuestHolder::alive);
   }
 
-  /** All that are known. */
+  /** All holders that are known. */
   synchronized List<GuestHolder> all() {
     return List.copyOf(byPid.values());
   }
 
-  /** The holder of a guest's process, registered if it is not known. */
-  GuestHolder of(Guest guest) throws LeaseFailure {
-    synchronized (this) {
-      Optional<GuestHolder> known = find(guest);
-      if (known.isPresent()) {
-        return known.get();
-      }
-      GuestHolder made = register(guest);
-      byPid.put(guest.pid(), made);
-      made.process().onExit(() -> ended(made));
-      return made;
-    }
+  /** The holder of a guest's process, which is registered if it is not known. */
+  synchronized GuestHolder of(Guest guest) throws LeaseFailure {
+    Optional<GuestHolder> known = find(guest);
+    return known.isPresent() ? known.get() : register(guest);
   }
 
-  /**
-   * Goes on with the guests of the daemon before this one.
-   *
-   * @param create how lease files of disks are made
-   */
-  void goOn(CreatePolicy create) {
+  /** Takes over the guests of the daemon before this one. */
+  synchronized void recover() {
     for (HolderSnapshot holder : manager.leases().snapshot().holders()) {
       Optional<UUID> uuid = holder.label().guestUuid();
       if (holder.lifetime() == Lifetime.PROCESS && uuid.isPresent()) {
         Guest guest = new Guest(uuid.get(), holder.label().name(), holder.process().pid());
-        world
+        services
+            .world()
             .processes()
             .find(holder.process())
-            .ifPresent(process -> goOn(guest, process, holder, create));
+            .ifPresent(process -> add(guest, holder.id(), process, holder.memo()));
       }
     }
   }
 
-  private void goOn(
-      Guest guest, Processes.Handle process, HolderSnapshot holder, CreatePolicy create) {
-    GuestHolder made = new GuestHolder(manager, world, guest, holder.id(), process, gate, log);
-    GuestMemo memo = GuestMemo.decode(holder.memo(), create);
-    if (!memo.unread().isEmpty()) {
-      log.warn(
-          ("%s has leases of which a former daemon noted what they are for, in words that this"
-                  + " one does not know: they are kept until it ends or gives them up: %s")
-              .formatted(guest, memo.unread()));
-    }
-    made.goOn(memo);
-    synchronized (this) {
-      byPid.put(guest.pid(), made);
-    }
-    process.onExit(() -> ended(made));
-  }
-
   private GuestHolder register(Guest guest) throws LeaseFailure {
     Processes.Handle process =
-        world.processes().find(guest.pid()).orElseThrow(() -> noProcess(guest));
+        services.world().processes().find(guest.pid()).orElseThrow(() -> noProcess(guest));
     try {
-      HolderId id =
-          manager
-              .leases()
-              .register(
-                  guest.pid(),
-                  Lifetime.PROCESS,
-                  HolderLabel.guest(guest.name(), Optional.of(guest.uuid())));
+      HolderLabel label = HolderLabel.guest(guest.name(), Optional.of(guest.uuid()));
+      HolderId id = manager.leases().register(guest.pid(), Lifetime.PROCESS, label);
       if (!process.alive()) {
         manager.leases().unregister(id);
         process.close();
@@ -120,11 +98,20 @@ final class GuestHolders {
       if (program.isPresent()) {
         manager.leases().setKillPath(id, program.get());
       }
-      return new GuestHolder(manager, world, guest, id, process, gate, log);
+      return add(guest, id, process, "");
     } catch (LeaseException e) {
       process.close();
       throw Refusals.of("process " + guest.pid() + " of guest " + guest.name(), e);
     }
+  }
+
+  private GuestHolder add(Guest guest, HolderId id, Processes.Handle process, String memo) {
+    GuestHolder holder = new GuestHolder(services, guest, id, process, memo);
+    byPid.put(guest.pid(), holder);
+    manager.leases().keepForSuccessor(id, leases -> keepForSuccessor(holder, leases));
+    process.onExit(() -> ended(holder));
+    follow.accept(holder);
+    return holder;
   }
 
   private static LeaseFailure noProcess(Guest guest) {
@@ -139,6 +126,58 @@ final class GuestHolders {
       byPid.remove(holder.guest().pid(), holder);
     }
     holder.process().close();
-    log.debug(holder.guest() + " has ended");
+    services.log().debug(holder.guest() + " has ended");
+  }
+
+  // ---- from one process of a guest to the next, in a revert ----
+
+  private boolean keepForSuccessor(GuestHolder ended, List<GrantedLease> leases) {
+    if (leases.isEmpty() || !ended.hasSuccessor()) {
+      return false;
+    }
+    UUID guest = ended.guest().uuid();
+    Inheritance kept = new Inheritance(ended.guest().pid(), leases);
+    inheritances.put(guest, kept);
+    services
+        .world()
+        .tasks()
+        .start(
+            "leases for the successor of " + ended.guest(),
+            () -> {
+              services.world().tasks().sleep(SUCCESSOR);
+              if (inheritances.remove(guest, kept)) {
+                releaseUnclaimed(leases);
+              }
+            });
+    return true;
+  }
+
+  /**
+   * The leases that are kept for the next process of a guest; none if there are none. The caller
+   * must pass them to {@link #releaseUnclaimed} when it has adopted those that it needs.
+   */
+  List<GrantedLease> claimInheritance(Guest guest) {
+    // On a busy host the engine may not have seen the end of the predecessor yet.
+    long end = services.world().clock().bootNanos() + SUCCESSOR.toNanos();
+    while (hasEndedProcess(guest) && services.world().clock().bootNanos() < end) {
+      services.world().tasks().sleep(Duration.ofMillis(5));
+    }
+    return Optional.ofNullable(inheritances.remove(guest.uuid()))
+        .map(Inheritance::leases)
+        .orElse(List.of());
+  }
+
+  private boolean hasEndedProcess(Guest guest) {
+    return manager.leases().snapshot().holders().stream()
+        .filter(holder -> holder.label().guestUuid().equals(Optional.of(guest.uuid())))
+        .anyMatch(holder -> !services.world().processes().lives(holder.process()));
+  }
+
+  /** Releases those of these leases that no process has adopted. */
+  void releaseUnclaimed(List<GrantedLease> inherited) {
+    for (GrantedLease lease : inherited) {
+      ResourceId id = lease.where().id();
+      int _ = manager.leases().releaseOrphans(id.lockspace(), Optional.of(id.resource()));
+    }
   }
 }

@@ -25,6 +25,16 @@ public interface Log {
     warn(why + "; it is tried again and again");
   }
 
+  /** A guest runs here, and somebody else holds the lease of one of its disks. */
+  default void splitBrain(Guest guest, String words) {
+    say(System.Logger.Level.ERROR, words);
+  }
+
+  /** A guest that ran without a lease has got it, or has ended. */
+  default void protectedAgain(Guest guest, String words) {
+    warn(words);
+  }
+
   /** A place is none of the cluster any more, and this host is out of it. */
   default void removed(Place place) {
     info(place.path() + " is no place of the cluster any more");

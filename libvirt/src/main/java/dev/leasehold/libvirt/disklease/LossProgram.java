@@ -9,9 +9,9 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * The program that ends a guest whose leases are lost, in place of SIGTERM. The engine runs it once.
- * If the guest still holds its leases after the grace period, the engine sends SIGKILL, so the disks
- * are safe even if libvirt does not answer (docs/libvirt.md).
+ * The program that ends a guest whose leases are lost, in place of SIGTERM. The engine runs it
+ * once. If the guest still holds its leases after the grace period, the engine sends SIGKILL, so
+ * the disks are safe even if libvirt does not answer (docs/libvirt.md).
  */
 public record LossProgram(LeaseholdConfig config) {
   /** Well below the grace period: a virsh that hangs for ever is not to be left behind. */

@@ -30,6 +30,16 @@ record Need(
     return id().resource().toString();
   }
 
+  /** What the lease protects, for messages. */
+  String described() {
+    return disk.map(path -> "disk " + path).orElse("lease " + id());
+  }
+
+  /** Of two needs for one lease, the one that satisfies both. */
+  Need stronger(Need other) {
+    return mode == HoldMode.EXCLUSIVE ? this : other;
+  }
+
   /** The lease of the same name in this place. */
   Need in(Place place) {
     return at(

@@ -371,7 +371,23 @@ final class Places implements AutoCloseable {
     return isOne() ? needs : amongSeveral(needs, holder, toMove);
   }
 
-  /** The same, but none is moved; with one place nothing is waited for. */
+  /**
+   * Checks that the lockspace of a lease element is joined.
+   *
+   * @param waits whether to wait for a join of the primary store that is under way
+   */
+  void requireJoined(Wanted.Element element, boolean waits) throws LeaseFailure {
+    if (waits && element.lockspace().equals(LeaseholdConfig.LOCKSPACE)) {
+      first.await();
+    } else if (manager.lockspaces().find(Name.of(element.lockspace())).isEmpty()) {
+      throw LeaseFailure.unavailable(
+          ("%s: the lockspace is not joined on this host; join it first (sanlock client"
+                  + " add_lockspace -s %s:HOST_ID:PATH:OFFSET)")
+              .formatted(element.described(), element.lockspace()));
+    }
+  }
+
+  /** Like {@link #locate}, but no lease is moved; with one place nothing is waited for. */
   List<Need> find(List<Need> needs, GuestHolder holder) throws LeaseFailure {
     return isOne() ? needs : amongSeveral(needs, holder, () -> false);
   }

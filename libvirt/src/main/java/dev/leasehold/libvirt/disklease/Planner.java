@@ -6,6 +6,9 @@ import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.DomainDisk;
+import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.libvirt.naming.LeaseNaming;
@@ -16,11 +19,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
- * Which leases a wanted thing needs (docs/spec/libvirt-sanlock.md 4; docs/libvirt.md). Looks at the
- * disk unless {@code lease_identity} is its path, so it may take as long as its storage does.
- * Thread-safe.
+ * What a guest wants by its status file, and which leases each wanted thing needs
+ * (docs/spec/libvirt-sanlock.md 4; docs/libvirt.md). Thread-safe.
  */
 final class Planner {
   private static final int LONGEST_NAME = 47;
@@ -28,49 +31,100 @@ final class Planner {
 
   private final LeaseholdConfig config;
   private final LeaseNaming naming;
+  private final TimedCalls files;
 
-  Planner(LeaseholdConfig config, LeaseNaming naming) {
+  Planner(LeaseholdConfig config, LeaseNaming naming, TimedCalls files) {
+    this.files = files;
     this.config = config;
     this.naming = naming;
   }
 
+  /** What a status file lists, each thing once and in the strongest use that it has. */
+  Map<Wanted.Key, Wanted> wanted(DomainStatus status) {
+    Domain domain = status.domain();
+    Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>();
+    for (Domain.LeaseElement lease : domain.leases()) {
+      add(
+          wanted,
+          Wanted.ofElement(domain.uuid(), lease.file(), lease.lockspace(), lease.key(), false));
+    }
+    if (config.autoDiskLeases()) {
+      Stream.of(domain.writableDisks(), domain.mirrors(), status.blockJobImages())
+          .flatMap(List::stream)
+          .forEach(disk -> addImages(wanted, disk));
+    }
+    return wanted;
+  }
+
+  private void addImages(Map<Wanted.Key, Wanted> wanted, DomainDisk disk) {
+    Wanted.Disk top = new Wanted.Disk(disk.path(), disk.shared());
+    add(wanted, top);
+    disk.dataFiles().forEach(file -> add(wanted, new Wanted.Disk(file, disk.shared())));
+    if (config.protectBackingFiles() || Domain.isTransientOverlay(disk.path())) {
+      disk.backing().forEach(image -> add(wanted, new Wanted.Backing(image, top)));
+    }
+  }
+
+  /** Adds a thing, unless it is there already in a use that is at least as strong. */
+  static void add(Map<Wanted.Key, Wanted> wanted, Wanted thing) {
+    wanted.merge(
+        thing.key(), thing, (known, next) -> known.shared() && !next.shared() ? next : known);
+  }
+
+  /** Whether a thing is a file or a device, and not a lease element. */
+  static boolean isImage(Wanted wanted) {
+    return wanted instanceof Wanted.Disk disk && !GuestLease.is(disk.path());
+  }
+
+  /** Whether a disk holds the guest's own data beyond this run. */
+  static boolean isLasting(Wanted.Disk disk) {
+    return !disk.shared() && !Domain.isTransientOverlay(disk.path());
+  }
+
   /**
-   * The leases, the thing's own first; each once, in the strongest mode that is needed.
-   *
-   * @param status what libvirt has noted of the guest: the images below a disk must not be written
-   *     to by others
+   * The leases of a thing in the primary store, its own first; none if it needs none. May look at
+   * the disk, and fails if the disk's storage does not answer in time.
    */
-  List<Need> needs(Wanted wanted, Optional<GuestStatus> status) throws LeaseFailure {
-    Map<ResourceId, Need> needs = new LinkedHashMap<>();
-    switch (wanted) {
-      case Wanted.Disk disk -> {
-        if (config.autoDiskLeases() || GuestLease.is(disk.path())) {
-          disk(needs, disk.path(), disk.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE);
-          if (config.protectBackingFiles()) {
-            status.flatMap(known -> known.disk(disk.path())).stream()
-                .flatMap(known -> known.below().stream())
-                .forEach(below -> below(needs, below));
-          }
-        }
-      }
-      case Wanted.Element element -> add(needs, element(element));
-    }
-    return List.copyOf(needs.values());
+  List<Need> needs(Wanted wanted) throws LeaseFailure {
+    return files.get(wanted.described(), () -> needsNow(wanted));
   }
 
-  private void disk(Map<ResourceId, Need> needs, String path, HoldMode mode) throws LeaseFailure {
+  private List<Need> needsNow(Wanted wanted) throws LeaseFailure {
+    return switch (wanted) {
+      case Wanted.Disk(String path, boolean shared) ->
+          config.autoDiskLeases() || GuestLease.is(path)
+              ? disk(path, shared ? HoldMode.SHARED : HoldMode.EXCLUSIVE)
+              : List.of();
+      case Wanted.Backing image -> backing(image.path());
+      case Wanted.Element element -> List.of(element(element));
+    };
+  }
+
+  private List<Need> disk(String path, HoldMode mode) throws LeaseFailure {
     checkPath(path);
-    for (String name : names(path)) {
-      add(needs, need(name, path, mode));
+    return names(path).stream().distinct().map(name -> need(name, path, mode)).toList();
+  }
+
+  /** A backing file without a safe identity keeps no guest from starting. */
+  private List<Need> backing(String path) {
+    try {
+      return disk(path, HoldMode.SHARED);
+    } catch (LeaseFailure e) {
+      return List.of(need(LeaseName.ofPath(path), path, HoldMode.SHARED));
     }
   }
 
-  /** Whatever is based on it runs without an identity for it, as it does without a lease. */
-  private void below(Map<ResourceId, Need> needs, String path) {
+  /** The same lease of a disk, to be made if it is missing. */
+  Need creatable(Need need) {
+    return new Need(need.where(), need.mode(), Optional.of(config.creation()), need.disk());
+  }
+
+  /** What to do if a disk that another host holds is a different file there; empty if it is not. */
+  Optional<String> localDirectoryHint(String disk) {
     try {
-      disk(needs, path, HoldMode.SHARED);
+      return files.get("disk " + disk, () -> naming.localDirectoryHint(disk));
     } catch (LeaseFailure e) {
-      add(needs, need(LeaseName.ofPath(path), path, HoldMode.SHARED));
+      return Optional.empty();
     }
   }
 
@@ -82,10 +136,6 @@ final class Planner {
         mode,
         Optional.of(config.creation()),
         Optional.of(disk));
-  }
-
-  private static void add(Map<ResourceId, Need> needs, Need need) {
-    needs.merge(need.id(), need, (one, two) -> one.mode() == HoldMode.EXCLUSIVE ? one : two);
   }
 
   private List<String> names(String path) throws LeaseFailure {

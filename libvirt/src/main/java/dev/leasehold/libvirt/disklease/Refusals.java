@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.disklease;
 
+import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.ShellWord;
+import java.util.Collection;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
@@ -19,11 +25,11 @@ final class Refusals {
   /**
    * A refused acquisition.
    *
-   * @param disk that was asked for; what was refused may be an image below it
+   * @param things what the leases were asked for
    */
-  static LeaseFailure of(Refusal refusal, Optional<String> disk) {
+  static LeaseFailure of(Refusal refusal, Collection<Wanted> things, Planner planner) {
     if (isBusy(refusal.code())) {
-      return new LeaseFailure(LeaseFailure.Kind.BUSY, refusal.message() + below(refusal, disk));
+      return busy(refusal.message() + relation(refusal, things) + hint(refusal, planner));
     }
     return new LeaseFailure(
         refusal.code() == ErrorCode.LEADER_LOCKSPACE
@@ -33,15 +39,77 @@ final class Refusals {
   }
 
   /** Whoever reads it may not know that the disks of the two guests have to do with each other. */
-  private static String below(Refusal refusal, Optional<String> disk) {
-    Optional<String> refused = refusal.lease().flatMap(LeaseRequest::diskPath);
-    if (disk.isPresent() && refused.isPresent() && !refused.equals(disk)) {
-      return "; disk " + disk.get() + " is based on it, and would be damaged: end that guest first";
+  private static String relation(Refusal refusal, Collection<Wanted> things) {
+    for (Wanted thing : things) {
+      if (thing instanceof Wanted.Backing(String path, Wanted.Disk disk)
+          && disk(refusal).filter(path::equals).isPresent()) {
+        return "; disk "
+            + disk.path()
+            + " is based on it, and would be damaged: end that guest first";
+      }
     }
     boolean isAlone = refusal.lease().filter(it -> it.mode() == HoldMode.EXCLUSIVE).isPresent();
     return isAlone && refusal.culprit().filter(it -> it.mode() == HoldMode.SHARED).isPresent()
         ? "; that one shares it, or has a disk that is based on it"
         : "";
+  }
+
+  /** Another host may have a different file under the same path. */
+  private static String hint(Refusal refusal, Planner planner) {
+    return disk(refusal)
+        .filter(_ -> refusal.culprit().filter(LeaseHolder::local).isEmpty())
+        .flatMap(planner::localDirectoryHint)
+        .map(words -> "; " + words)
+        .orElse("");
+  }
+
+  private static Optional<String> disk(Refusal refusal) {
+    return refusal.lease().flatMap(LeaseRequest::diskPath);
+  }
+
+  /** Whether the lease that was refused is that of a file or device. */
+  static boolean isOfImage(Refusal refusal) {
+    return disk(refusal).filter(path -> !GuestLease.is(path)).isPresent();
+  }
+
+  /**
+   * A disk is spoken for, because its guest migrates.
+   *
+   * @param migration the refusal of that guest's migration lease
+   */
+  static LeaseFailure migrating(Need disk, LastWriter owner, Refusal migration) {
+    return busy(
+        "%s is in use by guest %s, which is being migrated to %s"
+            .formatted(disk.described(), owner.guestName(), host(migration)));
+  }
+
+  /** A guest cannot come to this host, because an earlier migration of it is not complete. */
+  static LeaseFailure stillMigrating(Guest guest, Refusal migration) {
+    return busy(
+        ("the migration of guest %s to %s is not complete: its source has not given the disks up;"
+                + " try again when \"leasehold who %s\" shows one host only")
+            .formatted(guest.name(), host(migration), ShellWord.of(guest.name())));
+  }
+
+  private static String host(Refusal refusal) {
+    return refusal
+        .culprit()
+        .flatMap(LeaseHolder::hostName)
+        .map(name -> "host " + HostNames.shown(name))
+        .orElse("another host");
+  }
+
+  /** A migration would copy a disk to the path that the source holds the lease of. */
+  static LeaseFailure copiedOntoItself(Refusal refusal, Planner planner) {
+    return busy(
+        refusal.message()
+            + "; this migration copies storage, and would write over that disk while it is in use:"
+            + " if both hosts share the disk, migrate without copying it"
+            + hint(refusal, planner));
+  }
+
+  private static LeaseFailure busy(String words) {
+    return new LeaseFailure(LeaseFailure.Kind.BUSY, words);
   }
 
   /** A refused conversion or registration, of that thing. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.disklease;
 
-import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -18,11 +17,9 @@ import java.util.stream.Stream;
  * The file from which a guest gets its memory ({@code virsh restore}, or a start after {@code virsh
  * managedsave}; docs/spec/libvirt-lockd.md 7.5).
  *
- * @param at when it was begun, where its file system tells, else when it was written; of a file
- *     that was written over it is the time of the first one
- * @param written when it was written last, or copied
+ * @param written when the file was written last, or copied
  */
-record SavedMemory(Path file, Instant at, Instant written) {
+record SavedMemory(Path file, Instant written) {
   /** Where libvirt keeps those of {@code managedsave}. */
   private static final Path MANAGED = Path.of("/var/lib/libvirt/qemu/save");
 
@@ -44,11 +41,6 @@ record SavedMemory(Path file, Instant at, Instant written) {
     }
   }
 
-  /** Whether it was saved on this host: by {@code managedsave}, where other hosts do not see it. */
-  boolean isOfThisHost() {
-    return MANAGED.equals(file.getParent()) && Sharing.ofFile(MANAGED.toString()) == Sharing.LOCAL;
-  }
-
   /** Of a guest whose file another process reads, past the page cache. */
   static Optional<SavedMemory> managed(Guest guest) {
     return first(guest, List.of(MANAGED.resolve(guest.name() + ".save")));
@@ -67,7 +59,7 @@ record SavedMemory(Path file, Instant at, Instant written) {
       Path name = Files.isSymbolicLink(file) ? Files.readSymbolicLink(file) : file;
       Instant begun = is.creationTime().toInstant();
       Instant written = is.lastModifiedTime().toInstant();
-      return Optional.of(new SavedMemory(name, begun, written.isAfter(begun) ? written : begun));
+      return Optional.of(new SavedMemory(name, written.isAfter(begun) ? written : begun));
     } catch (IOException e) {
       return Optional.empty(); // closed meanwhile, or nothing to read
     }
@@ -76,7 +68,7 @@ record SavedMemory(Path file, Instant at, Instant written) {
   private static boolean isOf(Guest guest, Path file) throws IOException {
     try (InputStream in = Files.newInputStream(file)) {
       String head = new String(in.readNBytes(HEAD), StandardCharsets.ISO_8859_1);
-      return head.startsWith(MAGIC) && head.contains("<uuid>" + guest.uuid() + "</uuid>");
+      return head.startsWith(MAGIC) && head.contains(guest.uuid().toString());
     }
   }
 }

@@ -3,31 +3,42 @@ package dev.leasehold.libvirt.disklease;
 
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.naming.GuestLease;
+import java.util.UUID;
 
-/** One thing that a guest needs the leases of. */
+/** One thing that a guest needs leases for: a disk, a backing file, or a lease element. */
 public sealed interface Wanted {
 
-  /** What is the same when it is asked for again, and when it is given up. */
+  /** Identifies the thing, whatever use the guest makes of it. */
   Key key();
 
-  /** Whether other guests may have it too. */
+  /** Whether other guests may have the thing, too. */
   boolean shared();
 
-  /** In words, for messages. */
+  /** The thing in words, for messages. */
   default String described() {
     return key().described();
   }
 
-  /** Identity of a wanted thing. */
+  /** What a {@code <lease>} element of a guest stands for. */
+  static Wanted ofElement(UUID guest, String file, String lockspace, String key, boolean shared) {
+    GuestLease own = new GuestLease(guest);
+    return lockspace.equals(LeaseholdConfig.LOCKSPACE) && key.equals(own.key())
+        ? new Disk(own.disk(), shared)
+        : new Element(file, lockspace, key, shared);
+  }
+
+  /** The identity of a wanted thing. */
   sealed interface Key {
-    /** In words, for messages. */
+    /** The thing in words, for messages. */
     String described();
 
     /** Whether a lease is for this thing, as far as the lease itself tells. */
     boolean isOf(LeaseSnapshot lease);
   }
 
-  /** A disk by its path as the guest's XML has it. */
+  /** An image by its path as the guest's XML has it. */
   record DiskKey(String path) implements Key {
     @Override
     public String described() {
@@ -54,10 +65,9 @@ public sealed interface Wanted {
   }
 
   /**
-   * A disk.
+   * An image that the guest has as a disk, or that one of its block jobs writes to.
    *
-   * @param path as written, absolute
-   * @param shared whether other guests may have it too
+   * @param path as the XML has it; absolute
    */
   record Disk(String path, boolean shared) implements Wanted {
     @Override
@@ -67,10 +77,26 @@ public sealed interface Wanted {
   }
 
   /**
+   * An image that a disk of the guest is based on. Nobody may write to it.
+   *
+   * @param disk the top image of its chain
+   */
+  record Backing(String path, Disk disk) implements Wanted {
+    @Override
+    public Key key() {
+      return new DiskKey(path);
+    }
+
+    @Override
+    public boolean shared() {
+      return true;
+    }
+  }
+
+  /**
    * A lease that the guest's XML names.
    *
    * @param file the lease file or device; the lease is at its start
-   * @param shared whether other guests may have it too
    */
   record Element(String file, String lockspace, String name, boolean shared) implements Wanted {
     @Override

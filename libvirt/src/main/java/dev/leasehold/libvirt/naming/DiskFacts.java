@@ -94,9 +94,7 @@ public record DiskFacts(Path root) {
 
   /** The type of a mounted file system, e.g. {@code nfs4}. */
   Optional<String> fileSystemType(Device device) {
-    return mounts()
-        .ofDevice(device.toString())
-        .map(Mounts.Mount::type);
+    return mounts().ofDevice(device.toString()).map(Mounts.Mount::type);
   }
 
   /** The server's identifier of a mounted NFS export, the same on all clients. */

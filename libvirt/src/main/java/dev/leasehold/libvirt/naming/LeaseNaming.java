@@ -15,14 +15,14 @@ import java.util.Optional;
  * identities add a second one, by which paths that lead to one disk meet (libvirt-sanlock.md 8, row
  * 10).
  *
- * <p>A disk in {@code local_directories} is the exception: its keys begin with the name of this host
- * ({@link LocalDisks}). Thread-safe.
+ * <p>A disk in {@code local_directories} is the exception: its keys begin with the name of this
+ * host ({@link LocalDisks}). Thread-safe.
  */
 public record LeaseNaming(LeaseIdentity identity, LocalDisks localDisks) {
   /**
    * What the disk is known by, one or two texts, its path first; the names of its leases are made
-   * of them. Looks at the disk if it is below a local directory, or if the identity is not {@link LeaseIdentity#PATH}; that can block as
-   * long as its storage does not answer.
+   * of them. Looks at the disk if it is below a local directory, or if the identity is not {@link
+   * LeaseIdentity#PATH}; that can block as long as its storage does not answer.
    *
    * @param path as libvirt gives it: absolute, not normalised
    * @throws UnsafeIdentityException if hosts could come to different answers
@@ -36,7 +36,9 @@ public record LeaseNaming(LeaseIdentity identity, LocalDisks localDisks) {
           switch (GuestLease.is(path) ? LeaseIdentity.PATH : identity) {
             case PATH -> first;
             case CANONICAL -> localDisks.secondKey(path, canonical(path));
-            case DEVICE -> localDisks.secondKey(path, new DeviceKey(localDisks.facts()).of(Target.of(Path.of(path))));
+            case DEVICE ->
+                localDisks.secondKey(
+                    path, new DeviceKey(localDisks.facts()).of(Target.of(Path.of(path))));
           };
       return second.equals(first) ? List.of(first) : List.of(first, second);
     } catch (IOException e) {

@@ -15,8 +15,8 @@ import java.util.stream.Stream;
 
 /**
  * Decides which disks belong to this host alone, according to {@code local_directories}
- * (docs/configuration.md). The key of such a disk is {@code HOST:PATH}, so that different files with
- * the same path on two hosts have different leases.
+ * (docs/configuration.md). The key of such a disk is {@code HOST:PATH}, so that different files
+ * with the same path on two hosts have different leases.
  *
  * <p>A shared disk that is mistaken for a local one has no protection against other hosts. In every
  * case of doubt a disk therefore keeps its plain path as its key.
@@ -150,8 +150,8 @@ public record LocalDisks(String host, List<String> directories, DiskFacts facts)
 
   /**
    * Resolves the path of a disk. The result is empty if the path cannot be resolved, if the disk is
-   * on a shared file system, or if it is a device: the location of a device node does not tell which
-   * hosts reach the device.
+   * on a shared file system, or if it is a device: the location of a device node does not tell
+   * which hosts reach the device.
    */
   private Optional<Path> unsharedRealPath(String path, Mounts mounts) {
     if (sharing(Path.of(path).normalize(), mounts) == Sharing.SHARED) {

@@ -3,14 +3,17 @@ package dev.leasehold.libvirt.restart;
 
 import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
-import dev.leasehold.libvirt.cleanup.KnownDisks.GuestDisk;
 import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.Domain.Feature;
+import dev.leasehold.libvirt.domain.DomainDisk;
+import dev.leasehold.libvirt.domain.DomainStatus;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.naming.DiskFacts;
 import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -21,18 +24,15 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
  * A guest with a process on this host, as libvirt's files have it (docs/spec/libvirt-lockd.md 7.4,
  * 7.6).
  *
- * @param domain its running definition, which libvirt takes as it is
+ * @param name of its files
  */
-public record GuestFiles(
-    UUID uuid, String name, int pid, boolean paused, boolean migrates, String domain) {
+public record GuestFiles(String name, DomainStatus status) {
 
   /** The part of a definition that the guest ran with. */
   public static final String RUNNING = "running.xml";
@@ -53,38 +53,31 @@ public record GuestFiles(
   private static final DiskFacts FACTS = new DiskFacts();
   private static final Path VARIABLES = Path.of("/var/lib/libvirt/qemu/nvram");
 
-  private static final Pattern STATUS =
-      Pattern.compile("<domstatus state='([a-z]+)'[^>]* pid='([0-9]{1,9})'");
-
-  private static final Pattern MEMORY = Pattern.compile("<memory [^>]*unit='KiB'>([0-9]{1,15})<");
-  private static final Pattern UEFI =
-      Pattern.compile("<nvram[^>]*>(?:\\s*<source file=')?(/[^<']*)");
-  private static final Pattern NETWORK =
-      Pattern.compile("<interface type='(network|bridge)'.*?<source \\1='([^']*)'", Pattern.DOTALL);
-
   /** The guest of a name, if it has a process. */
   public static Optional<GuestFiles> of(String name) {
-    try {
-      return parse(name, Files.readString(ConfigFiles.RUNNING_GUESTS.resolve(name + XML)))
-          .filter(GuestFiles::lives);
-    } catch (IOException | InvalidPathException e) {
-      return Optional.empty(); // it has ended, or this locale does not have the letters of its name
-    }
+    return DomainStatus.read(ConfigFiles.RUNNING_GUESTS, name)
+        .map(status -> new GuestFiles(name, status))
+        .filter(GuestFiles::lives);
   }
 
-  static Optional<GuestFiles> parse(String name, String text) {
-    int begin = text.indexOf("<domain ");
-    int end = text.lastIndexOf("</domain>");
-    Matcher status = STATUS.matcher(text);
-    Optional<UUID> id = KnownDisks.uuid(text.substring(Math.max(0, begin)));
-    if (begin < 0 || end < begin || !status.find() || id.isEmpty()) {
-      return Optional.empty();
-    }
-    int pid = Integer.parseInt(status.group(2));
-    boolean paused = status.group(1).equals("paused");
-    String domain = text.substring(begin, end) + "</domain>\n";
-    return Optional.of(
-        new GuestFiles(id.get(), name, pid, paused, KnownDisks.migrates(text), domain));
+  /** The guest's UUID. */
+  public UUID uuid() {
+    return domain().uuid();
+  }
+
+  /** The guest's process. */
+  public int pid() {
+    return status.pid();
+  }
+
+  /** The definition that the guest runs with. */
+  public Domain domain() {
+    return status.domain();
+  }
+
+  /** Parses a part of a {@link #definition}; empty if it is no definition of a guest. */
+  public static Optional<Domain> parse(byte[] xml) {
+    return Domain.parse(new String(xml, StandardCharsets.UTF_8), DEFINITIONS);
   }
 
   /** Where the guest of a name is defined, if it is. */
@@ -94,31 +87,27 @@ public record GuestFiles(
 
   /** The UUID of the guest that is defined under a name. */
   public static Optional<UUID> uuidOf(String name) {
-    return definitionOf(name).flatMap(KnownDisks::uuid);
+    return definitionOf(name).map(Domain::uuid);
   }
 
   /** The definition of the guest of a name, if it has one that this user may read. */
-  public static Optional<String> definitionOf(String name) {
-    try {
-      return Optional.of(Files.readString(defined(name)));
-    } catch (IOException | InvalidPathException e) {
-      return Optional.empty();
-    }
+  public static Optional<Domain> definitionOf(String name) {
+    return Domain.read(DEFINITIONS, name);
   }
 
   /** The disks that the guest of a name alone writes to, by its definition on this host. */
   public static List<String> definedDisks(String name) {
-    return own(KnownDisks.ofGuest(name).orElse(List.of())).map(GuestDisk::path).toList();
+    return own(KnownDisks.ofGuest(name).orElse(List.of())).map(DomainDisk::path).toList();
   }
 
-  /** The same of a definition. */
-  public static List<String> disksIn(String domain) {
-    return own(domain).map(GuestDisk::path).toList();
+  /** The disks that a guest alone writes to, without the targets of block jobs. */
+  public static List<String> disksIn(Domain domain) {
+    return own(KnownDisks.leased(domain)).map(DomainDisk::path).toList();
   }
 
-  /** When libvirt has changed its note of the guest of a name. */
+  /** When libvirt has written the status file of the guest of a name. */
   public static Optional<Instant> noted(String name) {
-    return changed(ConfigFiles.RUNNING_GUESTS.resolve(name + XML));
+    return LibvirtFiles.written(ConfigFiles.RUNNING_GUESTS, name);
   }
 
   /** When a file was changed last, if it is there. */
@@ -132,7 +121,7 @@ public record GuestFiles(
 
   /** Whether its process is still there. */
   public boolean lives() {
-    return Files.exists(ProcFile.of(pid));
+    return Files.exists(ProcFile.of(pid()));
   }
 
   /** Whether libvirt is to start it at boot. */
@@ -145,38 +134,34 @@ public record GuestFiles(
     return Files.exists(AUTOSTART.resolve(name + XML), LinkOption.NOFOLLOW_LINKS);
   }
 
-  private static Stream<GuestDisk> own(String domain) {
-    return own(KnownDisks.disks(KnownDisks.withoutMirrors(domain), DEFINITIONS));
-  }
-
-  private static Stream<GuestDisk> own(List<GuestDisk> disks) {
+  private static Stream<DomainDisk> own(List<DomainDisk> disks) {
     return disks.stream().filter(disk -> !disk.shared());
   }
 
-  /** Those that it alone writes to, without the target of a block job. */
+  /** The disks that the guest alone writes to, without the targets of block jobs. */
   public List<String> disks() {
-    return disksIn(domain);
+    return disksIn(domain());
   }
 
-  /** The images below these. */
+  /** The backing files of the {@link #disks}. */
   public List<String> below() {
-    return belowIn(domain);
+    return belowIn(domain());
   }
 
-  static List<String> belowIn(String domain) {
-    return own(domain).flatMap(disk -> disk.below().stream()).toList();
+  static List<String> belowIn(Domain domain) {
+    return own(domain.disks())
+        .flatMap(disk -> Stream.concat(disk.dataFiles().stream(), disk.backing().stream()))
+        .toList();
   }
 
   /** MiB. Huge pages are set aside, and libvirt refuses a guest for which there are too few. */
   public long memory() {
-    return domain.contains("<hugepages")
-        ? 0
-        : first(MEMORY, domain).map(kib -> Long.parseLong(kib) / 1024).orElse(0L);
+    return domain().has(Feature.HUGE_PAGES) ? 0 : domain().memoryKiB() / 1024;
   }
 
   /** What its interfaces need, as in {@code network default} and {@code bridge br0}. */
   public List<String> networks() {
-    return NETWORK.matcher(domain).results().map(it -> it.group(1) + " " + it.group(2)).toList();
+    return domain().networks();
   }
 
   /**
@@ -184,10 +169,10 @@ public record GuestFiles(
    * same path or address may be something else. Blocks for as long as the disks' storage does.
    */
   public String bound(String leaseDirectory) {
-    if (domain.contains("<hostdev") || domain.contains("<interface type='hostdev'")) {
+    if (domain().has(Feature.HOST_DEVICE)) {
       return "a device of the host";
     }
-    if (domain.contains("<tpm")) {
+    if (domain().has(Feature.TPM)) {
       return "a TPM";
     }
     boolean isCluster = Sharing.ofFile(leaseDirectory) != Sharing.LOCAL;
@@ -198,18 +183,19 @@ public record GuestFiles(
         return "the local disk " + disk;
       }
     }
-    return uefi(domain)
-        .filter(file -> variables(domain).isEmpty() && Sharing.ofFile(file + "") == Sharing.LOCAL)
+    return domain()
+        .nvram()
+        .filter(file -> variables(domain()).isEmpty() && Sharing.ofFile(file + "") == Sharing.LOCAL)
         .map(file -> "UEFI variables in the local file " + file)
         .orElse("");
   }
 
   /** Why its definition may not name the images with its data; empty if it does. */
   public String unfit() {
-    if (domain.contains("<mirror")) {
+    if (domain().has(Feature.MIRROR)) {
       return "a block job was changing its disks";
     }
-    return domain.contains("<transient") ? "it has a transient disk" : "";
+    return domain().has(Feature.TRANSIENT_DISK) ? "it has a transient disk" : "";
   }
 
   /**
@@ -231,18 +217,14 @@ public record GuestFiles(
     }
   }
 
-  private static Optional<Path> uefi(String domain) {
-    return first(UEFI, domain).map(path -> Path.of(KnownDisks.unescaped(path)).normalize());
-  }
-
   /** The file with the UEFI variables of a definition, if it is in libvirt's own directory. */
-  public static Optional<Path> variables(String domain) {
-    return uefi(domain).filter(path -> VARIABLES.equals(path.getParent()));
+  public static Optional<Path> variables(Domain domain) {
+    return domain.nvram().filter(path -> VARIABLES.equals(path.getParent()));
   }
 
   private Map<String, Path> files() {
     Map<String, Path> files = new TreeMap<>(Map.of(DEFINED, defined(name)));
-    variables(domain).ifPresent(file -> files.put(NVRAM, file));
+    variables(domain()).ifPresent(file -> files.put(NVRAM, file));
     return files;
   }
 
@@ -254,7 +236,7 @@ public record GuestFiles(
   /** What another host needs to start it, by the names of the parts. */
   public Map<String, byte[]> definition() throws IOException {
     Map<String, byte[]> parts = new TreeMap<>();
-    parts.put(RUNNING, domain.getBytes(StandardCharsets.UTF_8));
+    parts.put(RUNNING, status.domainXml().getBytes(StandardCharsets.UTF_8));
     for (Map.Entry<String, Path> part : files().entrySet()) {
       try {
         parts.put(part.getKey(), Files.readAllBytes(part.getValue()));
@@ -263,9 +245,5 @@ public record GuestFiles(
       }
     }
     return parts;
-  }
-
-  private static Optional<String> first(Pattern pattern, String text) {
-    return pattern.matcher(text).results().findFirst().map(found -> found.group(1));
   }
 }

@@ -2,7 +2,7 @@
 package dev.leasehold.libvirt.restart;
 
 import dev.leasehold.lease.Member;
-import dev.leasehold.libvirt.cleanup.KnownDisks;
+import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.ondisk.ShellWord;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,7 +42,8 @@ public record GuestRecord(
   /**
    * What its definition says.
    *
-   * @param wanted whether {@code restart_guests} of its host wants it to be started again
+   * @param wanted whether it is to be started again: {@code restart_guests} of its host says so,
+   *     and no person has suspended it
    * @param memory MiB that it takes of a host's free memory
    * @param disks that it alone writes to
    * @param network disks that it writes to, and that have no leases
@@ -152,7 +153,7 @@ public record GuestRecord(
    * @param name of the guest here
    * @param domain that definition
    */
-  public Optional<String> refusal(String name, String domain) {
+  public Optional<String> refusal(String name, Domain domain) {
     List<String> disks = GuestFiles.disksIn(domain);
     List<String> leased = leases.stream().map(Held::disk).toList();
     List<String> coming =
@@ -171,7 +172,7 @@ public record GuestRecord(
     }
     List<String> newer =
         newerThan(
-                Stream.concat(disks.stream(), KnownDisks.networkDisks(domain).stream())
+                Stream.concat(disks.stream(), domain.networkDisks().stream())
                     .filter(disk -> !coming.contains(disk))
                     .toList(),
                 GuestFiles.belowIn(domain),

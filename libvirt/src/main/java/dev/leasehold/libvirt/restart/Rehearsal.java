@@ -3,9 +3,9 @@ package dev.leasehold.libvirt.restart;
 
 import dev.leasehold.libvirt.check.Finding;
 import dev.leasehold.libvirt.check.Finding.Topic;
-import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.restart.GuestStore.Offer;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
@@ -52,7 +52,7 @@ public final class Rehearsal {
     try {
       GuestStore store = new GuestStore(config.diskLeaseDir());
       ThisMachine machine = ThisMachine.of(state, config);
-      List<String> names = KnownDisks.names(ConfigFiles.RUNNING_GUESTS);
+      List<String> names = LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS);
       return new Rehearsal(config, store, machine, now)
           .play(names.stream().flatMap(name -> GuestFiles.of(name).stream()).toList());
     } catch (IOException e) {
@@ -97,7 +97,7 @@ public final class Rehearsal {
     if (!config.restarts().wants(guest.autostart())) {
       return stays(guest, "it is not marked", "if it is to: virsh autostart " + name);
     }
-    if (guest.paused() || guest.disks().isEmpty()) {
+    if (guest.status().isSuspended() || guest.disks().isEmpty()) {
       return stays(guest, "it is paused, or has no disk with a lease for itself", "");
     }
     Optional<GuestRecord> record =

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.restart;
 
-import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.ProcFile;
 import java.io.File;
@@ -77,7 +77,7 @@ public record ThisMachine(String id, String name) {
 
   /** The guests that are defined here: UUID, a space, name. */
   public static List<String> guests() {
-    return KnownDisks.names(GuestFiles.DEFINITIONS).stream()
+    return LibvirtFiles.names(GuestFiles.DEFINITIONS).stream()
         .flatMap(name -> GuestFiles.uuidOf(name).map(uuid -> uuid + " " + name).stream())
         .toList();
   }
@@ -94,7 +94,7 @@ public record ThisMachine(String id, String name) {
   /** What it has for guests' interfaces, as {@link GuestFiles#networks} names it. */
   public static List<String> networks() {
     Stream<String> active =
-        KnownDisks.names(ConfigFiles.RUNNING_GUESTS.resolveSibling("network")).stream();
+        LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS.resolveSibling("network")).stream();
     Stream<String> devices =
         Stream.ofNullable(new File("/sys/class/net").list()).flatMap(Stream::of).sorted();
     return Stream.concat(

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.virtlockd;
 
-import dev.leasehold.libvirt.conf.LeaseholdConfig;
-import dev.leasehold.libvirt.disklease.Asks;
 import dev.leasehold.libvirt.disklease.DiskLeases;
 import dev.leasehold.libvirt.disklease.Guest;
 import dev.leasehold.libvirt.disklease.LeaseFailure;
 import dev.leasehold.libvirt.disklease.Log;
 import dev.leasehold.libvirt.disklease.Wanted;
-import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.libvirt.rpc.LockCall;
 import dev.leasehold.libvirt.rpc.RpcError;
 import java.util.Optional;
@@ -30,9 +27,6 @@ final class Session implements RpcConversation.Calls {
   private final Log log;
   private Optional<Guest> guest = Optional.empty();
   private boolean restricted;
-
-  /** What was asked for since something was given up last: what follows is another matter. */
-  private Asks asks = new Asks();
 
   Session(DiskLeases leases, Log log) {
     this.leases = leases;
@@ -74,7 +68,6 @@ final class Session implements RpcConversation.Calls {
 
   private Optional<RpcError> register(LockCall.Register owner) {
     guest = Optional.of(new Guest(owner.uuid(), owner.name(), owner.pid()));
-    asks = new Asks();
     return SUCCESS;
   }
 
@@ -90,15 +83,13 @@ final class Session implements RpcConversation.Calls {
     return SUCCESS;
   }
 
-  /** Only a guest's lifeline is restricted: its process is watched from here on. */
-  private Optional<RpcError> restrict(Guest owner) {
+  /**
+   * Only a guest's new process restricts its connection, just before it becomes QEMU. An error here
+   * ends the start before QEMU has opened anything.
+   */
+  private Optional<RpcError> restrict(Guest owner) throws LeaseFailure {
     restricted = true;
-    try {
-      leases.register(owner);
-    } catch (LeaseFailure e) {
-      // A guest without writable disks needs no lease; one with some is refused at its acquire.
-      log.warn(owner + ": " + e.words());
-    }
+    leases.beforeExec(owner);
     return SUCCESS;
   }
 
@@ -111,17 +102,15 @@ final class Session implements RpcConversation.Calls {
               + " and hides which disk it is for, so other hosts could not be kept off it; "
               + REMEDY);
     }
-    leases.acquire(owner, wanted(owner, call.path(), call.name(), call.shared()), asks);
+    leases.acquire(owner, wanted(owner, call.path(), call.name(), call.shared()));
     return SUCCESS;
   }
 
   private Optional<RpcError> release(Guest owner, LockCall.ReleaseResource call)
       throws LeaseFailure {
-    asks = new Asks();
     Wanted.Key key = wanted(owner, call.path(), call.name(), false).key();
-    boolean isOthers =
-        !leases.release(owner, key)
-            && leases.ownerOf(key).filter(other -> other.pid() != owner.pid()).isPresent();
+    boolean isOthers = leases.belongsToAnother(owner, key);
+    leases.release(owner, key);
     return isOthers
         ? Optional.of(
             RpcError.internal("owner " + owner.pid() + " does not hold the resource lock"))
@@ -134,10 +123,7 @@ final class Session implements RpcConversation.Calls {
       return new Wanted.Disk(name, shared);
     }
     int slash = path.lastIndexOf('/');
-    String lockspace = path.substring(slash + 1);
-    GuestLease own = new GuestLease(owner.uuid());
-    return lockspace.equals(LeaseholdConfig.LOCKSPACE) && name.equals(own.key())
-        ? new Wanted.Disk(own.disk(), shared)
-        : new Wanted.Element(path.substring(0, Math.max(0, slash)), lockspace, name, shared);
+    String file = path.substring(0, Math.max(0, slash));
+    return Wanted.ofElement(owner.uuid(), file, path.substring(slash + 1), name, shared);
   }
 }

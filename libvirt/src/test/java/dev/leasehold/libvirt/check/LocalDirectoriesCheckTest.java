@@ -48,7 +48,14 @@ class LocalDirectoriesCheckTest {
     ConfFile file = ConfFile.parse("l.conf", text.getBytes(StandardCharsets.UTF_8));
     Surroundings host =
         new Surroundings(
-            root, root, new LinuxStorage(), List.of(), "kvm1", Optional.empty(), Optional::empty, () -> 0);
+            root,
+            root,
+            new LinuxStorage(),
+            List.of(),
+            "kvm1",
+            Optional.empty(),
+            Optional::empty,
+            () -> 0);
     return LocalDirectoriesCheck.of(
         host, ConfigFiles.of(file, ConfFile.empty("q.conf")).config(), leaseDirectory);
   }

@@ -59,7 +59,8 @@ class ConfigFilesTest {
                 Optional.empty(),
                 List.of(),
                 new RestartPolicy(RestartPolicy.Which.NONE, List.of(), 1024),
-List.of(), List.of()));
+                List.of(),
+                List.of()));
   }
 
   @Test
@@ -121,7 +122,8 @@ List.of(), List.of()));
                 Optional.of("[::1]:9600"),
                 List.of("kvm1", "kvm1.example"),
                 new RestartPolicy(RestartPolicy.Which.AUTOSTART, List.of("dns", "db*"), 0),
-List.of(), List.of("/images", "/a,b")));
+                List.of(),
+                List.of("/images", "/a,b")));
     assertThat(config.fileMode()).isEqualTo(0660);
     assertThat(config("").fileMode()).isEqualTo(0600);
   }

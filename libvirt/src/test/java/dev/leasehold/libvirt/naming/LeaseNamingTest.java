@@ -32,7 +32,8 @@ class LeaseNamingTest {
   }
 
   private List<String> keys(LeaseIdentity identity, String path) throws Exception {
-    return new LeaseNaming(identity, new LocalDisks("kvm1", List.of(), new DiskFacts(root))).keys(path);
+    return new LeaseNaming(identity, new LocalDisks("kvm1", List.of(), new DiskFacts(root)))
+        .keys(path);
   }
 
   private void write(String path, String text) throws IOException {

@@ -113,7 +113,10 @@ class LocalDisksTest {
   @Test
   void aSharedMountThatCoversALocalMountIsNoticed() throws Exception {
     mount(images.toString(), "xfs", "999:2");
-    mount(root.toString(), "nfs4", ((Target.Regular) Target.of(Path.of(disk))).fileSystem().toString());
+    mount(
+        root.toString(),
+        "nfs4",
+        ((Target.Regular) Target.of(Path.of(disk))).fileSystem().toString());
     assertNotLocal(disk, images + "/new.raw");
   }
 

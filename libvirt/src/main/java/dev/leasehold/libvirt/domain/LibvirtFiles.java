@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.domain;
+
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** libvirt's directories that have a file {@code NAME.xml} for each guest, network or pool. */
+public final class LibvirtFiles {
+  private static final String SUFFIX = ".xml";
+
+  private LibvirtFiles() {}
+
+  /** The names in a directory, sorted; none if the directory is missing or cannot be read. */
+  public static List<String> names(Path directory) {
+    List<String> names = new ArrayList<>();
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*" + SUFFIX)) {
+      files.forEach(file -> nameOf(file).ifPresent(names::add));
+    } catch (IOException e) {
+      // libvirt has not run yet, or only root may look.
+    }
+    return names.stream().sorted().toList();
+  }
+
+  /** The name of what a file describes; empty for other files. */
+  public static Optional<String> nameOf(Path file) {
+    return Optional.of(String.valueOf(file.getFileName()))
+        .filter(name -> name.endsWith(SUFFIX))
+        .filter(name -> name.indexOf('\uFFFD') < 0) // this locale cannot make a path of the name
+        .map(name -> name.substring(0, name.length() - SUFFIX.length()));
+  }
+
+  /** The text of the file for a name; empty if it is missing or cannot be read. */
+  public static Optional<String> read(Path directory, String name) {
+    try {
+      return Optional.of(Files.readString(directory.resolve(name + SUFFIX)));
+    } catch (IOException | InvalidPathException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** When the file for a name was written; empty if it is missing. */
+  public static Optional<Instant> written(Path directory, String name) {
+    try {
+      return Optional.of(Files.getLastModifiedTime(directory.resolve(name + SUFFIX)).toInstant());
+    } catch (IOException | InvalidPathException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** The directory of storage pools that belongs to a directory of guests. */
+  static Path poolsBeside(Path guests) {
+    return guests.resolveSibling("storage");
+  }
+}

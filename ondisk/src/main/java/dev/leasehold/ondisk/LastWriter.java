@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ondisk;
+
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * The guest that has run on a disk last. This record of Leasehold's own lies in a spare sector of
+ * the disk's lease ({@link Geometry#lastWriterOffset}); {@code docs/holder-note.md} has its bytes.
+ *
+ * <p>A {@link HolderNote} names whoever has had the lease, also for a start that failed. This
+ * record changes only when a guest can have changed the data. It decides nothing about the lease.
+ *
+ * @param guest the guest's UUID
+ * @param pid its QEMU process
+ * @param pidStart when that process started, in clock ticks since the boot of its host
+ * @param since when that process began to run on the disk, in whole milliseconds
+ * @param overlay the image that the guest writes to instead, if the disk has become its backing
+ *     file; else empty. A path that is too long for the record is left out
+ */
+public record LastWriter(
+    UUID guest,
+    String guestName,
+    String hostName,
+    long pid,
+    long pidStart,
+    Instant since,
+    String overlay) {
+  private static final int SIZE = 512;
+
+  /** "LEASEWRI" as stored. */
+  private static final long MAGIC = 0x495257455341454CL;
+
+  private static final short VERSION = 1;
+  private static final int AT_UUID = 16;
+  private static final int AT_NUMBERS = 32;
+  private static final int AT_TEXTS = 56;
+  private static final int AT_CHECKSUM = SIZE - 4;
+  private static final int LONGEST_NAME = 64;
+  private static final int TEXT_SPACE = AT_CHECKSUM - AT_TEXTS - 3 * Short.BYTES;
+
+  /**
+   * Cuts the names to what fits.
+   *
+   * @throws IllegalArgumentException if the time is before 1970 or after 9999
+   */
+  public LastWriter {
+    if (since.getEpochSecond() < 0 || since.getEpochSecond() > HolderNote.LAST_SECOND) {
+      throw new IllegalArgumentException("no guest has run since " + since);
+    }
+    since = since.truncatedTo(ChronoUnit.MILLIS);
+    guestName = SafeText.cutEnd(SafeText.clean(guestName), LONGEST_NAME);
+    hostName = SafeText.cutEnd(SafeText.clean(hostName), LONGEST_NAME);
+    overlay = SafeText.clean(overlay);
+    if (SafeText.size(guestName + hostName + overlay) > TEXT_SPACE) {
+      overlay = "";
+    }
+  }
+
+  /** The same record with another overlay, or with none. */
+  public LastWriter withOverlay(String image) {
+    return new LastWriter(guest, guestName, hostName, pid, pidStart, since, image);
+  }
+
+  /** Writes the whole sector at {@code offset}; everything after the record is zero. */
+  public void encode(MemorySegment segment, long offset, int sectorSize) {
+    Bytes.zero(segment, offset, sectorSize);
+    ByteBuffer out = ByteBuffer.allocate(SIZE).order(ByteOrder.LITTLE_ENDIAN);
+    MemorySegment bytes = MemorySegment.ofBuffer(out);
+    out.putLong(MAGIC).putShort(VERSION);
+    Bytes.putUuid(bytes, AT_UUID, guest);
+    out.position(AT_NUMBERS).putLong(pid).putLong(pidStart).putLong(since.toEpochMilli());
+    for (String text : List.of(guestName, hostName, overlay)) {
+      byte[] encoded = text.getBytes(StandardCharsets.UTF_8);
+      out.putShort((short) encoded.length).put(encoded);
+    }
+    out.putInt(AT_CHECKSUM, Checksum.of(bytes, 0, AT_CHECKSUM));
+    MemorySegment.copy(bytes, 0, segment, offset, SIZE);
+  }
+
+  /**
+   * Reads the record at {@code offset}. Never throws, whatever is there.
+   *
+   * @return empty if there is no record, if it is damaged, or if it has another version
+   */
+  public static Optional<LastWriter> decode(MemorySegment segment, long offset) {
+    if (offset < 0
+        || segment.byteSize() - offset < SIZE
+        || Bytes.u64(segment, offset) != MAGIC
+        || Bytes.u16(segment, offset + Long.BYTES) != VERSION
+        || Bytes.u32(segment, offset + AT_CHECKSUM) != Checksum.of(segment, offset, AT_CHECKSUM)) {
+      return Optional.empty();
+    }
+    byte[] bytes = segment.asSlice(offset, AT_CHECKSUM).toArray(ValueLayout.JAVA_BYTE);
+    ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).position(AT_NUMBERS);
+    long pid = in.getLong();
+    long pidStart = in.getLong();
+    Instant since = Instant.ofEpochMilli(in.getLong());
+    try {
+      return Optional.of(
+          new LastWriter(
+              Bytes.uuid(segment, offset + AT_UUID).orElse(new UUID(0, 0)),
+              /* guestName= */ HolderNote.nextText(in),
+              /* hostName= */ HolderNote.nextText(in),
+              pid,
+              pidStart,
+              since,
+              /* overlay= */ HolderNote.nextText(in)));
+    } catch (CharacterCodingException | BufferUnderflowException | IllegalArgumentException e) {
+      // Anybody can write a record with a right checksum, so its fields are not trusted.
+      return Optional.empty();
+    }
+  }
+}
