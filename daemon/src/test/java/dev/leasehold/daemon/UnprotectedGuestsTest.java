@@ -3,7 +3,9 @@ package dev.leasehold.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.daemon.events.DaemonEvent;
 import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.LeaseSnapshot;
@@ -21,6 +23,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -29,14 +32,15 @@ class UnprotectedGuestsTest {
 
   @TempDir Path libvirt;
 
-  private final Troubles troubles =
-      new Troubles(new EventLog(new LinuxClock(), (level, line) -> {}));
+  private final EventLog events = new EventLog(new LinuxClock(), (level, line) -> {});
+  private final Troubles troubles = new Troubles(events);
 
   private void guest(String name, String state, long pid, String disk) throws IOException {
     Files.writeString(
         libvirt.resolve(name + ".xml"),
-        "<domstatus state='%s' reason='booted' pid='%d'>\n<domain>%s</domain></domstatus>"
-            .formatted(state, pid, disk));
+        ("<domstatus state='%s' reason='booted' pid='%d'>\n<domain><uuid>%s</uuid><devices>%s"
+                + "</devices></domain></domstatus>")
+            .formatted(state, pid, new UUID(1, 1), disk));
   }
 
   private static LeaseSnapshot lease(String disk, long pid) {
@@ -60,7 +64,7 @@ class UnprotectedGuestsTest {
   private String look(LeaseSnapshot... leases) {
     UnprotectedGuests guests =
         new UnprotectedGuests(
-            libvirt, () -> new ResourceSnapshot(List.of(), List.of(leases)), troubles);
+            libvirt, () -> new ResourceSnapshot(List.of(), List.of(leases)), troubles, events);
     guests.look();
     assertThat(troubles.lines()).isEmpty(); // it may just be starting
     guests.look();
@@ -74,6 +78,9 @@ class UnprotectedGuestsTest {
     guest("paused", "paused", pid, DISK);
     guest("reader", "running", pid, DISK.replace("</disk>", "<readonly/></disk>"));
     assertThat(look()).startsWith("NOT PROTECTED: guest old runs here without leases");
+    assertThat(events.last())
+        .extracting(DaemonEvent::name)
+        .containsExactly(EventName.GUEST_UNPROTECTED);
   }
 
   /** For the other disk libvirt has asked, and not for what the guest was started with. */

@@ -50,9 +50,11 @@ class LocalRunTest {
       Path notes = Files.createDirectories(box.libvirt().resolve("running"));
       Files.writeString(
           notes.resolve("web1.xml"),
-          "<domstatus state='paused' reason='user' pid='%s'>\n<domain><disk type='file'>"
+          "<domstatus state='paused' reason='user' pid='%s'>\n<domain>"
                   .formatted(ProcessHandle.current().pid())
-              + "<source file='%s'/></disk></domain></domstatus>".formatted(disk));
+              + "<uuid>00000000-0000-4000-8000-000000000001</uuid><devices>"
+              + "<disk type='file'><source file='%s'/></disk></devices></domain></domstatus>"
+                  .formatted(disk));
       assertThat(run(box, "a.img", "--", "echo", "never").expect(75).err())
           .contains("a.img is in use by guest web1 on this host");
       box.disk("b.img");

@@ -46,9 +46,11 @@ class OutletsTest {
       Path notes = Files.createDirectories(box.libvirt().resolve("running"));
       Files.writeString(
           notes.resolve("old.xml"),
-          "<domstatus state='running' reason='booted' pid='%d'>\n<domain><disk type='file'>"
+          "<domstatus state='running' reason='booted' pid='%d'>\n<domain>"
                   .formatted(host.process().pid())
-              + "<source file='%s'/></disk></domain></domstatus>".formatted(disk));
+              + "<uuid>00000000-0000-4000-8000-000000000001</uuid><devices>"
+              + "<disk type='file'><source file='%s'/></disk></devices></domain></domstatus>"
+                  .formatted(disk));
       Outlets all = Outlets.of(box, host);
       String words = "guest old runs here without leases";
       assertThat(all.say(words, 2, false, "why old", "who old", "who " + disk, "check", "events"))

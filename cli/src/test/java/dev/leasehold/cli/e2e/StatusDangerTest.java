@@ -179,10 +179,15 @@ class StatusDangerTest {
       assertThat(host.start("db2", host.process(), former)).isEmpty();
       assertThat(host.startSharing("db3", host.process(), disk)).isEmpty();
       Path guests = Files.createDirectories(box.libvirt().resolve("qemu"));
-      String source = "<disk type='file'><source file='" + disk + "'/>";
-      Files.writeString(guests.resolve("web1.xml"), source + "<shareable/></disk>");
+      String source =
+          "<domain><uuid>00000000-0000-4000-8000-000000000001</uuid><devices>"
+              + "<disk type='file'><source file='"
+              + disk
+              + "'/>";
+      Files.writeString(
+          guests.resolve("web1.xml"), source + "<shareable/></disk></devices></domain>");
       look(box, "guest web1 can start", "why", "web1").expect(0);
-      Files.writeString(guests.resolve("web1.xml"), source + "</disk>");
+      Files.writeString(guests.resolve("web1.xml"), source + "</disk></devices></domain>");
       look(box, "is in shared use by guest db3", "why", "web1").expect(1);
     }
   }

@@ -154,10 +154,18 @@ final class GuestLife {
 
   void isSuspendedAndResumed() {
     lab.virsh(home, "suspend", name("life")).succeeded();
-    leases.soon();
+    if (homeKind == HostKind.OURS) {
+      onlyLife();
+      refused(away, "thief", disk, "life");
+    } else {
+      losesItsDiskWhileSuspended();
+    }
     lab.virsh(home, "resume", name("life")).succeeded();
     onlyLife();
-    lab.virsh(home, "suspend", name("life")).succeeded();
+  }
+
+  /** libvirt's sanlock plugin gives the leases of a paused guest back. */
+  private void losesItsDiskWhileSuspended() {
     leases.soon();
     lab.start(away, name("thief")).succeeded();
     leases.exactly(exclusive(away, disk));
@@ -166,16 +174,6 @@ final class GuestLife {
     leases.soon(exclusive(away, disk));
     lab.destroy(away, name("thief"));
     leases.noneSoon();
-    if (homeKind == HostKind.OURS) {
-      // The thief has written to its disk.
-      assertThat(lab.virsh(home, "resume", name("life")).failed().output())
-          .contains("disk " + disk + " was in use by ");
-      lab.destroy(home, name("life"));
-      lab.start(home, name("life")).succeeded();
-    } else {
-      lab.virsh(home, "resume", name("life")).succeeded();
-    }
-    onlyLife();
   }
 
   /** Snapshots and block jobs, of a guest of their own, which is shut down by its button then. */
@@ -281,12 +279,12 @@ final class GuestLife {
   void isMigrated() {
     lab.run("migrate", home, name("life")).succeeded();
     assertThat(lab.state(away, name("life"))).isEqualTo("running");
-    leases.exactly(exclusive(away, disk), shared(common, away));
+    leases.soon(exclusive(away, disk), shared(common, away));
     refused(home, "rival", disk, "life");
     refused(away, "thief", disk, "life");
     lab.run("migrate", away, name("life")).succeeded();
     assertThat(stateOf("life")).isEqualTo("running");
-    onlyLife();
+    withLife();
     refused(away, "thief", disk, "life");
   }
 

@@ -146,18 +146,17 @@ class OursOnBothHostsTest {
     lab.destroy("a", "term");
   }
 
-  /** A resume asks for the leases that the suspension gave back. */
   @Test
   @Order(7)
-  void withoutTheDaemonAGuestStaysSuspended() {
+  void aSuspendedGuestKeepsItsLeasesWhenTheDaemonIsKilled() {
     String disk = lab.disk("resumed.raw");
     lab.define("a", "resumed", disk);
     lab.start("a", "resumed").succeeded();
     lab.virsh("a", "suspend", "resumed").succeeded();
-    lab.run("stop-svc", "a", "virtlockd").succeeded();
-    assertThat(lab.virsh("a", "resume", "resumed").failed().output()).contains("virtlockd-sock");
-    assertThat(lab.state("a", "resumed")).isEqualTo("paused");
+    lab.run("stop-svc", "a", "virtlockd", "KILL").succeeded();
     lab.run("start-svc", "a", "virtlockd").succeeded();
+    lab.define("b", "resumed", disk);
+    refused("b", "resumed", disk);
     lab.virsh("a", "resume", "resumed").succeeded();
     assertThat(lab.state("a", "resumed")).isEqualTo("running");
     lab.destroy("a", "resumed");

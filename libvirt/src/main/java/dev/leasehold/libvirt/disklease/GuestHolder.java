@@ -103,6 +103,15 @@ final class GuestHolder {
       return status.filter(DomainStatus::isRunning).isPresent();
     }
 
+    /** The files of a block job may be listed a moment before QEMU opens them. */
+    boolean isDiskOfGuest(Wanted wanted) {
+      return !Planner.isImage(wanted)
+          ? !(wanted instanceof Wanted.Backing)
+          : status.stream()
+              .flatMap(it -> it.domain().disks().stream())
+              .anyMatch(disk -> wanted.key().equals(new Wanted.DiskKey(disk.path())));
+    }
+
     boolean isBackingFile(String path) {
       return status.stream()
           .flatMap(it -> it.domain().disks().stream())
@@ -553,7 +562,7 @@ final class GuestHolder {
       return false;
     }
     take(List.of(wanted), staleProcessCheck(view), NO_WAIT, Duration.ZERO, List.of());
-    return lacks && !(wanted instanceof Wanted.Backing);
+    return lacks && view.isDiskOfGuest(wanted);
   }
 
   /**

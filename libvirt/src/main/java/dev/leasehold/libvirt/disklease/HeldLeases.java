@@ -21,6 +21,7 @@ import dev.leasehold.libvirt.cleanup.Claim;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -122,6 +123,28 @@ final class HeldLeases {
    */
   Optional<Refusal> acquire(List<LeaseRequest> requests, AcquireOptions options, Duration sameGuest)
       throws LeaseFailure {
+    // An exclusive lease gets a new version with each acquisition, and a failover relies on getting
+    // the very next one. So the attempts for one lease must not take another again and again.
+    List<List<LeaseRequest>> commands = new ArrayList<>();
+    commands.add(requests.stream().filter(it -> it.mode() == HoldMode.SHARED).toList());
+    requests.stream()
+        .filter(it -> it.mode() == HoldMode.EXCLUSIVE)
+        .map(List::of)
+        .forEach(commands::add);
+    List<ResourceId> fresh =
+        requests.stream().map(it -> it.where().id()).filter(it -> mode(it).isEmpty()).toList();
+    for (List<LeaseRequest> command : commands) {
+      Optional<Refusal> refusal = acquireTogether(command, options, sameGuest);
+      if (refusal.isPresent()) {
+        release(fresh.stream().filter(lease -> mode(lease).isPresent()).toList());
+        return refusal;
+      }
+    }
+    return Optional.empty();
+  }
+
+  private Optional<Refusal> acquireTogether(
+      List<LeaseRequest> requests, AcquireOptions options, Duration sameGuest) throws LeaseFailure {
     AcquireRequest request = new AcquireRequest(requests, options.with(Choice.REENTRANT));
     Retries retries = new Retries();
     while (!requests.isEmpty()

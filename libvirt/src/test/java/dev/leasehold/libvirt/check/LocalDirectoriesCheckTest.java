@@ -30,7 +30,8 @@ class LocalDirectoriesCheckTest {
     write(
         "etc/libvirt/qemu/router.xml",
         """
-        <domain type='kvm'><name>router</name><devices>
+        <domain type='kvm'><name>router</name>
+        <uuid>00000000-0000-4000-8000-000000000001</uuid><devices>
         <disk type='file' device='disk'><source file='%s/images/a.raw'/><target dev='vda'/></disk>
         <disk type='file' device='disk'><source file='/share/b.raw'/><target dev='vdb'/></disk>
         </devices></domain>

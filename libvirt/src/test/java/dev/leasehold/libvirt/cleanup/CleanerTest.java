@@ -12,6 +12,7 @@ import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.libvirt.cleanup.Item.DiskState;
 import dev.leasehold.libvirt.cleanup.Item.Outcome;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.BlockStore;
@@ -229,10 +230,11 @@ class CleanerTest {
     try (LeaseDir dir = new LeaseDir()) {
       Files.writeString(
           dir.file("guest.xml"),
-          "<disk type='file'><source file='/srv/a &amp; b.raw'/></disk>"
+          "<domain><uuid>00000000-0000-4000-8000-000000000001</uuid><devices>"
+              + "<disk type='file'><source file='/srv/a &amp; b.raw'/></disk>"
               + "<disk><source startupPolicy='optional' dev=\"/dev/vg/c\" index='1'/>"
               + "<backingStore><source file='/srv/base'/></backingStore><shareable/></disk>"
-              + "<disk><source file='/srv/cd.iso'/><readonly/></disk>");
+              + "<disk><source file='/srv/cd.iso'/><readonly/></disk></devices></domain>");
       for (String unreadable : List.of("a.xml", "y.xml", "z.xml")) {
         Files.createDirectory(dir.file(unreadable));
       }
@@ -244,8 +246,10 @@ class CleanerTest {
       assertThat(KnownDisks.ofGuest("guest", guests))
           .hasValue(
               List.of(
-                  new KnownDisks.GuestDisk("/srv/a & b.raw", false, List.of()),
-                  new KnownDisks.GuestDisk("/dev/vg/c", true, List.of("/srv/base"))));
+                  new DomainDisk(
+                      "/srv/a & b.raw", DomainDisk.Access.EXCLUSIVE, List.of(), List.of()),
+                  new DomainDisk(
+                      "/dev/vg/c", DomainDisk.Access.SHAREABLE, List.of(), List.of("/srv/base"))));
       assertThat(KnownDisks.ofGuest("other", guests)).isEmpty();
       Path pool = Files.createDirectory(dir.file("pool"));
       Optional<String> disk = Optional.of(pool.resolve("x").toString());
@@ -279,11 +283,15 @@ class CleanerTest {
       Files.writeString(pools.resolve("san.xml"), "<pool type='iscsi'><target><path>/dev/disk");
       Files.writeString(
           guests.resolve("web1.xml"),
-          "<disk type='volume' device='disk'><source pool='images' volume='a.qcow2'/></disk>"
+          "<domain><uuid>00000000-0000-4000-8000-000000000001</uuid><devices>"
+              + "<disk type='volume' device='disk'><source pool='images' volume='a.qcow2'/></disk>"
               + "<disk type='volume'><source pool='san' volume='unit:0:0:1'/></disk>"
-              + "<disk type='volume'><source pool='none' volume='b'/></disk>");
+              + "<disk type='volume'><source pool='none' volume='b'/></disk></devices></domain>");
       assertThat(KnownDisks.ofGuest("web1", List.of(guests)))
-          .hasValue(List.of(new KnownDisks.GuestDisk("/srv/images/a.qcow2", false, List.of())));
+          .hasValue(
+              List.of(
+                  new DomainDisk(
+                      "/srv/images/a.qcow2", DomainDisk.Access.EXCLUSIVE, List.of(), List.of())));
       assertThat(KnownDisks.of(List.of(guests)).of(LeaseDir.lease("/srv/images/a.qcow2"), ""))
           .hasValue("/srv/images/a.qcow2");
     }

@@ -39,7 +39,8 @@ class SavedMemoryTest {
       }
       SavedMemory found = SavedMemory.ofStart(guest).orElseThrow();
       assertThat(found.file()).isEqualTo(file.toRealPath());
-      assertThat(found.at()).isAfter(Files.getLastModifiedTime(other).toInstant().minusSeconds(60));
+      assertThat(found.written())
+          .isAfter(Files.getLastModifiedTime(other).toInstant().minusSeconds(60));
       Guest boots = new Guest(new UUID(3, 3), "web3", (int) process.pid());
       assertThat(SavedMemory.ofStart(boots)).isEmpty();
     } finally {

@@ -7,9 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.lease.Member;
 import dev.leasehold.libvirt.check.Finding;
-import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.conf.LeaseholdConfig;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.DomainStatus;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -89,7 +90,7 @@ class GuestStoreTest {
   void aGuestThatHasMovedToANetworkDiskDoesNotStartOnItsOldFile() throws IOException {
     String rbd = "protocol='rbd' name='pool/web'";
     List<String> none = List.of();
-    List<String> network = KnownDisks.networkDisks(domain(rbd));
+    List<String> network = domain(rbd).networkDisks();
     store.keep(
         new GuestRecord(
             new GuestRecord.Traits(
@@ -119,10 +120,13 @@ class GuestStoreTest {
         .contains("OLDER", "with rbd:pool/web;");
   }
 
-  private static String domain(String... sources) {
-    return Stream.of(sources)
-        .map(source -> "<disk><source " + source + "/></disk>")
-        .collect(Collectors.joining("", "<domain >", "</domain>"));
+  private static Domain domain(String... sources) {
+    String head = "<domain><uuid>" + WEB.uuid() + "</uuid><devices>";
+    String xml =
+        Stream.of(sources)
+            .map(source -> "<disk><source " + source + "/></disk>")
+            .collect(Collectors.joining("", head, "</devices></domain>"));
+    return Domain.parse(xml, Path.of("/no/libvirt")).orElseThrow();
   }
 
   @Test
@@ -173,12 +177,14 @@ class GuestStoreTest {
           <domain type='kvm' id='1'>
             <uuid>%s</uuid>
             <memory unit='KiB'>614400</memory>
-            <disk type='file' device='disk'><source file='/%s' index='1'/></disk>
-            <interface type='network'><source network='%s' bridge='virbr0'/></interface>
+            <devices>
+              <disk type='file' device='disk'><source file='/%s' index='1'/></disk>
+              <interface type='network'><source network='%s' bridge='virbr0'/></interface>
+            </devices>
           </domain>
         </domstatus>
         """;
-    return GuestFiles.parse(name, status.formatted(Records.uuid(name), name, network))
-        .orElseThrow();
+    String xml = status.formatted(Records.uuid(name), name, network);
+    return new GuestFiles(name, DomainStatus.parse(xml, Path.of("/no/libvirt")).orElseThrow());
   }
 }

@@ -424,7 +424,7 @@ class PlacesTest {
       // libvirt tells what is below a disk only after it is plugged in.
       String top = Files.createFile(near.resolve("top.raw")).toString();
       assertThat(web.acquire(top)).isEmpty();
-      a.notes("web", "state='running' reason='booted'", disk, top + " " + base);
+      a.notes("web", GuestState.RUNNING, disk, top + " " + base);
       until(() -> a.log.stream().anyMatch(line -> line.contains(top) && line.contains("moved")));
 
       change().remove(third, false);

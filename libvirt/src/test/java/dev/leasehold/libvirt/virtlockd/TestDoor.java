@@ -149,15 +149,15 @@ final class TestDoor implements AutoCloseable {
   }
 
   /**
-   * What libvirt notes of a guest, as 9.0 does.
+   * Writes the status file of a guest, as libvirt does.
    *
-   * @param state of the guest, such as {@code state='paused' reason='user'}
    * @param disks each the paths of its images, from the top down, with spaces between them; what
    *     stands before a {@code =} is copied to what stands behind it
    */
-  void notes(String guest, String state, String... disks) throws IOException {
-    StringBuilder text = new StringBuilder("<domstatus " + state + " pid='1'>\n<domain id='6'>");
-    text.append("<name>" + guest + "</name><uuid>" + LibvirtClient.uuid(guest) + "</uuid>");
+  void notes(String guest, GuestState state, String... disks) throws IOException {
+    StringBuilder text = new StringBuilder(state.xml() + "<domain id='6'>");
+    text.append(
+        "<name>" + guest + "</name><uuid>" + LibvirtClient.uuid(guest) + "</uuid><devices>");
     for (String disk : disks) {
       String[] parts = disk.split("=");
       text.append("<disk type='file' device='disk'>").append(images(parts[0]));
@@ -167,7 +167,8 @@ final class TestDoor implements AutoCloseable {
       text.append("<target dev='vda' bus='virtio'/></disk>");
     }
     Path file = notes.resolve(guest + ".xml");
-    Path next = Files.writeString(notes.resolve(guest + ".new"), text + "</domain></domstatus>");
+    Path next =
+        Files.writeString(notes.resolve(guest + ".new"), text + "</devices></domain></domstatus>");
     Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
   }
 
