@@ -273,7 +273,7 @@ final class GuestKeeper implements DiskLeases.Witness {
         files.below(),
         before.map(record -> record.leftFor(files.disks())).orElse(List.of()),
         GuestFiles.devices(files.disks()),
-        files.bound(config.diskLeaseDir()),
+        files.bound(config),
         files.unfit(),
         GuestStore.digest(definition));
   }

@@ -89,7 +89,7 @@ class DaemonStandingTest {
     assertThat(HostStanding.resume(true, "web1")).contains(": virsh resume web1,");
     assertThat(HostStanding.resume(true, "$(reboot)"))
         .contains(": virsh resume '$(reboot)',")
-        .endsWith("virsh destroy '$(reboot)'");
+        .endsWith("kill -9 $(cat '/run/libvirt/qemu/$(reboot).pid')");
   }
 
   /** Where libvirt's plugin or VDSM does all of it. */

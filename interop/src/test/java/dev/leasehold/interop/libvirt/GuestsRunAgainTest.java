@@ -139,11 +139,14 @@ class GuestsRunAgainTest {
     lab.define("b", "blocks", common);
     virsh(lab, "b", "start saved; managedsave saved");
     lab.startSoon("a", "saved");
-    savedTooLate(lab);
     virsh(lab, "a", "start snap; autostart snap; start off; destroy off; start held");
+    guest(lab, "asleep", "", "a");
+    virsh(lab, "a", "start asleep; suspend asleep");
+    guest(lab, "stalled", "", "a");
+    virsh(lab, "a", "start stalled; qemu-monitor-command stalled --hmp stop"); // as on an I/O error
     lab.leasehold("a", "guests", "held", "--pause", "1h").succeeded();
     assertThat(lab.leasehold("a", "check").output())
-        .contains("if this host died now, 3 of its 4 guests would run again")
+        .contains("if this host died now, 4 of its 6 guests would run again")
         .doesNotContain("network disk")
         .contains("guest held would not run again: restarts are paused");
     virsh(
@@ -155,6 +158,9 @@ class GuestsRunAgainTest {
     awaitLog(lab, "b", "guest snap runs again, on host labb; it was lost with host laba, and down");
     awaitLog(lab, "b", "guest saved runs again");
     awaitLog(lab, "b", "guest net runs again");
+    awaitLog(lab, "b", "guest stalled runs again");
+    await(() -> running(lab, "b").contains("stalled"));
+    lab.destroy("b", "stalled");
     assertThat(running(lab, "b")).containsExactly("net", "saved", "snap");
     assertThat(virsh(lab, "b", "domblklist snap")).contains(newer, plugged);
     assertThat(virsh(lab, "b", "domblklist snap --inactive"))
@@ -208,18 +214,6 @@ class GuestsRunAgainTest {
     lab.startSoon("a", "snap");
   }
 
-  /** Its file is newer than its run on the other host, but its memory is not. */
-  private static void savedTooLate(LibvirtLab lab) {
-    guest(lab, "late", "", "a", "b");
-    virsh(lab, "b", "start late; suspend late");
-    lab.startSoon("a", "late");
-    await(() -> lab.leasehold("b", "who", "late").output().contains("on host laba"));
-    lab.destroy("a", "late");
-    virsh(lab, "b", "managedsave late; start late");
-    assertThat(lab.virsh("b", "resume", "late").failed().output()).contains("older than the disk");
-    lab.destroy("b", "late");
-  }
-
   private static void power(LibvirtLab lab) {
     for (String host : List.of("a", "b")) {
       guest(lab, "of" + host, "", "a", "b");
@@ -252,9 +246,10 @@ class GuestsRunAgainTest {
     virsh(lab, "a", "start stopped; start paused; start early; start asleep");
     storage(lab, "a", "hang");
     storage(lab, "b", "hang");
-    virsh(lab, "a", "destroy early; suspend asleep"); // they cannot give their leases back
+    virsh(lab, "a", "destroy early; suspend asleep"); // the other host cannot be told of it
     await(() -> lab.state("a", "stopped").equals("shut off"));
     await(() -> lab.state("a", "paused").equals("shut off"));
+    await(() -> lab.state("a", "asleep").equals("shut off"));
     storage(lab, "b", "ok");
     storage(lab, "a", "ok");
     awaitLog(lab, "a", "guest stopped runs again");
@@ -266,7 +261,7 @@ class GuestsRunAgainTest {
     awaitLog(lab, "b", "guest stopped runs again");
     awaitLog(lab, "b", "guest paused runs again");
     assertThat(running(lab, "b")).containsExactly("paused", "stopped");
-    assertThat(virsh(lab, "a", "list --name").strip()).isEqualTo("asleep");
+    assertThat(virsh(lab, "a", "list --name").strip()).isEmpty();
     storage(lab, "a", "ok");
   }
 

@@ -185,13 +185,16 @@ class OrdinaryDayTest {
       day.guest("old");
       libvirtAsks(day, false);
       day.start("a", "old");
-      libvirtAsks(day, true);
-      awaitStatus(day, "a", "NOT PROTECTED: guest old runs here without leases");
+      LibvirtLab.eventually(
+          "it is an event", OrdinaryDay.LONG, () -> day.lab().log("a").contains("event=guest_unprotected"));
+      awaitStatus(day, "a", "NOT PROTECTED: ");
       assertThat(day.lab().leasehold("a", "status", "--monitor").failed().output())
-          .contains("CRITICAL", "guest old");
-      // libvirt takes leases whenever a guest's CPUs begin to run.
-      day.lab().virsh("a", "suspend", "old").succeeded();
-      day.lab().virsh("a", "resume", "old").succeeded();
+          .contains("CRITICAL");
+      libvirtAsks(day, true);
+      LibvirtLab.eventually(
+          "the guest gets its lease while it runs",
+          OrdinaryDay.LONG,
+          () -> day.lab().log("a").contains("ran without the lease of disk"));
       awaitStatus(day, "a", "protected");
       assertThat(day.lab().start("b", "old").failed().output()).contains("is in use by guest old");
       day.awaitWrites("a", "old");

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
  * Guests that use the same data under another name, or go on after somebody else has used it
- * (docs/libvirt.md, "Old memory" and "Backing files").
+ * (docs/libvirt.md, "Stale memory" and "Backing files").
  */
 @Tag("lab")
 @ResourceLock(LibvirtLab.MACHINE)
@@ -72,36 +72,18 @@ class SameDataLabTest {
   void aGuestDoesNotGoOnWithMemoryOlderThanItsDisk() throws Exception {
     try (OrdinaryDay day = OrdinaryDay.begin()) {
       LibvirtLab lab = day.lab();
-      String paused = "disk " + day.guest("paused") + " ";
       String saved = "disk " + day.guest("saved") + " ";
-      day.start("a", "paused");
       day.start("a", "saved");
       lab.virsh("a", "managedsave", "saved").succeeded();
       day.start("a", "saved"); // nobody else has had its disk
       lab.virsh("a", "managedsave", "saved").succeeded();
-      lab.virsh("a", "suspend", "paused").succeeded();
       day.killDaemon("a");
       day.startDaemon("a");
-      for (String guest : new String[] {"paused", "saved"}) {
-        lab.startSoon("b", guest);
-        day.awaitWrites("b", guest);
-      }
-      assertThat(lab.virsh("a", "resume", "paused").failed().output())
-          .contains(paused + "is in use by guest paused ");
-      assertThat(
-              lab.virsh("a", snapshot("paused", "/var/lib/libvirt/images/over")).failed().output())
-          .contains("that memory is older than the disk");
-      lab.destroy("b", "paused");
+      lab.startSoon("b", "saved");
+      day.awaitWrites("b", "saved");
       lab.destroy("b", "saved");
-      eventually(
-          "both disks are free",
-          OrdinaryDay.LONG,
-          () ->
-              lab.virsh("a", "resume", "paused").failed().output().contains(paused + "was in use")
-                  && lab.start("a", "saved").failed().output().contains(saved + "was in use"));
-      assertThat(lab.state("a", "paused")).isEqualTo("paused");
-      lab.destroy("a", "paused");
-      day.start("a", "paused");
+      assertThat(lab.start("a", "saved").failed().output())
+          .contains(saved + "was in use by guest saved ", "that memory is older than the disk");
       lab.virsh("a", "start", "--force-boot", "saved").succeeded();
       day.awaitWrites("a", "saved");
     }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.cleanup;
 
+import dev.leasehold.libvirt.naming.LocalDisks;
+import dev.leasehold.libvirt.conf.LastStart;
 import dev.leasehold.libvirt.conf.ConfigFiles;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainDisk;
@@ -30,6 +32,9 @@ public final class KnownDisks {
       List.of(ConfigFiles.LIBVIRT.resolve("qemu"), ConfigFiles.RUNNING_GUESTS);
 
   private final Map<String, String> byLease = new HashMap<>();
+
+  /** Only this host's own local disks count: those of other hosts would look deleted from here. */
+  private final String host = LastStart.localDisks().host();
 
   /** None but those that leases name themselves. */
   public static KnownDisks none() {
@@ -91,7 +96,11 @@ public final class KnownDisks {
     Stream.concat(domain.disks().stream(), domain.mirrors().stream())
         .flatMap(disk -> Stream.of(List.of(disk.path()), disk.dataFiles(), disk.backing()))
         .flatMap(List::stream)
-        .forEach(path -> byLease.put(LeaseName.ofPath(path), path));
+        .forEach(
+            path -> {
+              byLease.put(LeaseName.ofPath(path), path);
+              byLease.put(LocalDisks.leaseNameOn(host, path), path);
+            });
   }
 
   /**
@@ -101,7 +110,7 @@ public final class KnownDisks {
    */
   Optional<String> of(String leaseName, String noted) {
     boolean right =
-        !noted.isEmpty() && LeaseName.of(noted.getBytes(StandardCharsets.UTF_8)).equals(leaseName);
+        !noted.isEmpty() && (LeaseName.of(noted.getBytes(StandardCharsets.UTF_8)).equals(leaseName) || LocalDisks.leaseNameOn(host, noted).equals(leaseName));
     return right ? Optional.of(noted) : Optional.ofNullable(byLease.get(leaseName));
   }
 

@@ -110,7 +110,7 @@ final class Planner {
     try {
       return disk(path, HoldMode.SHARED);
     } catch (LeaseFailure e) {
-      return List.of(need(LeaseName.ofPath(path), path, HoldMode.SHARED));
+      return List.of(need(naming.localDisks().leaseName(path), path, HoldMode.SHARED));
     }
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.restart;
 
+import dev.leasehold.libvirt.naming.LeaseName;
+import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
@@ -168,18 +170,18 @@ public record GuestFiles(String name, DomainStatus status) {
    * What it has that only this host has. libvirt would not always refuse it elsewhere: there the
    * same path or address may be something else. Blocks for as long as the disks' storage does.
    */
-  public String bound(String leaseDirectory) {
+  public String bound(LeaseholdConfig config) {
     if (domain().has(Feature.HOST_DEVICE)) {
       return "a device of the host";
     }
     if (domain().has(Feature.TPM)) {
       return "a TPM";
     }
-    boolean isCluster = Sharing.ofFile(leaseDirectory) != Sharing.LOCAL;
+    boolean isCluster = Sharing.ofFile(config.diskLeaseDir()) != Sharing.LOCAL;
     for (String disk : Stream.concat(disks().stream(), below().stream()).toList()) {
       if (isDevice(disk)
           ? FACTS.key(disk).isEmpty()
-          : isCluster && Sharing.ofFile(disk) == Sharing.LOCAL) {
+          : (isCluster && Sharing.ofFile(disk) == Sharing.LOCAL) || !config.localDisks().leaseName(disk).equals(LeaseName.ofPath(disk))) {
         return "the local disk " + disk;
       }
     }

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.lease.Timing;
-import dev.leasehold.libvirt.disklease.Asks;
 import dev.leasehold.libvirt.disklease.DirectoryChange;
 import dev.leasehold.libvirt.disklease.DiskLeases;
 import dev.leasehold.libvirt.disklease.Guest;
@@ -233,9 +232,9 @@ class SharedDirectoryTest {
     try (DiskLeases changed =
         one.leases(TestDoor.config(next, new TestDoor.Setting(1, true, false)))) {
       changed.start();
-      changed.acquire(web, new Wanted.Disk(DISK, false), new Asks());
+      changed.acquire(web, new Wanted.Disk(DISK, false));
       Wanted more = new Wanted.Disk("/srv/more.qcow2", false);
-      assertThatThrownBy(() -> changed.acquire(web, more, new Asks()))
+      assertThatThrownBy(() -> changed.acquire(web, more))
           .isInstanceOf(LeaseFailure.class)
           .hasMessageContaining("this host changes over when all guests that have leases there");
     }
