@@ -186,7 +186,9 @@ class OrdinaryDayTest {
       libvirtAsks(day, false);
       day.start("a", "old");
       LibvirtLab.eventually(
-          "it is an event", OrdinaryDay.LONG, () -> day.lab().log("a").contains("event=guest_unprotected"));
+          "it is an event",
+          OrdinaryDay.LONG,
+          () -> day.lab().log("a").contains("event=guest_unprotected"));
       awaitStatus(day, "a", "NOT PROTECTED: ");
       assertThat(day.lab().leasehold("a", "status", "--monitor").failed().output())
           .contains("CRITICAL");

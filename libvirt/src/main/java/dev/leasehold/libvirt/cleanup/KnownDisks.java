@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.cleanup;
 
-import dev.leasehold.libvirt.naming.LocalDisks;
-import dev.leasehold.libvirt.conf.LastStart;
 import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.conf.LastStart;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.libvirt.naming.LeaseName;
+import dev.leasehold.libvirt.naming.LocalDisks;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -110,7 +110,9 @@ public final class KnownDisks {
    */
   Optional<String> of(String leaseName, String noted) {
     boolean right =
-        !noted.isEmpty() && (LeaseName.of(noted.getBytes(StandardCharsets.UTF_8)).equals(leaseName) || LocalDisks.leaseNameOn(host, noted).equals(leaseName));
+        !noted.isEmpty()
+            && (LeaseName.of(noted.getBytes(StandardCharsets.UTF_8)).equals(leaseName)
+                || LocalDisks.leaseNameOn(host, noted).equals(leaseName));
     return right ? Optional.of(noted) : Optional.ofNullable(byLease.get(leaseName));
   }
 

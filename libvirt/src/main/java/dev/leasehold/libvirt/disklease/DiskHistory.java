@@ -4,21 +4,26 @@ package dev.leasehold.libvirt.disklease;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.port.Processes.ProcessId;
-import dev.leasehold.lease.Clock;
 import dev.leasehold.libvirt.cleanup.Claim;
-import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ShellWord;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * What has happened to the disks of one guest, by the {@link LastWriter} records in their leases. A
@@ -26,15 +31,14 @@ import java.util.concurrent.ConcurrentHashMap;
  * disk that has changed behind its back: with stale memory state, or by a definition from before a
  * snapshot (docs/libvirt.md).
  *
- * <p>All methods block on storage. Calls for different disks may run at the same time.
+ * <p>All methods block on storage. One call at a time.
  */
 final class DiskHistory {
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
 
+  private final GuestServices services;
   private final LeaseManager manager;
-  private final Clock clock;
-  private final String host;
   private final Guest guest;
   private final HolderId holder;
   private final ProcessId process;
@@ -45,19 +49,9 @@ final class DiskHistory {
   /** The images whose records have named this very process. */
   private final Set<String> written = ConcurrentHashMap.newKeySet();
 
-  /**
-   * @param host what people call this host
-   */
-  DiskHistory(
-      LeaseManager manager,
-      Clock clock,
-      String host,
-      Guest guest,
-      HolderId holder,
-      ProcessId process) {
-    this.manager = manager;
-    this.clock = clock;
-    this.host = host;
+  DiskHistory(GuestServices services, Guest guest, HolderId holder, ProcessId process) {
+    this.services = services;
+    this.manager = services.manager();
     this.guest = guest;
     this.holder = holder;
     this.process = process;
@@ -74,20 +68,51 @@ final class DiskHistory {
 
   // ---- checks before a lease is taken ----
 
-  /** The overlay for which this guest has left an image, if it has. */
-  Optional<String> overlay(LastWriter last) {
-    return Optional.of(last.overlay())
-        .filter(overlay -> !overlay.isEmpty() && last.guest().equals(guest.uuid()));
+  /** Refuses a start that would write to the backing file of the guest's own newer image. */
+  void requireCurrentDefinition(String disk, Optional<LastWriter> last) throws LeaseFailure {
+    String overlay =
+        last.filter(writer -> writer.guest().equals(guest.uuid()))
+            .map(LastWriter::overlay)
+            .orElse("");
+    if (!overlay.isEmpty() && services.files().get("disk " + overlay, () -> exists(overlay))) {
+      throw LeaseFailure.unavailable(
+          ("the definition of guest %1$s on this host is older than its disks: it names %2$s, but"
+                  + " the guest went on with %3$s, which is based on that image and would be"
+                  + " destroyed. Put %3$s into the definition (virsh edit %4$s). If its data is not"
+                  + " needed any more, remove or rename that file instead")
+              .formatted(guest.name(), disk, overlay, ShellWord.of(guest.name())));
+    }
   }
 
-  /** The refusal of a start that would write to the backing file of the guest's newer image. */
-  LeaseFailure olderDefinition(String disk, LastWriter last) {
-    return LeaseFailure.unavailable(
-        ("the definition of guest %1$s on this host is older than its disks: it names %2$s, but"
-                + " the guest went on with %3$s, which is based on that image and would be"
-                + " destroyed. Put %3$s into the definition (virsh edit %4$s). If its data is not"
-                + " needed any more, remove or rename that file instead")
-            .formatted(guest.name(), disk, last.overlay(), ShellWord.of(guest.name())));
+  private static boolean exists(String image) {
+    try {
+      return !Files.notExists(Path.of(image));
+    } catch (InvalidPathException e) {
+      return true; // this locale cannot ask for it
+    }
+  }
+
+  /**
+   * Checks a process that has loaded saved memory which was not found among its open files: with
+   * {@code --bypass-cache} a helper process reads it.
+   */
+  void requireFreshManagedSave(GuestNeeds needs, GuestLeases leases) throws LeaseFailure {
+    Optional<SavedMemory> saved =
+        services.files().get("the memory of " + guest, () -> SavedMemory.managed(guest));
+    if (saved.isEmpty()) {
+      services
+          .log()
+          .warn(
+              guest
+                  + " is restored from a file that is not known here: if somebody else has used"
+                  + " its disks since it was saved, end it and start it anew");
+      return;
+    }
+    for (Wanted wanted : needs.exclusive()) {
+      for (Need lease : leases.heldFor(wanted)) {
+        requireUnchangedSince(saved.get(), lease, read(lease));
+      }
+    }
   }
 
   /** Refuses a restore if a guest or a command has used the disk since the memory was saved. */
@@ -122,7 +147,7 @@ final class DiskHistory {
           .filter(note -> !note.holderName().equals(Claim.HOLDER))
           .filter(note -> Instant.ofEpochSecond(note.acquiredAt()).isAfter(time))
           .findFirst()
-          .map((HolderNote note) -> note.inWords(clock.wallTime(), ZoneId.systemDefault()));
+          .map(note -> note.inWords(services.world().clock().wallTime(), ZoneId.systemDefault()));
     } catch (LeaseException e) {
       return Optional.empty();
     }
@@ -132,7 +157,8 @@ final class DiskHistory {
    * Refuses a paused process that has been without a disk's lease, if another process has run on
    * the disk meanwhile. That can be the source of a migration, or a guest from before the set-up.
    */
-  void requireNoLaterWriter(Need lease, Optional<LastWriter> last) throws LeaseFailure {
+  void requireNoLaterWriter(Need lease) throws LeaseFailure {
+    Optional<LastWriter> last = read(lease);
     Instant started =
         ProcessHandle.of(process.pid()).flatMap(it -> it.info().startInstant()).orElse(Instant.MAX);
     boolean wasOwn = lease.disk().filter(written::contains).isPresent();
@@ -167,55 +193,103 @@ final class DiskHistory {
 
   // ---- records, written while the guest holds the lease ----
 
-  /** Whether the record of an image is known to name this overlay; empty stands for none. */
-  boolean isRecorded(String image, String overlay) {
-    return overlay.equals(recorded.get(image));
-  }
-
-  /** Records that this process runs on a disk. */
-  void recordRun(String disk, Need lease) throws LeaseException {
-    Optional<LastWriter> last = manager.leases().lastWriter(lease.where());
-    LastWriter own =
-        last.filter(this::isOwn)
-            .map(writer -> writer.withOverlay(""))
-            .orElseGet(
-                () ->
-                    new LastWriter(
-                        guest.uuid(),
-                        guest.name(),
-                        host,
-                        process.pid(),
-                        process.startTicks(),
-                        clock.wallTime(),
-                        ""));
-    write(lease, last, own);
-    written.add(disk);
-    recorded.put(disk, "");
+  /**
+   * Brings the records in the leases of the guest's images up to date.
+   *
+   * @param writes whether this process is to be recorded as the writer of the guest's disks
+   * @return false if a record could not be written; the guest runs all the same
+   */
+  boolean update(GuestNeeds needs, GuestLeases leases, boolean writes) {
+    List<Runnable> jobs = new ArrayList<>();
+    AtomicBoolean isDone = new AtomicBoolean(true);
+    for (Wanted wanted : needs.listed().values()) {
+      Optional<Change> change = change(wanted, needs, writes).filter(it -> !isMade(it));
+      Optional<Need> lease = change.flatMap(_ -> leases.heldFor(wanted).stream().findFirst());
+      if (lease.isPresent()) {
+        jobs.add(
+            () -> {
+              if (!make(change.orElseThrow(), lease.get())) {
+                isDone.set(false);
+              }
+            });
+      }
+    }
+    services.world().tasks().runAll("records of " + guest, jobs);
+    return isDone.get();
   }
 
   /**
-   * Records which overlay the guest has on an image that it has written to earlier. Images of other
-   * guests, such as templates, are left alone.
+   * What the record of an image is to say.
    *
-   * @param overlay empty if the image is no backing file of the guest any more
+   * @param overlay empty if the image is no backing file of the guest
+   * @param runs whether this process runs on the image. If not, the record is changed only if it is
+   *     this guest's already, so the records of templates are left alone
    */
-  void recordOverlay(String image, Need lease, String overlay) throws LeaseException {
-    Optional<LastWriter> last = manager.leases().lastWriter(lease.where());
-    if (last.isPresent() && last.get().guest().equals(guest.uuid())) {
-      write(lease, last, last.get().withOverlay(overlay));
-    }
-    recorded.put(image, overlay);
+  private record Change(String image, String overlay, boolean runs) {}
+
+  private static Optional<Change> change(Wanted wanted, GuestNeeds needs, boolean writes) {
+    return switch (wanted) {
+      // The base of a commit is written to, but stays the backing file of the guest's overlay.
+      case Wanted.Disk(String path, boolean shared) when !shared && !needs.isBackingFile(path) ->
+          Optional.of(new Change(path, "", writes));
+      case Wanted.Backing(String path, Wanted.Disk disk) when Planner.isLasting(disk) ->
+          Optional.of(new Change(path, disk.path(), false));
+      default -> Optional.empty();
+    };
   }
 
-  private void write(Need lease, Optional<LastWriter> before, LastWriter after)
-      throws LeaseException {
-    if (!before.equals(Optional.of(after))) {
-      manager.leases().setLastWriter(holder, lease.id(), after);
+  private boolean isMade(Change change) {
+    return change.overlay().equals(recorded.get(change.image()))
+        && (!change.runs() || written.contains(change.image()));
+  }
+
+  /** Returns whether the record is as it should be now. */
+  private boolean make(Change change, Need lease) {
+    try {
+      Optional<LastWriter> last = manager.leases().lastWriter(lease.where());
+      Optional<LastWriter> next =
+          change.runs()
+              ? last.filter(this::isOwn).or(() -> Optional.of(thisProcess()))
+              : last.filter(writer -> writer.guest().equals(guest.uuid()));
+      next = next.map(writer -> writer.withOverlay(change.overlay()));
+      if (next.isPresent() && !next.equals(last)) {
+        manager.leases().setLastWriter(holder, lease.id(), next.get());
+      }
+      if (change.runs()) {
+        written.add(change.image());
+      }
+      recorded.put(change.image(), change.overlay());
+      return true;
+    } catch (LeaseException e) {
+      services.log().debug(guest + ": the record of disk " + change.image() + ": " + e.detail());
+      return false;
     }
   }
 
-  /** The guest has given the lease of an image back, so others may change its record. */
-  void forget(String image) {
-    recorded.remove(image);
+  private LastWriter thisProcess() {
+    return new LastWriter(
+        guest.uuid(),
+        guest.name(),
+        services.config().hostName().orElseGet(HostName::current),
+        process.pid(),
+        process.startTicks(),
+        services.world().clock().wallTime(),
+        "");
+  }
+
+  /** The guest is about to give the lease of an image back, so others may change its record. */
+  void leave(Wanted wanted, Need lease, GuestNeeds needs) {
+    // If the disk stays and the image goes, a block job has made the disk independent of it.
+    if (wanted instanceof Wanted.Backing(String path, Wanted.Disk disk)
+        && needs.wanted().containsKey(disk.key())) {
+      boolean _ = make(new Change(path, "", false), lease);
+    }
+    lease.disk().ifPresent(recorded::remove);
+    lease.disk().ifPresent(written::remove);
+  }
+
+  /** The guest's leases have moved to another store, where they have no records yet. */
+  void forgetAll() {
+    recorded.clear();
   }
 }

@@ -10,7 +10,6 @@ import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainStatus.Operation;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.naming.LeaseNaming;
-import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.nio.file.Path;
@@ -93,16 +92,7 @@ public final class DiskLeases implements AutoCloseable {
     this.planner =
         new Planner(config, new LeaseNaming(config.leaseIdentity(), config.localDisks()), files);
     this.follower = new GuestFollower(world, log);
-    GuestHolder.Services services =
-        new GuestHolder.Services(
-            manager,
-            world,
-            planner,
-            places,
-            new MigrationLeases(manager, config, places.first()::isWell),
-            files,
-            config.hostName().orElseGet(HostName::current),
-            log);
+    GuestServices services = new GuestServices(manager, world, config, planner, places, files, log);
     this.holders = new GuestHolders(services, new LossProgram(config), follower::follow);
   }
 

@@ -1,33 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.disklease;
 
-import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.port.Processes;
-import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.AcquireOptions;
-import dev.leasehold.engine.resource.AcquireOptions.Choice;
 import dev.leasehold.engine.resource.GrantedLease;
 import dev.leasehold.engine.resource.LeaseHolder;
-import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.HoldMode;
-import dev.leasehold.libvirt.conf.Place;
+import dev.leasehold.libvirt.disklease.GuestLeases.Check;
+import dev.leasehold.libvirt.disklease.GuestLeases.Terms;
 import dev.leasehold.libvirt.disklease.Handover.Role;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainStatus.Operation;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.ondisk.LastWriter;
-import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -35,8 +28,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -59,21 +50,7 @@ final class GuestHolder {
   /** For how long a process waits for the other process of a migration that is over to end. */
   private static final Duration OTHER_END = Duration.ofSeconds(5);
 
-  /** After a wait of this length, another guest may have come and gone since the checks. */
-  private static final Duration CHECKS_EXPIRE = Duration.ofSeconds(1);
-
   private static final AcquireOptions NO_WAIT = AcquireOptions.DEFAULT.withoutWaiting();
-
-  /** What the guests of a host have in common. */
-  record Services(
-      LeaseManager manager,
-      DiskLeases.World world,
-      Planner planner,
-      Places places,
-      MigrationLeases migrations,
-      TimedCalls files,
-      String hostName,
-      Log log) {}
 
   /**
    * What a comparison has found.
@@ -83,73 +60,28 @@ final class GuestHolder {
    * @param failures why the guest still lacks leases
    * @param isSettled whether there is nothing to do until libvirt changes the status file
    */
-  record Outcome(boolean runs, List<Wanted> late, List<LeaseFailure> failures, boolean isSettled) {}
-
-  /**
-   * What is known at the beginning of a command.
-   *
-   * @param listed what the status file lists
-   * @param wanted the same, with the announcements
-   */
-  private record View(
-      Optional<DomainStatus> status,
-      Map<Wanted.Key, Wanted> listed,
-      Map<Wanted.Key, Wanted> wanted) {
-    boolean is(Operation operation) {
-      return status.filter(it -> it.is(operation)).isPresent();
-    }
-
-    boolean runs() {
-      return status.filter(DomainStatus::isRunning).isPresent();
-    }
-
-    /** The files of a block job may be listed a moment before QEMU opens them. */
-    boolean isDiskOfGuest(Wanted wanted) {
-      return !Planner.isImage(wanted)
-          ? !(wanted instanceof Wanted.Backing)
-          : status.stream()
-              .flatMap(it -> it.domain().disks().stream())
-              .anyMatch(disk -> wanted.key().equals(new Wanted.DiskKey(disk.path())));
-    }
-
-    boolean isBackingFile(String path) {
-      return status.stream()
-          .flatMap(it -> it.domain().disks().stream())
-          .anyMatch(disk -> disk.backing().contains(path));
-    }
-
-    /** Whether a lease that nothing wants is surely not needed. */
-    boolean isComplete() {
-      return status.filter(it -> it.domain().unresolvedVolumes().isEmpty()).isPresent();
-    }
+  record Outcome(boolean runs, List<Wanted> late, List<LeaseFailure> failures, boolean isSettled) {
+    static final Outcome NOTHING_TO_DO = new Outcome(false, List.of(), List.of(), true);
   }
 
-  /** Refuses a lease that the guest does not have yet, by what has happened to its disk. */
-  @FunctionalInterface
-  private interface Check {
-    void require(Wanted wanted, Need lease, Optional<LastWriter> last) throws LeaseFailure;
-  }
-
-  private final Services services;
+  private final GuestServices services;
   private final Guest guest;
   private final Processes.Handle process;
-  private final HeldLeases leases;
-  private final DiskHistory history;
+  private final HeldLeases held;
+  private final GuestLeases leases;
+  private final MigrationLease migration;
   private final Handover handover;
-  private final Need migrationLease;
+  private final DiskHistory history;
   private final Announcements announcements = new Announcements();
   private final ReentrantLock turn = new ReentrantLock(true);
-
-  /** The leases of wanted things, where they lie; the first of each list is the thing's own. */
-  private final Map<Wanted, List<Need>> plans = new LinkedHashMap<>();
 
   /** The announcements as the engine has noted them. */
   private String memo;
 
-  /** Whether the guest's CPUs have run in this process, or a snapshot has changed its disks. */
+  /** Whether the guest's CPUs have run in this process, or a revert has changed its disks. */
   private boolean hasWritten;
 
-  /** Whether the memory that the process may have got from a file still has to be checked. */
+  /** Whether the process may have got its memory from a file that was not checked. */
   private boolean mayBeRestored;
 
   private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();
@@ -158,19 +90,16 @@ final class GuestHolder {
   /**
    * @param memo what the daemon before this one has noted of the process; empty for a new one
    */
-  GuestHolder(Services services, Guest guest, HolderId id, Processes.Handle process, String memo) {
+  GuestHolder(
+      GuestServices services, Guest guest, HolderId id, Processes.Handle process, String memo) {
     this.services = services;
     this.guest = guest;
     this.process = process;
-    LeaseManager manager = services.manager();
-    this.leases = new HeldLeases(manager, services.world(), guest, id, services.log());
-    this.history =
-        new DiskHistory(
-            manager, services.world().clock(), services.hostName(), guest, id, process.id());
-    this.handover =
-        new Handover(
-            () -> services.migrations().destination(guest.uuid()).filter(it -> !it.local()));
-    this.migrationLease = services.migrations().of(guest.uuid());
+    this.held = new HeldLeases(services.manager(), services.world(), guest, id, services.log());
+    this.leases = new GuestLeases(services, held);
+    this.migration = new MigrationLease(services, guest, held);
+    this.handover = new Handover(migration::destination);
+    this.history = new DiskHistory(services, guest, id, process.id());
     this.memo = memo;
     GuestMemo.decode(memo).forEach(wanted -> announcements.add(wanted, Optional.empty()));
   }
@@ -189,20 +118,20 @@ final class GuestHolder {
 
   /** Whether the process holds a lease for this thing; no promise about the next moment. */
   boolean has(Wanted.Key key) {
-    return !leases.forThing(key).isEmpty();
+    return !held.forThing(key).isEmpty();
   }
 
   /** Whether the process holds any lease. */
   boolean hasAny() throws LeaseFailure {
     turn.lock();
     try {
-      return !leases.all().isEmpty();
+      return !held.all().isEmpty();
     } finally {
       turn.unlock();
     }
   }
 
-  /** Why the guest's leases follow libvirt's calls and not the process, if they do. */
+  /** Why some of the guest's leases follow libvirt's calls and not the process, if they do. */
   Optional<String> limitation() {
     return limitation;
   }
@@ -218,17 +147,35 @@ final class GuestHolder {
     return LibvirtFiles.written(services.world().guests(), guest.name());
   }
 
-  /** To be asked when the process has ended: whether libvirt has ended it for a revert. */
+  /** To be asked when the process has ended: whether libvirt may have ended it for a revert. */
   boolean hasSuccessor() {
     return status()
         .filter(status -> status.is(Operation.START) || status.is(Operation.SNAPSHOT))
-        .filter(status -> !status.isStarting())
-        .filter(status -> startedBy.filter(job -> isSame(job, status.job())).isEmpty())
+        .filter(status -> !status.isStarting() && startedBy.filter(status.job()::isSame).isEmpty())
         .isPresent();
   }
 
-  private static boolean isSame(DomainStatus.Job one, DomainStatus.Job other) {
-    return one.operation() == other.operation() && one.started().equals(other.started());
+  /**
+   * Works out what the guest needs now.
+   *
+   * @throws LeaseFailure if its leases are not known yet, because the daemon was restarted
+   */
+  private GuestNeeds needs(Optional<DomainStatus> status) throws LeaseFailure {
+    List<GrantedLease> _ = held.all();
+    Map<Wanted.Key, Wanted> listed = status.map(services.planner()::wanted).orElse(Map.of());
+    announcements.expire(status, listed);
+    rememberAnnouncements();
+    Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>(listed);
+    announcements.all().forEach(announced -> Planner.add(wanted, announced));
+    return new GuestNeeds(status, listed, wanted);
+  }
+
+  private void rememberAnnouncements() {
+    String now = GuestMemo.encode(announcements.all());
+    if (!now.equals(memo)) {
+      services.manager().leases().remember(held.id(), now);
+      memo = now;
+    }
   }
 
   // ---- before QEMU is executed ----
@@ -244,23 +191,28 @@ final class GuestHolder {
     turn.lock();
     try {
       startedBy = Optional.of(status.job());
-      View view = view(Optional.of(status));
+      GuestNeeds needs = needs(Optional.of(status));
       if (status.is(Operation.MIGRATION_IN)) {
-        prepareArrival(view, status);
+        prepareArrival(needs, status);
       } else if (status.is(Operation.SNAPSHOT) || !inherited.isEmpty()) {
         // A revert puts memory, disks and definition back together, so nothing can be stale.
-        take(view.wanted().values(), this::requireNoMigration, waiting(), Duration.ZERO, inherited);
+        leases.take(
+            needs.wanted().values(), waiting(this::requireNotMigrating).inheriting(inherited));
         hasWritten = true;
       } else {
         Optional<SavedMemory> saved =
             services.files().get("the memory of " + guest, () -> SavedMemory.ofStart(guest));
         mayBeRestored = saved.isEmpty();
-        Check check = (wanted, lease, last) -> requireFitToStart(wanted, lease, last, saved);
-        take(view.wanted().values(), check, waiting(), Duration.ZERO, List.of());
+        leases.take(
+            needs.wanted().values(), waiting((it, lease) -> requireFitToStart(it, lease, saved)));
       }
     } finally {
       turn.unlock();
     }
+  }
+
+  private Terms waiting(Check check) {
+    return Terms.of(check, waiting());
   }
 
   private AcquireOptions waiting() {
@@ -268,46 +220,24 @@ final class GuestHolder {
         new WaitsInLog(guest, services.world().clock(), services.log()));
   }
 
-  private void requireFitToStart(
-      Wanted wanted, Need lease, Optional<LastWriter> last, Optional<SavedMemory> saved)
+  private void requireNotMigrating(Wanted wanted, Need lease) throws LeaseFailure {
+    Optional<LastWriter> last = history.read(lease);
+    if (last.isPresent()) {
+      migration.requireNotMigrating(wanted, lease, last.get(), waiting());
+    }
+  }
+
+  private void requireFitToStart(Wanted wanted, Need lease, Optional<SavedMemory> saved)
       throws LeaseFailure {
-    requireNoMigration(wanted, lease, last);
+    Optional<LastWriter> last = history.read(lease);
+    if (last.isPresent()) {
+      migration.requireNotMigrating(wanted, lease, last.get(), waiting());
+    }
     if (wanted instanceof Wanted.Disk(String path, boolean shared) && !shared) {
-      Optional<String> overlay = last.flatMap(history::overlay);
-      if (overlay.isPresent()
-          && services.files().get(lease.described(), () -> exists(overlay.get()))) {
-        throw history.olderDefinition(path, last.orElseThrow());
-      }
+      history.requireCurrentDefinition(path, last);
       if (saved.isPresent()) {
         history.requireUnchangedSince(saved.get(), lease, last);
       }
-    }
-  }
-
-  private static boolean exists(String image) {
-    return !Files.notExists(Path.of(image));
-  }
-
-  /**
-   * The lease of a migrating guest's disk may be shared or free for a moment, but is spoken for.
-   */
-  private void requireNoMigration(Wanted wanted, Need lease, Optional<LastWriter> last)
-      throws LeaseFailure {
-    Optional<UUID> owner = last.map(LastWriter::guest);
-    if (owner.isEmpty()
-        || (owner.get().equals(guest.uuid()) && isDestination())
-        || (wanted.shared() && !last.orElseThrow().overlay().isEmpty())
-        || services.migrations().destination(owner.get()).isEmpty()) {
-      return;
-    }
-    // The destination may be silent or just ending: an acquisition waits until that is known.
-    Need migration = services.migrations().of(owner.get());
-    Optional<Refusal> refusal =
-        leases.acquire(List.of(migration.request(HoldMode.SHARED)), waiting(), Duration.ZERO);
-    if (refusal.isEmpty()) {
-      leases.release(List.of(migration.id()));
-    } else if (refusal.get().code().isInUse()) {
-      throw Refusals.migrating(lease, last.orElseThrow(), refusal.get());
     }
   }
 
@@ -315,44 +245,42 @@ final class GuestHolder {
    * An incoming QEMU takes every lease that is free: those of backing files, and of disks that the
    * migration copies. The source keeps the disks that both sides share until the switch-over.
    */
-  private void prepareArrival(View view, DomainStatus status) throws LeaseFailure {
-    List<Wanted> own = view.wanted().values().stream().filter(it -> !it.shared()).toList();
-    take(view.wanted().values().stream().filter(Wanted::shared).toList(), waiting());
-    Map<Wanted, List<Need>> planned = plan(own, Optional.of((_, _, _) -> {}));
-    if (!planned.isEmpty() && services.migrations().isUsable().getAsBoolean()) {
-      List<LeaseRequest> request = List.of(migrationLease.request(HoldMode.EXCLUSIVE));
-      Optional<Refusal> refusal = leases.acquire(request, waiting(), OTHER_END);
-      if (refusal.isPresent() && refusal.get().code().isInUse()) {
-        throw Refusals.stillMigrating(guest, refusal.get());
-      }
-      refusal.ifPresent(why -> services.log().warn(guest + ": " + why.message()));
+  private void prepareArrival(GuestNeeds needs, DomainStatus status) throws LeaseFailure {
+    List<Wanted> shared = needs.wanted().values().stream().filter(Wanted::shared).toList();
+    leases.take(shared, waiting(Check.NONE));
+    Map<Wanted, List<Need>> own = leases.plan(needs.exclusive(), waiting(Check.NONE));
+    if (!own.isEmpty()) {
+      migration.take(waiting(), OTHER_END);
     }
-    List<Refusal> atSource = new ArrayList<>();
-    for (List<Need> needs : planned.values()) {
-      takeUnlessAtSource(needs).ifPresent(atSource::add);
+    List<Refusal> imagesAtSource = new ArrayList<>();
+    for (Map.Entry<Wanted, List<Need>> plan : own.entrySet()) {
+      takeUnlessAtSource(plan.getValue())
+          .filter(_ -> Planner.isImage(plan.getKey()))
+          .ifPresent(imagesAtSource::add);
     }
     // libvirt does not say which disks it copies. But if none is a new one, it copies a shared one.
-    long disks = own.stream().filter(wanted -> Planner.isImage(wanted)).count();
-    List<Refusal> shared = atSource.stream().filter(Refusals::isOfImage).toList();
-    if (status.job().copiesStorage() && disks > 0 && shared.size() >= disks) {
-      throw Refusals.copiedOntoItself(shared.getFirst(), services.planner());
+    long images = own.keySet().stream().filter(Planner::isImage).count();
+    if (status.job().copiesStorage() && images > 0 && imagesAtSource.size() == images) {
+      throw Refusals.copiedOntoItself(imagesAtSource.getFirst(), services.planner());
     }
   }
 
   /** Returns the refusal if the source of the migration seems to hold the leases. */
   private Optional<Refusal> takeUnlessAtSource(List<Need> needs) throws LeaseFailure {
-    List<LeaseRequest> requests = needs.stream().map(need -> need.request(need.mode())).toList();
-    Optional<Refusal> refusal = leases.tryAcquire(requests);
-    if (refusal.isPresent()
-        && !(refusal.get().code().isInUse()
-            && refusal.get().culprit().map(this::mayBeSameGuest).orElse(true))) {
+    Optional<Refusal> refusal =
+        held.tryAcquire(needs.stream().map(need -> need.request(need.mode())).toList());
+    if (refusal.isPresent() && !mayBeOfSource(refusal.get())) {
       throw Refusals.of(refusal.get(), List.of(), services.planner());
     }
     return refusal;
   }
 
-  private boolean mayBeSameGuest(LeaseHolder holder) {
-    return !holder.local() && holder.guestUuid().map(guest.uuid()::equals).orElse(true);
+  /** A source with libvirt's sanlock plugin does not say which guest it holds a lease for. */
+  private boolean mayBeOfSource(Refusal refusal) {
+    Optional<LeaseHolder> holder = refusal.culprit();
+    return refusal.code().isInUse()
+        && holder.filter(LeaseHolder::local).isEmpty()
+        && holder.flatMap(LeaseHolder::guestUuid).map(guest.uuid()::equals).orElse(true);
   }
 
   // ---- libvirt's calls ----
@@ -366,19 +294,16 @@ final class GuestHolder {
   boolean acquire(Wanted asked) throws LeaseFailure {
     turn.lock();
     try {
-      View view = view(status());
-      noteLimitation(view);
-      Wanted listed = view.listed().get(asked.key());
-      boolean isStarting = view.status().filter(DomainStatus::isStarting).isPresent();
-      boolean isNew = isStarting;
-      // The image of a transient disk is asked for as if the guest were to write to it.
-      if (listed != null
-          && (asked.shared()
-              || !listed.shared()
-              || (isStarting && listed instanceof Wanted.Disk))) {
-        startCpus(view, view.status().orElseThrow(), listed);
+      GuestNeeds needs = needs(status());
+      limitation = needs.limitation();
+      Optional<Wanted> listed =
+          Optional.ofNullable(needs.listed().get(asked.key()))
+              .filter(it -> asked.shared() || !it.shared() || isTransient(it, needs));
+      boolean isNew = needs.isStarting();
+      if (listed.isPresent()) {
+        startCpus(needs, needs.status().orElseThrow(), listed.get());
       } else {
-        isNew = announce(view, asked);
+        isNew = announce(needs, asked);
       }
       services.log().info(guest + " has " + asked.described());
       return isNew;
@@ -387,89 +312,61 @@ final class GuestHolder {
     }
   }
 
-  private void noteLimitation(View view) {
-    if (view.status().isEmpty()) {
-      Path file = services.world().guests();
-      limitation = Optional.of("its status file in " + file + " is missing or cannot be read");
-    } else {
-      limitation =
-          view.status().get().domain().unresolvedVolumes().stream()
-              .findFirst()
-              .map(volume -> "only libvirt knows the path of its volume " + volume);
-    }
+  /** At a start, libvirt may ask for a transient disk's image as if the guest wrote to it. */
+  private static boolean isTransient(Wanted shared, GuestNeeds needs) {
+    return needs.isStarting() && shared instanceof Wanted.Disk;
   }
 
-  private boolean announce(View view, Wanted asked) throws LeaseFailure {
+  /** Returns whether the announcement is a new one. */
+  private boolean announce(GuestNeeds needs, Wanted asked) throws LeaseFailure {
     Optional<Wanted> before = announcements.get(asked.key());
-    announcements.add(asked, view.status());
-    remember(); // before the leases are granted: what cannot be noted is refused
+    announcements.add(asked, needs.status());
+    rememberAnnouncements(); // before the leases are granted: what cannot be noted is refused
     Wanted wanted = announcements.get(asked.key()).orElseThrow();
     try {
-      boolean isNew = before.isEmpty() || !before.get().equals(wanted);
-      Check check = view.is(Operation.MIGRATION_IN) ? (_, _, _) -> {} : this::requireNoMigration;
-      take(List.of(wanted), check, waiting(), patience(view), List.of());
-      return isNew;
+      leases.take(
+          List.of(wanted), waiting(this::requireNotMigrating).waitingForSameGuest(patience(needs)));
+      return !before.equals(Optional.of(wanted));
     } catch (LeaseFailure e) {
       announcements.remove(asked.key());
-      before.ifPresent(known -> announcements.add(known, view.status()));
-      remember();
+      before.ifPresent(known -> announcements.add(known, needs.status()));
+      rememberAnnouncements();
       throw e;
     }
   }
 
-  private static Duration patience(View view) {
-    if (view.is(Operation.MIGRATION_IN)) {
+  private static Duration patience(GuestNeeds needs) {
+    if (needs.is(Operation.MIGRATION_IN)) {
       return OFFER;
     }
-    return view.is(Operation.MIGRATION_OUT) ? OTHER_END : Duration.ZERO;
+    return needs.is(Operation.MIGRATION_OUT) ? OTHER_END : Duration.ZERO;
   }
 
-  /** The first call gets the guest all its own disks at once: it may be in its downtime. */
-  private void startCpus(View view, DomainStatus status, Wanted asked) throws LeaseFailure {
-    requireFreshMemory(view, status);
-    List<Wanted> all =
-        view.listed().values().stream().filter(it -> !it.shared() || it.equals(asked)).toList();
-    take(all, staleProcessCheck(view), waiting(), patience(view), List.of());
+  /** The first call gets the guest all its own disks at once, because it may be in its downtime. */
+  private void startCpus(GuestNeeds needs, DomainStatus status, Wanted asked) throws LeaseFailure {
+    if (mayBeRestored && status.isRestored()) {
+      history.requireFreshManagedSave(needs, leases);
+      mayBeRestored = false;
+    }
+    leases.take(
+        needs.listed().values().stream().filter(it -> !it.shared() || it.equals(asked)).toList(),
+        waiting(staleProcessCheck(needs))
+            .waitingForSameGuest(patience(needs))
+            .withShareEnough(migration.isHeld()));
     handover.cpusStart(status);
     // The destination of a migration is recorded when it runs: until then the source may go on.
     hasWritten |= !status.is(Operation.MIGRATION_IN);
-    record(view, hasWritten);
+    boolean _ = history.update(needs, leases, hasWritten);
   }
 
-  /** With {@code --bypass-cache} a helper reads the saved memory, so it was not found earlier. */
-  private void requireFreshMemory(View view, DomainStatus status) throws LeaseFailure {
-    if (!mayBeRestored || !status.isRestored()) {
-      return;
+  private Check staleProcessCheck(GuestNeeds needs) {
+    // A guest that runs writes anyway. For a destination the last writer is its own source.
+    if (needs.runs() || needs.is(Operation.MIGRATION_IN) || migration.isHeld()) {
+      return Check.NONE;
     }
-    Optional<SavedMemory> saved =
-        services.files().get("the memory of " + guest, () -> SavedMemory.managed(guest));
-    mayBeRestored = false;
-    if (saved.isEmpty()) {
-      services
-          .log()
-          .warn(
-              guest
-                  + " is restored from a file that is not known here: if somebody else has used"
-                  + " its disks since it was saved, end it and start it anew");
-      return;
-    }
-    for (Map.Entry<Wanted, List<Need>> plan : plans.entrySet()) {
-      if (!plan.getKey().shared() && view.listed().containsKey(plan.getKey().key())) {
-        Need lease = plan.getValue().getFirst();
-        history.requireUnchangedSince(saved.get(), lease, history.read(lease));
-      }
-    }
-  }
-
-  private Check staleProcessCheck(View view) {
-    return (wanted, lease, last) -> {
-      // A guest that runs writes anyway. For a destination the last writer is its own source.
-      if (!wanted.shared()
-          && !view.runs()
-          && !view.is(Operation.MIGRATION_IN)
-          && !isDestination()
-          && view.listed().containsKey(wanted.key())) {
-        history.requireNoLaterWriter(lease, last);
+    return (wanted, lease) -> {
+      if (!wanted.shared() && needs.isDevice(wanted)) {
+        history.requireNoLaterWriter(lease);
       }
     };
   }
@@ -482,16 +379,16 @@ final class GuestHolder {
     turn.lock();
     try {
       announcements.withdraw(key);
-      View view = view(status());
-      if (view.listed().containsKey(key)) {
-        handover.cpusStopped(view.status().orElseThrow());
+      GuestNeeds needs = needs(status());
+      if (needs.listed().containsKey(key)) {
+        handover.cpusStopped(needs.status().orElseThrow());
       }
-      if (!view.wanted().containsKey(key) && !view.isComplete()) {
-        leases.release(leases.forThing(key).stream().map(ResourceLocation::id).toList());
+      if (!needs.wanted().containsKey(key) && !needs.isComplete()) {
+        held.release(held.forThing(key).stream().map(ResourceLocation::id).toList());
         services.log().info(guest + " gave up " + key.described());
       }
-      if (view.status().isPresent()) {
-        boolean _ = giveUpUnneeded(view, role(view));
+      if (needs.status().isPresent()) {
+        boolean _ = giveUpUnneeded(needs, role(needs));
       }
     } finally {
       turn.unlock();
@@ -504,15 +401,12 @@ final class GuestHolder {
   Outcome reconcile() {
     turn.lock();
     try {
-      Optional<DomainStatus> status = status();
-      if (status.isEmpty() || status.get().state().equals("shutdown")) {
-        return new Outcome(false, List.of(), List.of(), true);
-      }
+      Optional<DomainStatus> status = status().filter(it -> !it.hasEnded());
       // A start takes its leases by itself, with the checks that a start needs.
-      if (status.get().isStarting() && leases.all().isEmpty()) {
-        return new Outcome(false, List.of(), List.of(), true);
+      if (status.isEmpty() || (status.get().isStarting() && held.all().isEmpty())) {
+        return Outcome.NOTHING_TO_DO;
       }
-      return reconcile(view(status));
+      return reconcile(needs(status));
     } catch (LeaseFailure e) {
       return new Outcome(false, List.of(), List.of(e), false);
     } finally {
@@ -520,400 +414,119 @@ final class GuestHolder {
     }
   }
 
-  private Outcome reconcile(View view) throws LeaseFailure {
-    hasWritten |= view.runs();
-    Role role = role(view);
+  private Outcome reconcile(GuestNeeds needs) throws LeaseFailure {
+    hasWritten |= needs.runs();
+    Role role = role(needs);
     List<Wanted> late = new ArrayList<>();
     List<LeaseFailure> failures = new ArrayList<>();
-    for (Wanted wanted : view.wanted().values()) {
+    for (Wanted wanted : needs.wanted().values()) {
       try {
-        if ((role == Role.OWNER || wanted.shared()) && mend(view, wanted)) {
+        if ((role == Role.OWNER || wanted.shared()) && takeMissing(needs, wanted)) {
           late.add(wanted);
         }
       } catch (LeaseFailure e) {
         failures.add(e);
       }
     }
-    boolean isDone = giveUpUnneeded(view, role) && record(view, hasWritten);
-    boolean hasAll = failures.isEmpty() && role == Role.OWNER && !sharesOwnDisk(view);
-    if (hasAll && isDestination()) {
-      leases.release(List.of(migrationLease.id()));
+    boolean isRecorded = history.update(needs, leases, hasWritten);
+    boolean isDone = giveUpUnneeded(needs, role) && isRecorded && failures.isEmpty();
+    boolean waitsForPeer = role != Role.ARRIVING && sharesOwnDisk(needs);
+    if (role == Role.OWNER && failures.isEmpty() && !waitsForPeer) {
+      migration.release();
     }
-    boolean waitsForPeer = role != Role.ARRIVING && sharesOwnDisk(view);
-    return new Outcome(view.runs(), late, failures, failures.isEmpty() && isDone && !waitsForPeer);
+    return new Outcome(needs.runs(), late, failures, isDone && !waitsForPeer);
   }
 
-  /** Returns whether the guest ran without the lease of a disk, and has it now. */
-  private boolean mend(View view, Wanted wanted) throws LeaseFailure {
-    List<Need> needs = plan(List.of(wanted), Optional.empty()).getOrDefault(wanted, List.of());
-    if (needs.stream().allMatch(leases::meets)) {
+  /** Returns whether the guest was without the lease of one of its disks, and has it now. */
+  private boolean takeMissing(GuestNeeds needs, Wanted wanted) throws LeaseFailure {
+    Terms terms = Terms.of(staleProcessCheck(needs), NO_WAIT);
+    List<Need> plan = leases.plan(List.of(wanted), terms).getOrDefault(wanted, List.of());
+    if (plan.stream().allMatch(held::meets)) {
       return false;
     }
-    boolean lacks = leases.mode(needs.getFirst().id()).isEmpty();
-    if (isDestination() && !wanted.shared()) {
-      take(List.of(wanted), NO_WAIT);
-      for (Need need : needs) {
-        // A ballot that must fail would disturb the source, which still shares the lease.
-        if (!leases.meets(need)
-            && services.migrations().holders(need.where()).stream().allMatch(LeaseHolder::local)) {
-          leases.strengthen(need, Duration.ZERO);
-        }
+    if (!migration.isHeld()) {
+      boolean lacked = leases.heldFor(wanted).isEmpty();
+      leases.take(List.of(wanted), terms);
+      return lacked && needs.isDevice(wanted);
+    }
+    leases.take(List.of(wanted), terms.withShareEnough(true));
+    for (Need need : plan) {
+      // A ballot that must fail would only disturb the source, which still shares the lease.
+      if (!held.meets(need) && held.holdersOf(need.where()).stream().allMatch(LeaseHolder::local)) {
+        held.strengthen(need, Duration.ZERO);
       }
-      return false;
     }
-    take(List.of(wanted), staleProcessCheck(view), NO_WAIT, Duration.ZERO, List.of());
-    return lacks && view.isDiskOfGuest(wanted);
+    return false;
   }
 
-  /**
-   * Works out what the guest wants now.
-   *
-   * @throws LeaseFailure if its leases are not known yet, because the daemon was restarted
-   */
-  private View view(Optional<DomainStatus> status) throws LeaseFailure {
-    List<GrantedLease> _ = leases.all();
-    Map<Wanted.Key, Wanted> listed = status.map(services.planner()::wanted).orElse(Map.of());
-    announcements.expire(status, listed);
-    remember();
-    Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>(listed);
-    announcements.all().forEach(announced -> Planner.add(wanted, announced));
-    return new View(status, listed, wanted);
-  }
-
-  private void remember() {
-    String now = GuestMemo.encode(announcements.all());
-    if (!now.equals(memo)) {
-      services.manager().leases().remember(leases.id(), now);
-      memo = now;
-    }
-  }
-
-  private Role role(View view) {
-    return view.status().map(it -> handover.role(it, sharesOwnDisk(view))).orElse(Role.OWNER);
-  }
-
-  /** Whether the process holds the guest's migration lease. */
-  private boolean isDestination() {
-    return leases.mode(migrationLease.id()).isPresent();
+  private Role role(GuestNeeds needs) {
+    return needs.status().map(it -> handover.role(it, sharesOwnDisk(needs))).orElse(Role.OWNER);
   }
 
   /** Whether the process shares a lease that the guest needs for itself, as in a hand-over. */
-  private boolean sharesOwnDisk(View view) {
-    return view.wanted().values().stream()
-        .filter(wanted -> !wanted.shared())
-        .flatMap(wanted -> heldFor(wanted).stream())
-        .anyMatch(need -> leases.mode(need.id()).equals(Optional.of(HoldMode.SHARED)));
+  private boolean sharesOwnDisk(GuestNeeds needs) {
+    return needs.exclusive().stream()
+        .flatMap(wanted -> leases.heldFor(wanted).stream())
+        .anyMatch(need -> held.holds(need.id(), HoldMode.SHARED));
   }
-
-  // ---- which leases a thing needs, and where they lie ----
-
-  /**
-   * The leases of these things; a thing that needs none is left out.
-   *
-   * @param check present if the caller waits for a lockspace to be joined; it is asked before a
-   *     free lease moves to another store, where its records are lost
-   */
-  private Map<Wanted, List<Need>> plan(Collection<Wanted> things, Optional<Check> check)
-      throws LeaseFailure {
-    plans.values().removeIf(needs -> needs.stream().anyMatch(it -> leases.mode(it.id()).isEmpty()));
-    Map<Wanted, List<Need>> found = new LinkedHashMap<>();
-    for (Wanted wanted : things) {
-      List<Need> needs = plans.containsKey(wanted) ? plans.get(wanted) : planAnew(wanted, check);
-      if (!needs.isEmpty()) {
-        plans.put(wanted, needs);
-        found.put(wanted, needs);
-      }
-    }
-    return found;
-  }
-
-  private List<Need> planAnew(Wanted wanted, Optional<Check> check) throws LeaseFailure {
-    try {
-      List<Need> needs = services.planner().needs(wanted);
-      if (needs.isEmpty()) {
-        return needs;
-      }
-      if (wanted instanceof Wanted.Element element) {
-        services.places().requireJoined(element, check.isPresent());
-        return needs;
-      }
-      if (check.isEmpty()) {
-        return services.places().find(needs, this);
-      }
-      Need own = needs.getFirst();
-      return services
-          .places()
-          .locate(
-              needs,
-              this,
-              () -> {
-                check.get().require(wanted, own, history.read(own));
-                return true;
-              });
-    } catch (LeaseFailure e) {
-      // What the guest has stays its own, though it could not be granted now: libvirt ends a guest
-      // that is refused at a reboot.
-      List<Need> held = heldFor(wanted);
-      if (held.isEmpty()) {
-        throw e;
-      }
-      return held;
-    }
-  }
-
-  /**
-   * The leases that the process holds for a thing. They may differ from those that it needs, such
-   * as after a change of the configuration; then it keeps them until it has the others.
-   */
-  private List<Need> heldFor(Wanted wanted) {
-    List<Need> planned = plans.getOrDefault(wanted, List.of());
-    if (!planned.isEmpty() && planned.stream().allMatch(it -> leases.mode(it.id()).isPresent())) {
-      return planned;
-    }
-    HoldMode mode = wanted.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE;
-    Optional<String> disk =
-        wanted.key() instanceof Wanted.DiskKey(String path) ? Optional.of(path) : Optional.empty();
-    return leases.forThing(wanted.key()).stream()
-        .map(where -> new Need(where, mode, Optional.empty(), disk))
-        .toList();
-  }
-
-  /** Where the lease of a disk is that the process holds under this name. */
-  Optional<ResourceLocation> held(Name lease) throws LeaseFailure {
-    return leases.all().stream()
-        .map(GrantedLease::where)
-        .filter(where -> Place.isOfDisks(where.id().lockspace().toString()))
-        .filter(where -> where.id().resource().sameName(lease))
-        .findFirst();
-  }
-
-  // ---- taking leases ----
-
-  private void take(Collection<Wanted> things, AcquireOptions options) throws LeaseFailure {
-    take(things, (_, _, _) -> {}, options, Duration.ZERO, List.of());
-  }
-
-  /**
-   * Gives the process the leases of all these things, or of none.
-   *
-   * @param sameGuest for how long to wait for another process of this guest to give them up
-   * @param inherited leases of its predecessor, which are to be adopted
-   */
-  private void take(
-      Collection<Wanted> things,
-      Check check,
-      AcquireOptions options,
-      Duration sameGuest,
-      List<GrantedLease> inherited)
-      throws LeaseFailure {
-    Optional<Check> waits =
-        options.choices().contains(Choice.OWNER_NOWAIT) ? Optional.empty() : Optional.of(check);
-    Map<Wanted, List<Need>> planned = plan(things, waits);
-    try {
-      takePlanned(planned, check, options, sameGuest, inherited);
-    } catch (LeaseFailure e) {
-      if (e.kind() == LeaseFailure.Kind.ELSEWHERE && services.places().areSeveralByNow()) {
-        // Another host has moved the lease in this moment, or to a store that is new to this one.
-        takePlanned(plan(things, waits), check, options, sameGuest, inherited);
-        return;
-      }
-      if (planned.values().stream()
-          .flatMap(List::stream)
-          .anyMatch(
-              need -> services.manager().lockspaces().find(need.id().lockspace()).isEmpty())) {
-        // The lockspace was left meanwhile, because its file is gone: planning again says so.
-        Map<Wanted, List<Need>> _ = plan(things, waits);
-      }
-      throw e;
-    }
-  }
-
-  private void takePlanned(
-      Map<Wanted, List<Need>> planned,
-      Check check,
-      AcquireOptions options,
-      Duration sameGuest,
-      List<GrantedLease> inherited)
-      throws LeaseFailure {
-    // A destination shares its disks with the source until that has given them up.
-    boolean sharesFirst = isDestination();
-    Map<ResourceId, Need> missing = new LinkedHashMap<>();
-    Map<Wanted, Need> unchecked = new LinkedHashMap<>();
-    for (Map.Entry<Wanted, List<Need>> plan : planned.entrySet()) {
-      boolean isOffered = sharesFirst && announcements.get(plan.getKey().key()).isEmpty();
-      for (Need need : plan.getValue()) {
-        Need now = isOffered ? need.shared() : need;
-        if (leases.meets(now)) {
-          leases.requireValid(now);
-        } else {
-          services.places().requireSteady(now.id().lockspace().toString());
-          missing.merge(now.id(), now, Need::stronger);
-          unchecked.putIfAbsent(plan.getKey(), plan.getValue().getFirst());
-        }
-      }
-    }
-    require(check, unchecked);
-    long checked = services.world().clock().bootNanos();
-    List<Need> fresh =
-        missing.values().stream().filter(it -> leases.mode(it.id()).isEmpty()).toList();
-    Optional<Refusal> refusal =
-        leases.acquire(
-            fresh.stream().map(need -> need.request(firstMode(need, inherited))).toList(),
-            inherited.isEmpty() ? options : options.with(Choice.ORPHAN),
-            sameGuest);
-    if (refusal.isPresent()) {
-      throw Refusals.of(refusal.get(), planned.keySet(), services.planner());
-    }
-    List<ResourceId> strengthened = new ArrayList<>();
-    try {
-      for (Need need : missing.values()) {
-        if (!leases.meets(need)) {
-          leases.strengthen(need, sameGuest);
-          strengthened.add(need.id());
-        }
-      }
-      if (services.world().clock().bootNanos() - checked > CHECKS_EXPIRE.toNanos()) {
-        require(check, unchecked);
-      }
-    } catch (LeaseFailure e) {
-      strengthened.forEach(leases::weaken);
-      leases.release(fresh.stream().map(Need::id).toList());
-      throw e;
-    }
-  }
-
-  /** An inherited lease can be adopted only in the mode that it has. */
-  private static HoldMode firstMode(Need need, List<GrantedLease> inherited) {
-    return inherited.stream()
-        .filter(lease -> lease.where().id().equals(need.id()))
-        .map(GrantedLease::mode)
-        .findFirst()
-        .orElse(need.mode());
-  }
-
-  private void require(Check check, Map<Wanted, Need> things) throws LeaseFailure {
-    for (Map.Entry<Wanted, Need> thing : things.entrySet()) {
-      check.require(thing.getKey(), thing.getValue(), history.read(thing.getValue()));
-    }
-  }
-
-  // ---- giving leases up ----
 
   /**
    * Weakens and releases the leases that the process does not need in its role.
    *
    * @return false if something has to be tried again
    */
-  private boolean giveUpUnneeded(View view, Role role) throws LeaseFailure {
+  private boolean giveUpUnneeded(GuestNeeds needs, Role role) throws LeaseFailure {
     if (role == Role.OFFERING || role == Role.YIELDING) {
-      // Whoever finds another process in the record later knows that the guest has run there.
-      boolean _ = record(view, true);
+      // If another process is in the record later, the guest has run there.
+      boolean _ = history.update(needs, leases, true);
     }
-    Set<ResourceId> unneeded = new HashSet<>();
-    if (view.isComplete()) {
-      leases.all().forEach(lease -> unneeded.add(lease.where().id()));
-    }
-    for (Wanted former : List.copyOf(plans.keySet())) {
-      if (!former.equals(view.wanted().get(former.key()))) {
-        List<Need> needs = plans.remove(former);
-        needs.forEach(need -> unneeded.add(need.id()));
-        leave(view, former, needs.getFirst());
-      }
-    }
+    Set<ResourceId> unneeded = formerLeases(needs);
     Map<ResourceId, Need> needed = new HashMap<>();
-    for (Wanted wanted : view.wanted().values()) {
-      heldFor(wanted).forEach(need -> needed.merge(need.id(), need, Need::stronger));
+    for (Wanted wanted : needs.wanted().values()) {
+      leases.heldFor(wanted).forEach(need -> needed.merge(need.id(), need, Need::stronger));
     }
     unneeded.removeAll(needed.keySet());
-    unneeded.remove(migrationLease.id());
+    unneeded.remove(migration.id());
     boolean isDone = true;
     for (Need need : needed.values()) {
       boolean isOwn = need.mode() == HoldMode.EXCLUSIVE;
-      Optional<HoldMode> mode = leases.mode(need.id());
-      if (isOwn && (role == Role.YIELDING || (role == Role.OFFERING && wasTaken(need, mode)))) {
+      if (isOwn && (role == Role.YIELDING || (role == Role.OFFERING && isTaken(need)))) {
         unneeded.add(need.id());
-      } else if (mode.equals(Optional.of(HoldMode.EXCLUSIVE))
-          && (!isOwn || role == Role.OFFERING)) {
-        isDone &= leases.weaken(need.id());
+      } else if (held.holds(need.id(), HoldMode.EXCLUSIVE) && (!isOwn || role == Role.OFFERING)) {
+        isDone &= held.weaken(need.id());
       }
     }
-    unneeded.removeIf(lease -> leases.mode(lease).isEmpty());
-    leases.release(unneeded);
+    unneeded.removeIf(lease -> held.mode(lease).isEmpty());
+    held.release(unneeded);
     return isDone;
   }
 
-  /** The destination shares a lease only when this process has made its images inactive. */
-  private boolean wasTaken(Need need, Optional<HoldMode> mode) {
-    return mode.equals(Optional.of(HoldMode.SHARED))
-        && services.migrations().holders(need.where()).stream().anyMatch(handover::isDestination);
-  }
-
-  /** The guest does not use an image any more, or uses it in another way. */
-  private void leave(View view, Wanted wanted, Need lease) {
-    if (view.wanted().containsKey(wanted.key()) || leases.mode(lease.id()).isEmpty()) {
-      return;
+  /** The leases that may be for nothing any more: all, if the guest's needs are known in full. */
+  private Set<ResourceId> formerLeases(GuestNeeds needs) throws LeaseFailure {
+    Set<ResourceId> former = new HashSet<>();
+    if (needs.isComplete()) {
+      held.all().forEach(lease -> former.add(lease.where().id()));
     }
-    try {
-      if (wanted instanceof Wanted.Backing image) {
-        history.recordOverlay(image.path(), lease, "");
-      }
-    } catch (LeaseException e) {
-      services.log().warn(guest + ": the record of " + lease.described() + ": " + e.detail());
-    }
-    lease.disk().ifPresent(history::forget);
-    services.log().info(guest + " gave up " + wanted.described());
+    leases
+        .forgetAllBut(needs)
+        .forEach(
+            (wanted, plan) -> {
+              plan.forEach(need -> former.add(need.id()));
+              if (!needs.wanted().containsKey(wanted.key())
+                  && held.mode(plan.getFirst().id()).isPresent()) {
+                history.leave(wanted, plan.getFirst(), needs);
+                services.log().info(guest + " gave up " + wanted.described());
+              }
+            });
+    return former;
   }
-
-  // ---- the records of the last writer ----
 
   /**
-   * Brings the records in the guest's leases up to date.
-   *
-   * @param writes whether this process is to be recorded as the writer of the guest's disks
-   * @return false if a record could not be written
+   * The destination shares an offered lease only when this process has made its images inactive.
    */
-  private boolean record(View view, boolean writes) {
-    List<Runnable> jobs = new ArrayList<>();
-    Set<String> failed = ConcurrentHashMap.newKeySet();
-    for (Wanted wanted : view.listed().values()) {
-      List<Need> needs = heldFor(wanted);
-      if (needs.isEmpty()) {
-        continue;
-      }
-      if (writes && wanted instanceof Wanted.Disk(String path, boolean shared) && !shared) {
-        // The base of a commit is written to, but stays the backing file of the guest's overlay.
-        if (!history.isRecorded(path, "") && !view.isBackingFile(path)) {
-          jobs.add(() -> write(path, failed, () -> history.recordRun(path, needs.getFirst())));
-        }
-      } else if (wanted instanceof Wanted.Backing(String path, Wanted.Disk disk)
-          && Planner.isLasting(disk)
-          && !history.isRecorded(path, disk.path())) {
-        jobs.add(
-            () ->
-                write(
-                    path,
-                    failed,
-                    () -> history.recordOverlay(path, needs.getFirst(), disk.path())));
-      }
-    }
-    Tasks tasks = services.world().tasks();
-    tasks.runAll("records of " + guest, jobs);
-    return failed.isEmpty();
-  }
-
-  @FunctionalInterface
-  private interface Writing {
-    void run() throws LeaseException;
-  }
-
-  /** The guest runs without the record, which is tried again. */
-  private void write(String image, Set<String> failed, Writing writing) {
-    try {
-      writing.run();
-    } catch (LeaseException e) {
-      failed.add(image);
-      services.log().debug(guest + ": the record of disk " + image + ": " + e.detail());
-    }
+  private boolean isTaken(Need need) {
+    return held.holds(need.id(), HoldMode.SHARED)
+        && held.holdersOf(need.where()).stream().anyMatch(handover::isDestination);
   }
 
   // ---- a store that replaces another one ----
@@ -929,57 +542,32 @@ final class GuestHolder {
   }
 
   /**
-   * Takes the leases that the process has in one store in another store, too, and only then gives
-   * the old ones back. May be broken off anywhere, and done again.
+   * Moves the leases that the process has in one store to another store.
    *
    * @param from the lockspace of the old store
    */
-  void move(String from, LockspaceKeeper keeper) {
+  void move(String from, LockspaceKeeper to) {
     if (!turn.tryLock()) {
       return; // the next scan will do
     }
     try {
-      List<GrantedLease> old =
-          leases.all().stream()
-              .filter(lease -> lease.where().id().lockspace().sameName(Name.of(from)))
+      List<ResourceId> old =
+          held.all().stream()
+              .map(lease -> lease.where().id())
+              .filter(lease -> lease.lockspace().sameName(Name.of(from)))
               .toList();
       if (!old.isEmpty()) {
-        keeper.await(); // fails if the move is being given up
-        move(old, keeper.place());
+        to.await(); // fails if the move is being given up
+        GuestNeeds needs = needs(status());
+        leases.move(needs, old, to.place());
+        services.log().info(guest + " has its leases in " + to.place().path() + " now");
+        history.forgetAll();
+        boolean _ = history.update(needs, leases, hasWritten);
       }
     } catch (LeaseFailure e) {
       services.log().warn(guest + " keeps its leases where they are for now: " + e.words());
     } finally {
       turn.unlock();
     }
-  }
-
-  private void move(List<GrantedLease> old, Place to) throws LeaseFailure {
-    View view = view(status());
-    List<ResourceId> ids = old.stream().map(lease -> lease.where().id()).toList();
-    Map<ResourceId, LeaseRequest> requests = new HashMap<>();
-    for (Need need : view.wanted().values().stream().flatMap(it -> heldFor(it).stream()).toList()) {
-      if (ids.contains(need.id())) {
-        Need moved = services.planner().creatable(need).in(to);
-        HoldMode mode =
-            leases.mode(moved.id()).or(() -> leases.mode(need.id())).orElse(need.mode());
-        requests.put(moved.id(), moved.request(mode));
-      }
-    }
-    Optional<Refusal> refusal =
-        leases.acquire(List.copyOf(requests.values()), NO_WAIT, Duration.ZERO);
-    if (refusal.isPresent()) {
-      throw Refusals.of(refusal.get(), List.of(), services.planner());
-    }
-    plans.replaceAll(
-        (_, needs) -> needs.stream().map(it -> ids.contains(it.id()) ? it.in(to) : it).toList());
-    requests.values().forEach(request -> request.diskPath().ifPresent(history::forget));
-    services.log().info(guest + " has its leases in " + to.path() + " now");
-    Name lockspace = Name.of(to.lockspace());
-    leases.release(
-        ids.stream()
-            .filter(id -> leases.mode(new ResourceId(lockspace, id.resource())).isPresent())
-            .toList());
-    boolean _ = record(view, hasWritten);
   }
 }

@@ -31,7 +31,7 @@ final class GuestHolders {
    */
   static final Duration SUCCESSOR = Duration.ofSeconds(5);
 
-  private final GuestHolder.Services services;
+  private final GuestServices services;
   private final LeaseManager manager;
   private final LossProgram lossProgram;
   private final Consumer<GuestHolder> follow;
@@ -44,8 +44,7 @@ final class GuestHolders {
   /**
    * @param follow is told of each new holder
    */
-  GuestHolders(
-      GuestHolder.Services services, LossProgram lossProgram, Consumer<GuestHolder> follow) {
+  GuestHolders(GuestServices services, LossProgram lossProgram, Consumer<GuestHolder> follow) {
     this.services = services;
     this.manager = services.manager();
     this.lossProgram = lossProgram;

@@ -32,7 +32,7 @@ final class Handover {
   private final Supplier<Optional<LeaseHolder>> findDestination;
 
   /** The migration that the following fields are about. */
-  private String migration = "";
+  private Optional<DomainStatus.Job> migration = Optional.empty();
 
   /** Stays known after the destination has ended: the leases must not be freed because of that. */
   private Optional<LeaseHolder> destination = Optional.empty();
@@ -63,9 +63,8 @@ final class Handover {
   }
 
   private void follow(DomainStatus status) {
-    String now = status.job().operation() + " " + status.job().started();
-    if (!now.equals(migration)) {
-      migration = now;
+    if (migration.filter(status.job()::isSame).isEmpty()) {
+      migration = Optional.of(status.job());
       destination = Optional.empty();
       wasOffered = false;
       cpusStart = false;

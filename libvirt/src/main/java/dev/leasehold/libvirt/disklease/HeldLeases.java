@@ -18,8 +18,10 @@ import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.libvirt.cleanup.Claim;
+import dev.leasehold.libvirt.conf.Place;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -88,6 +90,43 @@ final class HeldLeases {
   /** How the guest holds a lease; empty if it does not. */
   Optional<HoldMode> mode(ResourceId lease) {
     return manager.leases().modeOf(id, lease);
+  }
+
+  /** Whether the guest holds a lease in exactly this mode. */
+  boolean holds(ResourceId lease, HoldMode mode) {
+    return mode(lease).equals(Optional.of(mode));
+  }
+
+  /** Where the lease of a disk is that the guest holds under this name. */
+  Optional<ResourceLocation> named(Name lease) throws LeaseFailure {
+    return all().stream()
+        .map(GrantedLease::where)
+        .filter(where -> Place.isOfDisks(where.id().lockspace().toString()))
+        .filter(where -> where.id().resource().sameName(lease))
+        .findFirst();
+  }
+
+  /**
+   * Who holds a lease, on any host; without hosts that are known to be dead or to have joined anew
+   * since. Blocks on storage.
+   */
+  List<LeaseHolder> holdersOf(ResourceLocation lease) {
+    try {
+      return manager.leases().whoHolds(lease).stream()
+          .filter(holder -> holder.alive().orElseGet(() -> !isReplaced(holder, lease)))
+          .toList();
+    } catch (LeaseException e) {
+      return List.of(); // the lease was never made, or its acquisition will say what is wrong
+    }
+  }
+
+  private boolean isReplaced(LeaseHolder holder, ResourceLocation lease) {
+    try {
+      return manager.lockspaces().hostStatus(lease.id().lockspace()).stream()
+          .anyMatch(it -> it.hostId() == holder.hostId() && it.generation() > holder.generation());
+    } catch (LeaseException e) {
+      return false;
+    }
   }
 
   /** Whether the guest holds a lease in the mode that it needs, or in a stronger one. */

@@ -358,7 +358,7 @@ final class Places implements AutoCloseable {
    *
    * @param needs of a disk, as if there was the first place alone
    */
-  List<Need> locate(List<Need> needs, GuestHolder holder, Consent toMove) throws LeaseFailure {
+  List<Need> locate(List<Need> needs, HeldLeases has, Consent toMove) throws LeaseFailure {
     for (String disk : needs.stream().flatMap(need -> need.disk().stream()).toList()) {
       if (all().anyMatch(keeper -> LeaseDevices.areOne(keeper.place().path(), disk))) {
         throw LeaseFailure.unavailable(
@@ -368,7 +368,7 @@ final class Places implements AutoCloseable {
     if (isOne()) {
       first.await(); // before it joins it reads the list
     }
-    return isOne() ? needs : amongSeveral(needs, holder, toMove);
+    return isOne() ? needs : amongSeveral(needs, has, toMove);
   }
 
   /**
@@ -388,15 +388,15 @@ final class Places implements AutoCloseable {
   }
 
   /** Like {@link #locate}, but no lease is moved; with one place nothing is waited for. */
-  List<Need> find(List<Need> needs, GuestHolder holder) throws LeaseFailure {
-    return isOne() ? needs : amongSeveral(needs, holder, () -> false);
+  List<Need> find(List<Need> needs, HeldLeases has) throws LeaseFailure {
+    return isOne() ? needs : amongSeveral(needs, has, () -> false);
   }
 
-  private List<Need> amongSeveral(List<Need> needs, GuestHolder holder, Consent toMove)
+  private List<Need> amongSeveral(List<Need> needs, HeldLeases has, Consent toMove)
       throws LeaseFailure {
     List<Need> located = new ArrayList<>();
     for (Need need : needs) {
-      Optional<ResourceLocation> held = holder.held(need.id().resource());
+      Optional<ResourceLocation> held = has.named(need.id().resource());
       located.add(held.isPresent() ? need.at(held.get()) : need.in(place(need, toMove).place()));
     }
     return located;

@@ -114,11 +114,6 @@ final class Planner {
     }
   }
 
-  /** The same lease of a disk, to be made if it is missing. */
-  Need creatable(Need need) {
-    return new Need(need.where(), need.mode(), Optional.of(config.creation()), need.disk());
-  }
-
   /** What to do if a disk that another host holds is a different file there; empty if it is not. */
   Optional<String> localDirectoryHint(String disk) {
     try {

@@ -5,7 +5,6 @@ import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.lease.HoldMode;
-import dev.leasehold.libvirt.naming.GuestLease;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
@@ -65,11 +64,6 @@ final class Refusals {
 
   private static Optional<String> disk(Refusal refusal) {
     return refusal.lease().flatMap(LeaseRequest::diskPath);
-  }
-
-  /** Whether the lease that was refused is that of a file or device. */
-  static boolean isOfImage(Refusal refusal) {
-    return disk(refusal).filter(path -> !GuestLease.is(path)).isPresent();
   }
 
   /**

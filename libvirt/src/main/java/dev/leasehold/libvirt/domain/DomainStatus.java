@@ -58,7 +58,12 @@ public record DomainStatus(
    * @param started tells this operation from the next one of its kind
    * @param copiesStorage whether it is a migration that copies at least one disk
    */
-  public record Job(Operation operation, String phase, String started, boolean copiesStorage) {}
+  public record Job(Operation operation, String phase, String started, boolean copiesStorage) {
+    /** Whether both are the same operation, perhaps in different phases. */
+    public boolean isSame(Job other) {
+      return operation == other.operation && started.equals(other.started);
+    }
+  }
 
   /**
    * Reads the status file of a guest.
@@ -190,6 +195,11 @@ public record DomainStatus(
   /** Whether the guest's CPUs run. */
   public boolean isRunning() {
     return state.equals("running");
+  }
+
+  /** Whether libvirt has ended the process, and is about to remove the status file. */
+  public boolean hasEnded() {
+    return state.equals("shutdown");
   }
 
   /** Whether a person has suspended the guest, started it paused, or is saving it. */

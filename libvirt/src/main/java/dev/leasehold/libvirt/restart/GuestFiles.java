@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.restart;
 
-import dev.leasehold.libvirt.naming.LeaseName;
-import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.check.LeaseStorage.Sharing;
 import dev.leasehold.libvirt.cleanup.KnownDisks;
 import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.Domain.Feature;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.naming.DiskFacts;
+import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -181,7 +181,8 @@ public record GuestFiles(String name, DomainStatus status) {
     for (String disk : Stream.concat(disks().stream(), below().stream()).toList()) {
       if (isDevice(disk)
           ? FACTS.key(disk).isEmpty()
-          : (isCluster && Sharing.ofFile(disk) == Sharing.LOCAL) || !config.localDisks().leaseName(disk).equals(LeaseName.ofPath(disk))) {
+          : (isCluster && Sharing.ofFile(disk) == Sharing.LOCAL)
+              || !config.localDisks().leaseName(disk).equals(LeaseName.ofPath(disk))) {
         return "the local disk " + disk;
       }
     }
