@@ -103,7 +103,7 @@ virtqemud) # Debian has no modular daemons: libvirtd runs in the domain of virtq
 sanlock)
   sed -i 's/^lock_manager = .*/lock_manager = "sanlock"/' /etc/libvirt/qemu.conf
   printf 'auto_disk_leases = 1\ndisk_lease_dir = "%s"\nhost_id = 1\n' $leases >/etc/libvirt/qemu-sanlock.conf
-  ok 'systemctl restart libvirtd'; travel 'Failed to acquire lock'; plug third sdc
+  ok 'systemctl restart libvirtd'; travel 'Failed to restrict process'; plug third sdc
   ok 'systemctl restart leasehold'; held kvm ;;
 loss) # The leases cannot be renewed: the guests of both drivers are stopped through libvirt.
   ok "chattr +i $leases/__LIBVIRT__DISKS__"

@@ -75,20 +75,20 @@ public final class LibvirtDoor implements Door {
   public LibvirtDoor(DaemonContext context, LeaseholdConfig config, DiskLeases.Witness witness) {
     this.context = context;
     this.config = config;
-    LinuxPorts ports = context.ports();
     this.leases =
-        new DiskLeases(
-            context.manager(),
-            new DiskLeases.World(
-                ports.storage(),
-                ports.tasks(),
-                ports.processes(),
-                ports.clock(),
-                context.environment().stateDirectory(),
-                DiskLeases.World.GUESTS),
-            config,
-            witness,
-            new LeaseLog(context));
+        new DiskLeases(context.manager(), world(context), config, witness, new LeaseLog(context));
+  }
+
+  /** What the leases of guests need of this daemon and of its host. */
+  static DiskLeases.World world(DaemonContext context) {
+    LinuxPorts ports = context.ports();
+    return new DiskLeases.World(
+        ports.storage(),
+        ports.tasks(),
+        ports.processes(),
+        ports.clock(),
+        context.environment().stateDirectory(),
+        DiskLeases.World.GUESTS);
   }
 
   /** What keeps this host out of its lease directory is an event, the rest is for the log. */

@@ -6,6 +6,9 @@ import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.libvirt.conf.ConfigFiles;
+import dev.leasehold.libvirt.disklease.PluginGuests;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.socket.PeerProcess;
 import dev.leasehold.linux.socket.SocketFile;
@@ -41,6 +44,7 @@ public final class SanlockDoor implements Door {
   private static final int BACKLOG = 128;
 
   private final DaemonContext context;
+  private final PluginGuests guests;
   private volatile Optional<SanlockServer> server = Optional.empty();
 
   /**
@@ -48,6 +52,12 @@ public final class SanlockDoor implements Door {
    */
   public SanlockDoor(DaemonContext context) {
     this.context = context;
+    this.guests =
+        new PluginGuests(
+            context.manager(),
+            LibvirtDoor.world(context),
+            ConfigFiles.QEMU_SANLOCK,
+            context.log()::say);
   }
 
   @Override
@@ -171,6 +181,16 @@ public final class SanlockDoor implements Door {
     @Override
     public void unregistered(HolderId holder) {
       context.kept().keepNoMore(holder);
+    }
+
+    @Override
+    public void beforeExec(HolderId holder, int pid) throws LeaseException {
+      guests.beforeExec(holder, pid);
+    }
+
+    @Override
+    public boolean mayRepeat(int pid, List<ResourceId> leases) {
+      return guests.mayRepeat(pid, leases);
     }
 
     @Override

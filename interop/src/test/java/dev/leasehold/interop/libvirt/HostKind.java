@@ -15,10 +15,10 @@ enum HostKind {
   /** libvirt's C plugin, which takes our daemon for the C daemon. */
   PLUGIN_ON_OURS("sanlock", "sanlock");
 
-  /** The plugin knows codes of the daemon only (libvirt-sanlock.md 6). */
+  /** The plugin knows codes of the daemon only (libvirt-sanlock.md 5.1 and 6). */
   private static final Pattern PLUGIN_BUSY =
       Pattern.compile(
-          "Failed to acquire lock: (Lease is held by another host|File exists"
+          "Failed to (acquire lock|restrict process): (Lease is held by another host|File exists"
               + "|Resource temporarily unavailable"
               + "|Lease was acquired by another host in (other ballot|local commit))");
 

@@ -75,6 +75,17 @@ public record DomainStatus(
     return LibvirtFiles.read(directory, name).flatMap(xml -> parse(xml, directory));
   }
 
+  /**
+   * Reads the status file of the guest whose pid file names a process. libvirt writes the pid file
+   * before it executes QEMU, when the status file may not have the pid yet.
+   */
+  public static Optional<DomainStatus> ofProcess(Path directory, int pid) {
+    return LibvirtFiles.names(directory).stream()
+        .filter(name -> LibvirtFiles.hasPid(directory, name, pid))
+        .flatMap(name -> read(directory, name).stream())
+        .findFirst();
+  }
+
   /** Parses the text of a status file; else like {@link #read}. */
   public static Optional<DomainStatus> parse(String xml, Path directory) {
     DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(directory));

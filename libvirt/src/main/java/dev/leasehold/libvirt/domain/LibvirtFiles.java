@@ -45,6 +45,15 @@ public final class LibvirtFiles {
     }
   }
 
+  /** Whether the pid file of a guest names this process. The file may be a stale one. */
+  static boolean hasPid(Path guests, String name, int pid) {
+    try {
+      return Files.readString(guests.resolve(name + ".pid")).strip().equals(Integer.toString(pid));
+    } catch (IOException | InvalidPathException e) {
+      return false;
+    }
+  }
+
   /** When the file for a name was written; empty if it is missing. */
   public static Optional<Instant> written(Path directory, String name) {
     try {

@@ -2,6 +2,7 @@
 package dev.leasehold.sanlock.server;
 
 import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.socket.PeerProcess;
 import dev.leasehold.linux.socket.StreamConnection;
@@ -39,6 +40,22 @@ public interface DaemonSide {
 
   /** A registered connection has ended. */
   default void unregistered(HolderId holder) {}
+
+  /**
+   * A registered process gives up all commands on its connection, as a guest's process does just
+   * before it becomes QEMU. The process waits for the reply. May block, and may acquire leases.
+   *
+   * @throws LeaseException whose code becomes the result of the RESTRICT
+   */
+  default void beforeExec(HolderId holder, int pid) throws LeaseException {}
+
+  /**
+   * Whether an ACQUIRE for such a process is granted the leases that the process has already, for
+   * example from {@link #beforeExec}. Otherwise it is refused with EEXIST.
+   */
+  default boolean mayRepeat(int pid, List<ResourceId> leases) {
+    return false;
+  }
 
   /**
    * What runs a program as the process that asks for it to be run when its leases are lost; see

@@ -8,6 +8,7 @@ import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.KillPath;
+import dev.leasehold.engine.resource.AcquireOptions.Choice;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.ForceMode;
@@ -112,6 +113,11 @@ record LeaseCommands(ServerContext context) {
     List<WireResource> resources = call.request().all(WireResource.class);
     AcquireRequest request =
         LeaseTerms.request(resources, call.header().flags(), HolderLabel.command(name.toString()));
+    List<ResourceId> ids = resources.stream().map(LeaseTerms::id).toList();
+    if (Flags.has(target.restrictions(), Flags.RESTRICT_ALL)
+        && context.daemon().mayRepeat(target.pid(), ids)) {
+      request = new AcquireRequest(request.leases(), request.options().with(Choice.REENTRANT));
+    }
     return switch (context.leases().acquire(target.holder(), request)) {
       case AcquireResult.Granted(List<GrantedLease> leases) -> {
         context.memory().granted(leases, target.pid());

@@ -56,8 +56,21 @@ record SessionCommands(ServerContext context) {
     call.client().restrictions(flags);
     if (call.client().registered()) {
       context.leases().restrict(call.client().holder(), restrictions(flags));
+      if (call.has(Flags.RESTRICT_ALL)) {
+        beforeExec(call.client());
+      }
     }
     return call.done();
+  }
+
+  /** This may take minutes. If the daemon is killed meanwhile, the next daemon answers EAGAIN. */
+  private void beforeExec(Client client) throws LeaseException {
+    context.leases().remember(client.holder(), WireCommand.RESTRICT.number() + " ");
+    try {
+      context.daemon().beforeExec(client.holder(), client.pid());
+    } finally {
+      context.leases().remember(client.holder(), "");
+    }
   }
 
   /** The flags of a RESTRICT that has led to this. */
