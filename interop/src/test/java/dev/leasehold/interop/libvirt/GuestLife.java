@@ -429,7 +429,8 @@ final class GuestLife {
       assertThat(homeKind).as(result.output()).isNotEqualTo(HostKind.OURS);
       assertThat(result.output())
           .containsPattern(
-              "Failed to acquire lock: |Unable to initialize lease .*: Device or resource busy");
+              "Failed to (acquire lock|restrict process): "
+                  + "|Unable to initialize lease .*: Device or resource busy");
     }
     return result.code() == 0;
   }
