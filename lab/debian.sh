@@ -4,6 +4,7 @@
 #   debian.sh tree SUITE          makes the tree of a release (bookworm, trixie, forky), once; prints where it is
 #   debian.sh boot HOST [SUITE]   boots a host on a copy of the tree that keeps its changes: again, after a power cut, without SUITE
 #   debian.sh in HOST COMMAND...  runs a command there, as root
+#   debian.sh cut HOST            cuts the power of a host
 #   debian.sh end HOST            ends a host and forgets its changes
 # Hosts see the directory $LAB/share as /mnt/share, all of them, and have no network. Trees are kept in $TREES.
 # Needs root, debootstrap and, for a tree, the Debian archive.
@@ -14,7 +15,7 @@ TREES=${TREES:-${XDG_CACHE_HOME:-$HOME/.cache}/leasehold}
 packages='libvirt-daemon-system libvirt-clients' # and what they recommend, as somebody gets it who types that
 later='sanlock libvirt-sanlock' # a host can install them without a network
 
-usage() { sed -nE '3,10s/^# ?//p' "$0"; exit 64; }
+usage() { sed -nE '3,11s/^# ?//p' "$0"; exit 64; }
 group() { stat -c "lab-%i" "$LAB/$1"; } # its control group; other labs may have a host of the same name
 first() { pgrep -P "$(cat "$LAB/$1/pid")" | head -n 1; } # its process 1
 
@@ -90,6 +91,7 @@ in)
   host=$1; shift
   exec nsenter --target "$(first "$host")" --all --root -- env --default-signal -C /root -i HOME=/root LC_ALL=C.UTF-8 \
     PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@" ;;
+cut) cut "$1" ;;
 end) cut "$1"; rm -rf --one-file-system "${LAB:?}/$1" ;;
 *) usage ;;
 esac

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.dist.walk;
+
+import dev.leasehold.dist.walk.Guest.State;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Something that happens to a host in the middle of an operation.
+ *
+ * @param delayMillis the time from the beginning of the operation to the fault
+ */
+record Fault(Kind kind, Host host, int delayMillis) {
+  /** What happens. */
+  enum Kind {
+    DAEMON_RESTART,
+    DAEMON_KILL,
+    POWER_CUT
+  }
+
+  /** Decides whether a step has a fault, which strikes the guest's host or its next host. */
+  static Optional<Fault> choose(Step step) {
+    Settings settings = step.cluster.settings();
+    Random random = step.guest.random;
+    // The same numbers are drawn whatever the settings are, so that a seed keeps its operations.
+    double powerCut = random.nextDouble();
+    double daemonFault = random.nextDouble();
+    Kind ofDaemon = random.nextBoolean() ? Kind.DAEMON_RESTART : Kind.DAEMON_KILL;
+    Host host = random.nextInt(3) == 0 ? step.otherHost : step.guest.host;
+    int delay = random.nextInt(1 + random.nextInt(2 * Step.MAX_DELAY_MILLIS));
+    if (isDue(powerCut, settings.powerCutEvery())) {
+      return Optional.of(new Fault(Kind.POWER_CUT, host, delay));
+    }
+    return settings.withLeasehold() && isDue(daemonFault, settings.daemonFaultEvery())
+        ? Optional.of(new Fault(ofDaemon, host, delay))
+        : Optional.empty();
+  }
+
+  private static boolean isDue(double chance, int every) {
+    return every > 0 && chance * every < 1;
+  }
+
+  /** Lets the fault strike after its delay. The result is complete when the host is up again. */
+  CompletableFuture<Fault> begin(Cluster cluster) {
+    return Cluster.inBackground(
+        () -> {
+          Cluster.pause(delayMillis);
+          strike();
+          if (cluster.settings().withLeasehold()) {
+            host.shell("systemctl start leasehold");
+          }
+          return this;
+        });
+  }
+
+  private void strike() {
+    switch (kind) {
+      case DAEMON_RESTART -> host.shell("systemctl restart leasehold");
+      case DAEMON_KILL ->
+          host.shell(
+              """
+              p=$(systemctl show -P MainPID leasehold); [ $p != 0 ] && kill -9 $p &&
+              while [ $(systemctl show -P MainPID leasehold) = $p ]; do sleep 0.05; done""");
+      case POWER_CUT -> {
+        host.cutPower();
+        host.bootAfterPowerCut();
+      }
+    }
+  }
+
+  /**
+   * Does what an administrator would after the fault has broken an operation off: finds out where
+   * the guest is, ends it, and starts it again. No flushed write may be lost on that way.
+   */
+  static void recover(Step step) {
+    Guest guest = step.guest;
+    List<Host> running = hostsWith(guest, "--state-running");
+    if (running.size() > 1) {
+      throw new Finding("split brain: the guest runs on " + running);
+    }
+    List<Host> defined = hostsWith(guest, "--all");
+    if (!running.isEmpty()) {
+      guest.host = running.getFirst();
+    } else if (!defined.isEmpty() && !defined.contains(guest.host)) {
+      guest.host = defined.getFirst();
+    }
+    if (!defined.isEmpty()) {
+      guest.readTopImages();
+    }
+    guest.disks.forEach(disk -> disk.replaceChain(disk.top()));
+    if (!running.isEmpty()) {
+      guest.state = State.RUNNING;
+      step.checks.awaitLeasesOn(guest.host, guest);
+      guest.writePattern();
+    }
+    guest.undefineEverywhere();
+    guest.state = State.OFF;
+    step.checks.assertData(guest);
+    removeAbandonedOverlays(guest);
+    step.cluster.hosts().forEach(step.cluster::awaitJoin);
+    step.checks.awaitLeases(guest);
+    guest.host = step.otherHost;
+    guest.define();
+    guest.virsh("start");
+    guest.state = State.RUNNING;
+  }
+
+  private static List<Host> hostsWith(Guest guest, String filter) {
+    return guest.cluster.hosts().stream()
+        .filter(host -> host.virsh("list --name " + filter).lines().anyMatch(guest.name::equals))
+        .toList();
+  }
+
+  /**
+   * libvirt's definition may have missed the overlay of an interrupted snapshot. Leasehold refuses
+   * the image under that overlay as long as the overlay exists. The guest has written nothing there.
+   */
+  private static void removeAbandonedOverlays(Guest guest) {
+    for (Disk disk : guest.disks) {
+      guest.host.shell(
+          """
+          for f in %s/*; do if qemu-img info -U $f | grep -qx 'backing file: %s'; then rm $f; fi; done"""
+              .formatted(guest.directory, disk.top()));
+    }
+  }
+
+  @Override
+  public String toString() {
+    return "%s on %s after %d ms".formatted(kind, host, delayMillis);
+  }
+}
