@@ -99,8 +99,10 @@ final class DiskChanges {
     }
     step.finishRace();
     step.checks.awaitLeasesOn(guest.host, guest);
-    step.rivals.assertRefused(
-        guest, step.otherHost, Rivals.startCommand(guest, Rivals.definitionWith(guest, mirror)));
+    if (step.hasRivals) {
+String onMirror = Rivals.definitionWith(guest, mirror);
+step.rivals.assertRefused(guest, step.otherHost, Rivals.startCommand(guest, onMirror));
+}
     String end = step.anyOption("--abort", "--pivot", "--pivot");
     step.raceForFreedImages();
     guest.virsh("blockjob", disk.target + " " + end);

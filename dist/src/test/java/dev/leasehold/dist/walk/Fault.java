@@ -25,22 +25,20 @@ record Fault(Kind kind, Host host, int delayMillis) {
     Settings settings = step.cluster.settings();
     Random random = step.guest.random;
     // The same numbers are drawn whatever the settings are, so that a seed keeps its operations.
-    double powerCut = random.nextDouble();
-    double daemonFault = random.nextDouble();
+    boolean powerCut = step.oneIn(settings.powerCutEvery());
+boolean daemonFault = step.oneIn(settings.daemonFaultEvery());
     Kind ofDaemon = random.nextBoolean() ? Kind.DAEMON_RESTART : Kind.DAEMON_KILL;
     Host host = random.nextInt(3) == 0 ? step.otherHost : step.guest.host;
     int delay = random.nextInt(1 + random.nextInt(2 * Step.MAX_DELAY_MILLIS));
-    if (isDue(powerCut, settings.powerCutEvery())) {
+    if (powerCut) {
       return Optional.of(new Fault(Kind.POWER_CUT, host, delay));
     }
-    return settings.withLeasehold() && isDue(daemonFault, settings.daemonFaultEvery())
+    return settings.withLeasehold() && daemonFault
         ? Optional.of(new Fault(ofDaemon, host, delay))
         : Optional.empty();
   }
 
-  private static boolean isDue(double chance, int every) {
-    return every > 0 && chance * every < 1;
-  }
+  
 
   /** Lets the fault strike after its delay. The result is complete when the host is up again. */
   CompletableFuture<Fault> begin(Cluster cluster) {

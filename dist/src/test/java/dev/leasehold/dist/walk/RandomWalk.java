@@ -115,7 +115,7 @@ public final class RandomWalk {
       if (guest.state == State.RUNNING) {
         guest.writePattern();
       }
-      if (guest.isLive()) {
+      if (guest.isLive() && step.hasRivals) {
         step.rivals.assertSecondStartIsRefused(guest);
       }
       checks.assertData(guest);

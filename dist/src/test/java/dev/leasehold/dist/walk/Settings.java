@@ -16,6 +16,7 @@ import java.util.Random;
  * @param directory where the hosts and their shared storage are made
  * @param seed the seed of the first guest; each further guest has the next number
  * @param ioTimeout the hosts' {@code io_timeout} in seconds
+ * @param rivalEvery other hosts try to start the guest in one of so many steps; 0 for never
  * @param daemonFaultEvery a daemon is restarted or killed in one of so many steps; 0 for never
  * @param powerCutEvery a host loses its power in one of so many steps; 0 for never
  * @param operations the names of the operations to choose from; empty for all
@@ -33,7 +34,8 @@ public record Settings(
     int steps,
     LockManager lockManager,
     int ioTimeout,
-    int daemonFaultEvery,
+    int rivalEvery,
+ int daemonFaultEvery,
     int powerCutEvery,
     List<String> operations,
     Duration patience,
@@ -61,7 +63,8 @@ public record Settings(
         number("steps", 60),
         LockManager.valueOf(text("lockManager", "leasehold").toUpperCase(Locale.ROOT)),
         number("ioTimeout", 5),
-        number("daemonFaultEvery", 30),
+        number("rivalEvery", 1),
+ number("daemonFaultEvery", 30),
         number("powerCutEvery", 0),
         Arrays.stream(text("operations", "").split(",")).filter(name -> !name.isEmpty()).toList(),
         Duration.ofSeconds(number("patience", 120)),

@@ -22,6 +22,9 @@ final class Step {
   /** The host that the operation moves the guest to, if it moves the guest. */
   final Host otherHost;
 
+  /** Whether other hosts try to start the guest during and after this step. */
+  final boolean hasRivals;
+
   private final List<String> remarks = new ArrayList<>();
   private Optional<Race> race = Optional.empty();
   private boolean guestMayBeGone;
@@ -32,6 +35,12 @@ final class Step {
     this.checks = checks;
     rivals = new Rivals(cluster, checks);
     otherHost = guest.anyOf(guest.otherHosts());
+    hasRivals = oneIn(cluster.settings().rivalEvery());
+  }
+
+  /** True in one of so many calls, and never for 0. It always draws one random number. */
+  boolean oneIn(int every) {
+    return guest.random.nextDouble() * every < 1 && every > 0;
   }
 
   /** Adds a detail to the line that is printed for this step. */
@@ -68,7 +77,7 @@ final class Step {
   }
 
   private void race(List<Host> hosts, boolean mayWin) {
-    if (hosts.isEmpty() || guest.random.nextBoolean()) {
+    if (!hasRivals || hosts.isEmpty() || guest.random.nextBoolean()) {
       return;
     }
     Host host = guest.anyOf(hosts);
