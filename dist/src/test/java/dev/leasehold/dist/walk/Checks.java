@@ -115,7 +115,9 @@ final class Checks {
     for (String image : images) {
       Hold need = needed.getOrDefault(image, Hold.NONE);
       Hold hold = leases.hold(host, image);
-      if (hold != need) {
+      // The guest no longer writes to the base of an aborted commit, so either mode protects that.
+      boolean eitherMode = guest.abortedCommitBases.contains(image) && need != Hold.NONE;
+      if (eitherMode ? hold == Hold.NONE : hold != need) {
         return Optional.of(
             "the lease of %s on %s is %s and must be %s".formatted(image, host, hold, need));
       }

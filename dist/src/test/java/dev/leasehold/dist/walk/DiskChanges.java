@@ -46,9 +46,12 @@ final class DiskChanges {
     Disk disk = chooseDisk(step, 2);
     step.race();
     step.guest.virsh("blockcommit", disk.target + " --active --shallow");
-    // After an abort the backing file has a part of the newer data, and the overlay hides that.
-    if (abortOrPivot(step, disk, disk.chain.get(1))) {
+    String base = disk.chain.get(1);
+    step.guest.abortedCommitBases.remove(base);
+    if (abortOrPivot(step, disk, base)) {
       disk.chain.removeFirst();
+    } else {
+      step.guest.abortedCommitBases.add(base);
     }
   }
 

@@ -3,6 +3,7 @@ package dev.leasehold.dist.walk;
 
 import dev.leasehold.dist.walk.Guest.State;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -13,6 +14,9 @@ import java.util.concurrent.CompletableFuture;
  * @param delayMillis the time from the beginning of the operation to the fault
  */
 record Fault(Kind kind, Host host, int delayMillis) {
+  private static final Pattern LOST_CONNECTION =
+      Pattern.compile("End of file while reading|Connection reset by peer|Broken pipe|client socket is closed");
+
   /** What happens. */
   enum Kind {
     DAEMON_RESTART,
@@ -39,6 +43,14 @@ boolean daemonFault = step.oneIn(settings.daemonFaultEvery());
   }
 
   
+
+  /**
+   * Whether this fault explains why an operation has failed. A host without power can fail any
+   * command or check. The end of a daemon excuses only a call that has lost its connection.
+   */
+  boolean excuses(Finding finding) {
+    return kind == Kind.POWER_CUT || LOST_CONNECTION.matcher(finding.getMessage()).find();
+  }
 
   /** Lets the fault strike after its delay. The result is complete when the host is up again. */
   CompletableFuture<Fault> begin(Cluster cluster) {

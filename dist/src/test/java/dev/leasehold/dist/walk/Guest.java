@@ -3,6 +3,8 @@ package dev.leasehold.dist.walk;
 
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -49,6 +51,9 @@ final class Guest {
 
   /** The image of the boot disk that the guest has left for an overlay at its last change. */
   Optional<String> leftImage = Optional.empty();
+
+  /** The images into which a commit was aborted. QEMU keeps them open for writing. */
+  final Set<String> abortedCommitBases = new HashSet<>();
 
   /** Whether a checkpoint has put a bitmap into any image. */
   boolean hasBitmaps;

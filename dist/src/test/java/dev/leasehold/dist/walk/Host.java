@@ -64,7 +64,7 @@ final class Host {
 
   private String succeeded(String command, Result result) {
     if (!result.ok()) {
-      throw new Finding.CommandFailed("%s# %s\n%s".formatted(this, command, result.out()));
+      throw new Finding("%s# %s\n%s".formatted(this, command, result.out()));
     }
     return result.out();
   }

@@ -82,7 +82,7 @@ final class LifeCycle {
       guest.moveTo(here.ok() ? guest.host : step.otherHost);
       guest.state = RUNNING;
     } else if (guest.disks.size() == 1 && guest.bootDisk().chain.size() == 1) {
-      throw new Finding.CommandFailed("both starts failed:\n" + here.out() + "\n" + there.out());
+      throw new Finding("both starts failed:\n" + here.out() + "\n" + there.out());
     }
   }
 

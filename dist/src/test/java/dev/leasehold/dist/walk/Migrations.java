@@ -94,7 +94,7 @@ final class Migrations {
   private static void postCopy(Step step) {
     Result result = migrateAndInterfere(step, SLOW + " --postcopy", 0, "migrate-postcopy");
     if (!result.ok()) {
-      throw new Finding.CommandFailed("the post-copy migration has failed:\n" + result.out());
+      throw new Finding("the post-copy migration has failed:\n" + result.out());
     }
     step.guest.host = step.otherHost;
   }

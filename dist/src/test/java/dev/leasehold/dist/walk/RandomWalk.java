@@ -153,8 +153,7 @@ public final class RandomWalk {
     try {
       operation.action().accept(step);
     } catch (Finding finding) {
-      // A host without power cannot answer the checks that some operations make.
-      if (!powerCut && (fault.isEmpty() || !(finding instanceof Finding.CommandFailed))) {
+      if (fault.filter(chosen -> chosen.excuses(finding)).isEmpty()) {
         throw finding;
       }
       step.remark("BROKEN OFF: " + finding.getMessage().replace('\n', ' '));

@@ -64,7 +64,7 @@ final class Rivals {
     for (int i = 0; i < 3 && !command.contains("--paused"); i++) {
       try {
         guest.writePatternOn(host);
-      } catch (Finding.CommandFailed e) {
+      } catch (Finding e) {
         break; // The second QEMU has died, or has fewer disks.
       }
     }
