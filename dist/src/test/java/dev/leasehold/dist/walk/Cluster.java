@@ -106,6 +106,11 @@ final class Cluster implements AutoCloseable {
     return !settings.suite().equals("bookworm");
   }
 
+  /** In Debian 12, a migration leaves the images of a paused guest inactive until it resumes. */
+  boolean activatesImagesOfPausedGuests() {
+    return !settings.suite().equals("bookworm");
+  }
+
   /** Writes XML to a new file, and returns the path under which the hosts see it. */
   String xmlFile(String xml) {
     String name = "xml/" + files.incrementAndGet() + ".xml";

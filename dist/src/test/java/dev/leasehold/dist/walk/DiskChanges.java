@@ -16,19 +16,19 @@ final class DiskChanges {
           new Operation("commit-active", 7, hasChainOf(2), DiskChanges::commitActive),
           new Operation("commit-backing", 7, hasChainOf(3), DiskChanges::commitBacking),
           new Operation("pull", 4, hasChainOf(2), DiskChanges::pull),
-          new Operation("copy", 5, Guest::isLive, DiskChanges::copy),
+          new Operation("copy", 5, Guest::hasActiveImages, DiskChanges::copy),
           new Operation(
               "attach",
               3,
-              guest -> guest.isLive() && guest.disks.size() < MAX_DISKS,
+              guest -> guest.hasActiveImages() && guest.disks.size() < MAX_DISKS,
               DiskChanges::attach),
           new Operation(
-              "detach", 5, guest -> guest.isLive() && guest.disks.size() > 1, DiskChanges::detach));
+              "detach", 5, guest -> guest.hasActiveImages() && guest.disks.size() > 1, DiskChanges::detach));
 
   private DiskChanges() {}
 
   private static Predicate<Guest> hasChainOf(int images) {
-    return guest -> guest.isLive() && !disksWithChainOf(guest, images).isEmpty();
+    return guest -> guest.hasActiveImages() && !disksWithChainOf(guest, images).isEmpty();
   }
 
   private static List<Disk> disksWithChainOf(Guest guest, int images) {
@@ -97,15 +97,16 @@ final class DiskChanges {
   private static boolean abortOrPivot(Step step, Disk disk, String mirror) {
     Guest guest = step.guest;
     step.cluster.await("the job is ready", () -> guest.virsh("dumpxml").contains("ready='yes'"));
-    if (guest.state == RUNNING) {
-      guest.writePattern();
-    }
     step.finishRace();
     step.checks.awaitLeasesOn(guest.host, guest);
     if (step.hasRivals) {
 String onMirror = Rivals.definitionWith(guest, mirror);
 step.rivals.assertRefused(guest, step.otherHost, Rivals.startCommand(guest, onMirror));
 }
+    // This comes after the refused start, because the job copies the write in the background.
+    if (guest.state == RUNNING) {
+      guest.writePattern();
+    }
     String end = step.anyOption("--abort", "--pivot", "--pivot");
     step.raceForFreedImages();
     guest.virsh("blockjob", disk.target + " " + end);

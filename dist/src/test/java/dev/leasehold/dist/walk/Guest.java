@@ -55,6 +55,9 @@ final class Guest {
   /** The images into which a commit was aborted. QEMU keeps them open for writing. */
   final Set<String> abortedCommitBases = new HashSet<>();
 
+  /** Whether the guest has been paused ever since a migration, which may have failed. */
+  boolean pausedSinceMigration;
+
   /** Whether a checkpoint has put a bitmap into any image. */
   boolean hasBitmaps;
 
@@ -82,6 +85,12 @@ final class Guest {
 
   boolean isLive() {
     return state == State.RUNNING || state == State.PAUSED;
+  }
+
+  /** Whether the guest has a QEMU that can work with its images. */
+  boolean hasActiveImages() {
+    return state == State.RUNNING
+        || (state == State.PAUSED && (!pausedSinceMigration || cluster.activatesImagesOfPausedGuests()));
   }
 
   Disk bootDisk() {

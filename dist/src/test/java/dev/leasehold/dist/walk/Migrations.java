@@ -16,12 +16,12 @@ import java.util.concurrent.CompletableFuture;
 final class Migrations {
   static final List<Operation> OPERATIONS =
       List.of(
-          new Operation("migrate", 9, Guest::isLive, Migrations::migrate),
-          new Operation("migrate-failing", 4, Guest::isLive, Migrations::failAtSwitchOver),
-          new Operation("migrate-cancelled", 2, Guest::isLive, Migrations::cancel),
+          new Operation("migrate", 9, Guest::hasActiveImages, Migrations::migrate),
+          new Operation("migrate-failing", 4, Guest::hasActiveImages, Migrations::failAtSwitchOver),
+          new Operation("migrate-cancelled", 2, Guest::hasActiveImages, Migrations::cancel),
           new Operation("migrate-postcopy", 3, in(RUNNING), Migrations::postCopy),
-          new Operation("migrate-copy", 2, Guest::isLive, Migrations::copyToOtherPaths),
-          new Operation("migrate-copy-onto-itself", 1, Guest::isLive, Migrations::copyOntoItself),
+          new Operation("migrate-copy", 2, Guest::hasActiveImages, Migrations::copyToOtherPaths),
+          new Operation("migrate-copy-onto-itself", 1, Guest::hasActiveImages, Migrations::copyOntoItself),
           new Operation(
               "local-disks",
               3,
@@ -35,6 +35,7 @@ final class Migrations {
 
   /** Prepares the guest, and returns the command of virsh that migrates it. */
   private static String command(Guest guest, Host destination, String options) {
+    guest.pausedSinceMigration = true;
     guest.forgetSnapshot(); // libvirt migrates no guest that has snapshots.
     return ("migrate %s qemu+unix:///system?socket=%s/sockets/%s --migrateuri unix://%s"
             + " --p2p --unsafe --persistent --undefinesource %s")

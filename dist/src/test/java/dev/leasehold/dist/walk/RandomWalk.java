@@ -112,6 +112,7 @@ public final class RandomWalk {
     try {
       perform(operation, step);
       guest.assertState();
+      guest.pausedSinceMigration &= guest.state == State.PAUSED;
       if (guest.state == State.RUNNING) {
         guest.writePattern();
       }

@@ -18,7 +18,7 @@ final class Snapshots {
 
   static final List<Operation> OPERATIONS =
       List.of(
-          new Operation("snapshot-internal", 5, in(RUNNING, PAUSED, OFF), Snapshots::internal),
+          new Operation("snapshot-internal", 5, in(OFF).or(Guest::hasActiveImages), Snapshots::internal),
           new Operation("snapshot-disks", 5, Snapshots::canGrow, step -> external(step, false)),
           new Operation("snapshot-memory", 3, Snapshots::canGrow, step -> external(step, true)),
           new Operation(
@@ -26,14 +26,14 @@ final class Snapshots {
               25,
               in(RUNNING, PAUSED, OFF).and(Snapshots::canRevert),
               Snapshots::revert),
-          new Operation("checkpoint", 5, Guest::isLive, Snapshots::checkpoint),
-          new Operation("backup-push", 2, Guest::isLive, Snapshots::pushBackup),
-          new Operation("backup-pull", 2, Guest::isLive, Snapshots::pullBackup));
+          new Operation("checkpoint", 5, Guest::hasActiveImages, Snapshots::checkpoint),
+          new Operation("backup-push", 2, Guest::hasActiveImages, Snapshots::pushBackup),
+          new Operation("backup-pull", 2, Guest::hasActiveImages, Snapshots::pullBackup));
 
   private Snapshots() {}
 
   private static boolean canGrow(Guest guest) {
-    return guest.isLive() && guest.disks.stream().allMatch(disk -> disk.chain.size() < MAX_CHAIN);
+    return guest.hasActiveImages() && guest.disks.stream().allMatch(disk -> disk.chain.size() < MAX_CHAIN);
   }
 
   /** QEMU loads no internal snapshot of an image that has bitmaps. */
