@@ -7,8 +7,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeSet;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /** What must be true of images and leases. Each check throws a {@link Finding} otherwise. */
@@ -68,7 +68,9 @@ final class Checks {
   private static Optional<String> corruption(Host host, String image) {
     // Exit code 3 means leaked clusters, which an image has while it is open and after a crash.
     Result check =
-        host.inspect("(set -o pipefail; qemu-img check -U %s 2>&1 | tail -n 8) || [ $? = 3 ]".formatted(image));
+        host.inspect(
+            "(set -o pipefail; qemu-img check -U %s 2>&1 | tail -n 8) || [ $? = 3 ]"
+                .formatted(image));
     if (check.ok()) {
       return Optional.empty();
     }
@@ -111,7 +113,8 @@ final class Checks {
       guest.disks.forEach(disk -> needed.replace(disk.top(), Hold.EXCLUSIVE));
     }
     Set<String> images = new TreeSet<>(needed.keySet());
-    images.addAll(host.inspect("compgen -G '%s/*'".formatted(guest.directory)).out().lines().toList());
+    images.addAll(
+        host.inspect("compgen -G '%s/*'".formatted(guest.directory)).out().lines().toList());
     for (String image : images) {
       Hold need = needed.getOrDefault(image, Hold.NONE);
       Hold hold = leases.hold(host, image);
@@ -131,7 +134,8 @@ final class Checks {
         host.inspect(
                 """
                 for p in /proc/[0-9]*; do read -r c <$p/comm && [[ $c = qemu-system* ]] &&
-                  find $p/fd -lname '%s/*' -printf '%%M %%l\\n'; done 2>/dev/null; true"""
+                  find $p/fd -lname '%s/*' -printf '%%M %%l\\n'; done 2>/dev/null; true\
+                """
                     .formatted(guest.directory))
             .out();
     Map<String, Hold> needed = new HashMap<>();

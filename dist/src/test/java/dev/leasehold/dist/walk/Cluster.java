@@ -139,7 +139,8 @@ final class Cluster implements AutoCloseable {
     long pauseMillis = 5;
     for (Optional<String> problem = check.get(); problem.isPresent(); problem = check.get()) {
       if (System.nanoTime() - deadline > 0) {
-        throw new Finding("after %d s: %s".formatted(settings.patience().toSeconds(), problem.get()));
+        throw new Finding(
+            "after %d s: %s".formatted(settings.patience().toSeconds(), problem.get()));
       }
       pause(pauseMillis);
       pauseMillis = Math.min(200, pauseMillis * 3 / 2);

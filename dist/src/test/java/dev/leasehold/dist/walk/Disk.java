@@ -56,9 +56,9 @@ final class Disk {
   /** The disk's element with this image. Further disks are SCSI: they unplug without a driver. */
   String xml(String image) {
     return """
-        <disk type='file' device='disk'><driver name='qemu' type='qcow2'/><source file='%s'/>
-        <target dev='%s' bus='%s'/><alias name='ua-%s'/>%s</disk>
-        """
+    <disk type='file' device='disk'><driver name='qemu' type='qcow2'/><source file='%s'/>
+    <target dev='%s' bus='%s'/><alias name='ua-%s'/>%s</disk>
+    """
         .formatted(
             image,
             target,

@@ -23,7 +23,10 @@ final class DiskChanges {
               guest -> guest.hasActiveImages() && guest.disks.size() < MAX_DISKS,
               DiskChanges::attach),
           new Operation(
-              "detach", 5, guest -> guest.hasActiveImages() && guest.disks.size() > 1, DiskChanges::detach));
+              "detach",
+              5,
+              guest -> guest.hasActiveImages() && guest.disks.size() > 1,
+              DiskChanges::detach));
 
   private DiskChanges() {}
 
@@ -82,7 +85,8 @@ final class DiskChanges {
     }
     step.race();
     guest.virsh(
-        "blockcopy", String.join(" ", disk.target, copy, "--format qcow2 --transient-job", shallow, reuse));
+        "blockcopy",
+        String.join(" ", disk.target, copy, "--format qcow2 --transient-job", shallow, reuse));
     if (abortOrPivot(step, disk, copy)) {
       if (shallow.isEmpty()) {
         disk.replaceChain(copy);
@@ -100,9 +104,9 @@ final class DiskChanges {
     step.finishRace();
     step.checks.awaitLeasesOn(guest.host, guest);
     if (step.hasRivals) {
-String onMirror = Rivals.definitionWith(guest, mirror);
-step.rivals.assertRefused(guest, step.otherHost, Rivals.startCommand(guest, onMirror));
-}
+      String onMirror = Rivals.definitionWith(guest, mirror);
+      step.rivals.assertRefused(guest, step.otherHost, Rivals.startCommand(guest, onMirror));
+    }
     // This comes after the refused start, because the job copies the write in the background.
     if (guest.state == RUNNING) {
       guest.writePattern();

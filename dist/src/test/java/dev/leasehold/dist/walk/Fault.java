@@ -3,10 +3,10 @@ package dev.leasehold.dist.walk;
 
 import dev.leasehold.dist.walk.Guest.State;
 import java.util.List;
-import java.util.regex.Pattern;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
 
 /**
  * Something that happens to a host in the middle of an operation.
@@ -15,7 +15,8 @@ import java.util.concurrent.CompletableFuture;
  */
 record Fault(Kind kind, Host host, int delayMillis) {
   private static final Pattern LOST_CONNECTION =
-      Pattern.compile("End of file while reading|Connection reset by peer|Broken pipe|client socket is closed");
+      Pattern.compile(
+          "End of file while reading|Connection reset by peer|Broken pipe|client socket is closed");
 
   /** What happens. */
   enum Kind {
@@ -30,7 +31,7 @@ record Fault(Kind kind, Host host, int delayMillis) {
     Random random = step.guest.random;
     // The same numbers are drawn whatever the settings are, so that a seed keeps its operations.
     boolean powerCut = step.oneIn(settings.powerCutEvery());
-boolean daemonFault = step.oneIn(settings.daemonFaultEvery());
+    boolean daemonFault = step.oneIn(settings.daemonFaultEvery());
     Kind ofDaemon = random.nextBoolean() ? Kind.DAEMON_RESTART : Kind.DAEMON_KILL;
     Host host = random.nextInt(3) == 0 ? step.otherHost : step.guest.host;
     int delay = random.nextInt(1 + random.nextInt(2 * Step.MAX_DELAY_MILLIS));
@@ -41,8 +42,6 @@ boolean daemonFault = step.oneIn(settings.daemonFaultEvery());
         ? Optional.of(new Fault(ofDaemon, host, delay))
         : Optional.empty();
   }
-
-  
 
   /**
    * Whether this fault explains why an operation has failed. A host without power can fail any
@@ -72,7 +71,8 @@ boolean daemonFault = step.oneIn(settings.daemonFaultEvery());
           host.shell(
               """
               p=$(systemctl show -P MainPID leasehold); [ $p != 0 ] && kill -9 $p &&
-              while [ $(systemctl show -P MainPID leasehold) = $p ]; do sleep 0.05; done""");
+              while [ $(systemctl show -P MainPID leasehold) = $p ]; do sleep 0.05; done\
+              """);
       case POWER_CUT -> {
         host.cutPower();
         host.bootAfterPowerCut();
@@ -125,13 +125,15 @@ boolean daemonFault = step.oneIn(settings.daemonFaultEvery());
 
   /**
    * libvirt's definition may have missed the overlay of an interrupted snapshot. Leasehold refuses
-   * the image under that overlay as long as the overlay exists. The guest has written nothing there.
+   * the image under that overlay as long as the overlay exists. The guest has written nothing
+   * there.
    */
   private static void removeAbandonedOverlays(Guest guest) {
     for (Disk disk : guest.disks) {
       guest.host.shell(
           """
-          for f in %s/*; do if qemu-img info -U $f | grep -qx 'backing file: %s'; then rm $f; fi; done"""
+          for f in %s/*; do if qemu-img info -U $f | grep -qx 'backing file: %s'; then rm $f; fi; done\
+          """
               .formatted(guest.directory, disk.top()));
     }
   }

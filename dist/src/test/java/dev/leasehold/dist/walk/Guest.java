@@ -4,11 +4,11 @@ package dev.leasehold.dist.walk;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashSet;
-import java.util.Set;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -90,7 +90,8 @@ final class Guest {
   /** Whether the guest has a QEMU that can work with its images. */
   boolean hasActiveImages() {
     return state == State.RUNNING
-        || (state == State.PAUSED && (!pausedSinceMigration || cluster.activatesImagesOfPausedGuests()));
+        || (state == State.PAUSED
+            && (!pausedSinceMigration || cluster.activatesImagesOfPausedGuests()));
   }
 
   Disk bootDisk() {
@@ -236,8 +237,7 @@ final class Guest {
           case OFF, SAVED, MANAGED_SAVED -> "shut off";
         };
     cluster.await(
-        "%s is %s on %s".formatted(name, expected, host),
-        () -> virsh("domstate").equals(expected));
+        "%s is %s on %s".formatted(name, expected, host), () -> virsh("domstate").equals(expected));
   }
 
   /** Ends the guest on all hosts, and removes its definitions, whatever its state is. */

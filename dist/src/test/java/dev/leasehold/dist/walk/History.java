@@ -21,7 +21,9 @@ final class History {
     String outcome = result.ok() ? "" : "\n" + result.out().indent(20).stripTrailing();
     if (!lastCommand.equals(command + outcome)) {
       lastCommand = command + outcome;
-      note("  %s (%d ms)%s".formatted(command, (System.nanoTime() - beginNanos) / 1_000_000, outcome));
+      note(
+          "  %s (%d ms)%s"
+              .formatted(command, (System.nanoTime() - beginNanos) / 1_000_000, outcome));
     }
   }
 

@@ -75,7 +75,8 @@ final class LeaseFiles {
       return Hold.NONE;
     }
     int hosts = 3;
-    BallotArea area = new BallotArea(read(file, 0, (hosts + 2) * MAX_SECTOR), geometry.get(), hosts);
+    BallotArea area =
+        new BallotArea(read(file, 0, (hosts + 2) * MAX_SECTOR), geometry.get(), hosts);
     // What a host held before its power cut is still in the file, under an earlier generation.
     long generation = generation(hostId);
     ModeBlock mode = area.hostSector(hostId).mode();

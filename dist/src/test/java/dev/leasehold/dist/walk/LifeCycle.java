@@ -36,7 +36,8 @@ final class LifeCycle {
           new Operation("managedsave", 3, Guest::hasActiveImages, LifeCycle::managedSave),
           new Operation("restore", 20, in(SAVED, MANAGED_SAVED), LifeCycle::restore),
           new Operation("restore-stale", 6, in(SAVED, MANAGED_SAVED), LifeCycle::restoreStale),
-          new Operation("setup", 1, in(RUNNING, PAUSED).and(LifeCycle::hasLeases), LifeCycle::setUp),
+          new Operation(
+              "setup", 1, in(RUNNING, PAUSED).and(LifeCycle::hasLeases), LifeCycle::setUp),
           new Operation("restart-libvirt", 1, Guest::isLive, LifeCycle::restartLibvirt));
 
   /** The ACPI register in which the boot sector enables the power button. */

@@ -21,7 +21,8 @@ final class Migrations {
           new Operation("migrate-cancelled", 2, Guest::hasActiveImages, Migrations::cancel),
           new Operation("migrate-postcopy", 3, in(RUNNING), Migrations::postCopy),
           new Operation("migrate-copy", 2, Guest::hasActiveImages, Migrations::copyToOtherPaths),
-          new Operation("migrate-copy-onto-itself", 1, Guest::hasActiveImages, Migrations::copyOntoItself),
+          new Operation(
+              "migrate-copy-onto-itself", 1, Guest::hasActiveImages, Migrations::copyOntoItself),
           new Operation(
               "local-disks",
               3,

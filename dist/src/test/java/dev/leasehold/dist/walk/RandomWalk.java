@@ -107,7 +107,8 @@ public final class RandomWalk {
     Operation operation = chooseOperation(guest);
     Step step = new Step(guest, checks);
     String title =
-        "%4d %s %s on %s: %s".formatted(stepsDone, guest.name, guest.state, guest.host, operation.name());
+        "%4d %s %s on %s: %s"
+            .formatted(stepsDone, guest.name, guest.state, guest.host, operation.name());
     history.note(title);
     try {
       perform(operation, step);
@@ -177,7 +178,8 @@ public final class RandomWalk {
       String logs =
           """
           journalctl -q -o short-precise --since @%d -u leasehold -u libvirtd | tail -n 150
-          grep -sv '^-\\|\\\\$' /var/log/libvirt/qemu/%s.log | tail -n 15"""
+          grep -sv '^-\\|\\\\$' /var/log/libvirt/qemu/%s.log | tail -n 15\
+          """
               .formatted(since.getEpochSecond(), guest.name);
       report.append("\n\n== logs of %s\n%s".formatted(host, host.inspect(logs).out()));
     }

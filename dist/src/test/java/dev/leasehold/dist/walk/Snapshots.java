@@ -18,14 +18,12 @@ final class Snapshots {
 
   static final List<Operation> OPERATIONS =
       List.of(
-          new Operation("snapshot-internal", 5, in(OFF).or(Guest::hasActiveImages), Snapshots::internal),
+          new Operation(
+              "snapshot-internal", 5, in(OFF).or(Guest::hasActiveImages), Snapshots::internal),
           new Operation("snapshot-disks", 5, Snapshots::canGrow, step -> external(step, false)),
           new Operation("snapshot-memory", 3, Snapshots::canGrow, step -> external(step, true)),
           new Operation(
-              "revert",
-              25,
-              in(RUNNING, PAUSED, OFF).and(Snapshots::canRevert),
-              Snapshots::revert),
+              "revert", 25, in(RUNNING, PAUSED, OFF).and(Snapshots::canRevert), Snapshots::revert),
           new Operation("checkpoint", 5, Guest::hasActiveImages, Snapshots::checkpoint),
           new Operation("backup-push", 2, Guest::hasActiveImages, Snapshots::pushBackup),
           new Operation("backup-pull", 2, Guest::hasActiveImages, Snapshots::pullBackup));
@@ -33,7 +31,8 @@ final class Snapshots {
   private Snapshots() {}
 
   private static boolean canGrow(Guest guest) {
-    return guest.hasActiveImages() && guest.disks.stream().allMatch(disk -> disk.chain.size() < MAX_CHAIN);
+    return guest.hasActiveImages()
+        && guest.disks.stream().allMatch(disk -> disk.chain.size() < MAX_CHAIN);
   }
 
   /** QEMU loads no internal snapshot of an image that has bitmaps. */
@@ -65,7 +64,11 @@ final class Snapshots {
     StringBuilder options = new StringBuilder(name);
     options.append(
         withMemory
-            ? " --memspec %s.%s %s".formatted(guest.directory, name, guest.state == RUNNING ? step.anyOption("", "--live") : "")
+            ? " --memspec %s.%s %s"
+                .formatted(
+                    guest.directory,
+                    name,
+                    guest.state == RUNNING ? step.anyOption("", "--live") : "")
             : " --disk-only");
     // The overlays that libvirt creates itself have no lazy refcounts.
     String reuse = step.anyOption("", "--reuse-external");
@@ -157,6 +160,7 @@ final class Snapshots {
   private static void awaitEndOfBackup(Guest guest) {
     guest.cluster.await(
         "the backup has ended",
-        () -> guest.host.tryVirsh("domjobinfo " + guest.name).out().matches("(?s)Job type: +None.*"));
+        () ->
+            guest.host.tryVirsh("domjobinfo " + guest.name).out().matches("(?s)Job type: +None.*"));
   }
 }
