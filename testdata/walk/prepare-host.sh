@@ -50,6 +50,9 @@ ExecStart=sh -c 'cat /proc/sys/kernel/random/uuid >/run/boot-id && mount --bind 
 [Install]
 WantedBy=sysinit.target
 X
+# Some releases of systemd give the daemon a /proc of its own, which would show the kernel's boot id.
+mkdir -p leasehold.service.d
+printf '[Service]\nBindReadOnlyPaths=/run/boot-id:/proc/sys/kernel/random/boot_id\n' >leasehold.service.d/walk.conf
 # The walk restarts libvirt more often than systemd allows by default.
 mkdir -p libvirtd.service.d
 printf '[Unit]\nStartLimitIntervalSec=0\n' >libvirtd.service.d/walk.conf

@@ -295,7 +295,8 @@ final class GuestHolder {
     turn.lock();
     try {
       GuestNeeds needs = needs(status());
-      limitation = needs.limitation();
+      // Clients other than libvirt have no status files, and know when they use their disks.
+      limitation = needs.limitation().filter(_ -> DomainStatus.isQemuOf(guest.uuid(), guest.pid()));
       Optional<Wanted> listed =
           Optional.ofNullable(needs.listed().get(asked.key()))
               .filter(it -> asked.shared() || !it.shared() || isTransient(it, needs));
@@ -425,7 +426,7 @@ final class GuestHolder {
           late.add(wanted);
         }
       } catch (LeaseFailure e) {
-        failures.add(e);
+        failures.add(wanted instanceof Wanted.Backing image ? Refusals.ofBacking(image, e) : e);
       }
     }
     boolean isRecorded = history.update(needs, leases, hasWritten);

@@ -53,6 +53,15 @@ final class Refusals {
         : "";
   }
 
+  /** A failure for a backing file, with the disk that it is about, unless it names that disk. */
+  static LeaseFailure ofBacking(Wanted.Backing image, LeaseFailure failure) {
+    return failure.words().contains(image.disk().path())
+        ? failure
+        : new LeaseFailure(
+            failure.kind(),
+            "a backing file of " + image.disk().described() + ": " + failure.words());
+  }
+
   /** Another host may have a different file under the same path. */
   private static String hint(Refusal refusal, Planner planner) {
     return disk(refusal)

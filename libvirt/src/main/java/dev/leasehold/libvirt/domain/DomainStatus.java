@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -185,9 +186,14 @@ public record DomainStatus(
    * stopped, and the pid may belong to another process by then.
    */
   public boolean hasProcess() {
+    return isQemuOf(domain.uuid(), pid);
+  }
+
+  /** Whether a process is the QEMU that libvirt has started for a guest. */
+  public static boolean isQemuOf(UUID guest, int pid) {
     try {
       byte[] command = Files.readAllBytes(Path.of("/proc", Integer.toString(pid), "cmdline"));
-      return new String(command, StandardCharsets.ISO_8859_1).contains(domain.uuid().toString());
+      return new String(command, StandardCharsets.ISO_8859_1).contains(guest.toString());
     } catch (IOException e) {
       return false;
     }

@@ -76,7 +76,7 @@ class LeasesOfProcessesTest {
   /** One QEMU process of a guest, and what libvirt does for it. */
   private record Qemu(TestDoor host, String name, Process process) {
     static Qemu on(TestDoor host, String name) throws IOException {
-      return new Qemu(host, name, host.guest());
+      return new Qemu(host, name, host.qemu(name));
     }
 
     private String call(LockCall call) throws IOException {
@@ -216,6 +216,17 @@ class LeasesOfProcessesTest {
 
   private String troubles() {
     return one.leases.troubles().stream().map(DiskLeases.Trouble::words).toList().toString();
+  }
+
+  @Test
+  void aGuestFromBeforeTheSetUpGetsItsLeasesWithoutAnyCall() throws Exception {
+    Qemu.on(one, "joined").boot("/srv/joined");
+    Qemu old = Qemu.on(one, "old").is(RUNNING, "/srv/old");
+    Path status = directory.resolve("kvm1/guests/old.xml");
+    String pid = "pid='" + old.process().pid() + "'";
+    Files.writeString(status, Files.readString(status).replace("pid='1'", pid));
+    one.leases.adoptUnknownGuests();
+    old.awaitHolds("/srv/old", EXCLUSIVE);
   }
 
   @Test

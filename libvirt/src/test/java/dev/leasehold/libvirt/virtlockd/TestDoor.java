@@ -143,6 +143,13 @@ final class TestDoor implements AutoCloseable {
     return process;
   }
 
+  /** Like {@link #guest}, but with the guest's UUID on its command line, as QEMU has it. */
+  Process qemu(String guest) throws IOException {
+    Process process = new ProcessBuilder("cat", "-", LibvirtClient.uuid(guest).toString()).start();
+    guests.add(process);
+    return process;
+  }
+
   /** All of them are killed. */
   void endGuests() {
     guests.forEach(Process::destroyForcibly);
