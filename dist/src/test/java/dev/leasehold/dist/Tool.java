@@ -20,6 +20,10 @@ final class Tool {
   static final Path SOURCES = Path.of(System.getProperty("leasehold.root"));
   static final Path TARGET = SOURCES.resolve("dist/target");
 
+  /** The folder with the packages under test; {@code -Dleasehold.packages=FOLDER} names another. */
+  private static final Path PACKAGES =
+      SOURCES.resolve(System.getProperty("leasehold.packages", TARGET.toString()));
+
   /** How {@code leasehold --version} begins. */
   static final String VERSION = "leasehold " + Version.TEXT + "\nJava 25";
 
@@ -71,10 +75,10 @@ final class Tool {
 
   private static Path only(String pattern) throws IOException {
     List<Path> found = new ArrayList<>();
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(TARGET, pattern)) {
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(PACKAGES, pattern)) {
       files.forEach(found::add);
     }
-    assertThat(found).as("%s in %s", pattern, TARGET).hasSize(1);
+    assertThat(found).as("%s in %s", pattern, PACKAGES).hasSize(1);
     return found.getFirst();
   }
 }
