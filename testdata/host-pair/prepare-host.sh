@@ -27,5 +27,6 @@ systemctl daemon-reload
 systemctl start libvirt-proxy.socket
 
 dpkg -i /mnt/share/leasehold*.deb
-printf '%s\n' "host_id = $id" 'io_timeout = 5' 'watchdog_fire_timeout = 10' 'grace_period = 4' >>/etc/leasehold/leasehold.conf
+printf '%s\n' "host_id = $id" 'io_timeout = 5' 'watchdog_fire_timeout = 10' 'grace_period = 4' 'restart_guests = "none"' \
+  >>/etc/leasehold/leasehold.conf
 systemctl restart libvirtd

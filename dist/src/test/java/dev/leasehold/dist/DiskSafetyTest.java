@@ -43,9 +43,10 @@ class DiskSafetyTest {
   }
 
   @BeforeEach
-  void destroyGuestsOfEarlierTests() throws Exception {
+  void undoEarlierTests() throws Exception {
     HostPair.destroyGuests(kvm1);
     HostPair.destroyGuests(kvm2);
+    hosts.configure("restart_guests", "none");
   }
 
   @AfterAll
@@ -218,7 +219,6 @@ class DiskSafetyTest {
 
   @Test
   void aDefinitionOlderThanItsDisksIsRefusedWithoutRestartGuests() throws Exception {
-    hosts.configure("restart_guests", "none");
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "older", PLAIN);
     kvm1.ok("virsh snapshot-create-as older first --disk-only");
     guest.write(kvm1);
@@ -246,10 +246,10 @@ class DiskSafetyTest {
 
     first.write(kvm1);
     second.write(kvm2);
-    assertThat(writer.refused(kvm2, "virsh start template")).contains("in use");
+    assertThat(writer.refused(kvm2, "virsh start template")).contains("is in shared use by");
     assertThat(kvm1.ok("md5sum " + writer.image())).isEqualTo(base);
-    first.destroyAndCheckImage(kvm1);
-    second.destroyAndCheckImage(kvm2);
+    assertThat(first.stateOn(kvm1)).isEqualTo("running");
+    assertThat(second.stateOn(kvm2)).isEqualTo("running");
   }
 
   @Test

@@ -76,9 +76,10 @@ record HostPair(Path directory, DebianHost kvm1, DebianHost kvm2) implements Aut
           grep -qxF "$line" $conf && exit
           sed -i '/^%s /d' $conf; echo "$line" >>$conf
           systemctl reset-failed leasehold; systemctl restart leasehold
+          # Wait until the host has joined the lockspace again.
+          timeout 300 sh -c 'until sanlock client gets | grep -x "s [^ ]* *"; do sleep 0.5; done'
           """
               .formatted(key, value, key));
-      host.until("sanlock client gets | grep -x 's [^ ]* *'"); // The host has joined.
     }
   }
 

@@ -25,8 +25,7 @@ final class PatternGuest {
    * A boot sector that enables the ACPI power button, sleeps until it is pressed, and powers off:
    * {@code outw 0x100 -> 0x602; sti; L: hlt; inw 0x600; test ah,1; jz L; outw 0x2000 -> 0x604}.
    */
-  private static final String BOOT_CODE =
-      "ba0206b80001effbf4ba0006edf6c40174f6ba0406b80020efebed";
+  private static final String BOOT_CODE = "ba0206b80001effbf4ba0006edf6c40174f6ba0406b80020efebed";
 
   /** Patterns lie so far apart that each of them needs a new L2 table in the image. */
   private static final int MIB_BETWEEN_PATTERNS = 600;
