@@ -23,6 +23,7 @@ tree() {
   local suite=$1 tree=$TREES/$1.2 mirror # the number changes with what is in a tree
   mkdir -p "$TREES"; exec 9>"$tree.lock"; flock 9 # somebody else may make it now
   [ ! -e "$tree/made" ] || { echo "$tree"; return; }
+  [ "$suite" != trixie-tools ] || { tree_with_tools "$tree"; return; }
   mirror=$("$here/mirror.sh") || exit
   [ "$suite" = bookworm ] || later+=' openjdk-25-jre-headless'
   wget -q --tries=5 --retry-connrefused --retry-on-host-error -O /dev/null "$mirror/dists/$suite/Release" || { echo "no archive of Debian at $mirror" >&2; exit 69; }
@@ -38,6 +39,21 @@ tree() {
     chroot "$tree/root" sh -ec "export DEBIAN_FRONTEND=noninteractive
       apt-get -qq -y --no-install-recommends install qemu-system-x86 qemu-utils; apt-get -qq -y install $packages; apt-get clean
       apt-get -qq -y --download-only install $later" &&
+    rm "$tree/root/usr/sbin/policy-rc.d"
+  } </dev/null >"$tree/log" 2>&1 || { tail -n 20 "$tree/log" >&2; exit 1; }
+  : >"$tree/made"; echo "$tree"
+}
+
+# The suite "trixie-tools" is Debian 13 with programs that use libvirt. libguestfs builds its appliance from the kernel.
+tree_with_tools() {
+  local tree=$1 plain
+  plain=$("$0" tree trixie) || exit
+  rm -rf --one-file-system "$tree"; mkdir -p "$tree"
+  {
+    cp -a "$plain/root" "$tree/root" &&
+    printf '#!/bin/sh\nexit 101\n' >"$tree/root/usr/sbin/policy-rc.d" && chmod 755 "$tree/root/usr/sbin/policy-rc.d" &&
+    chroot "$tree/root" sh -ec "export DEBIAN_FRONTEND=noninteractive INITRD=No; apt-get -qq update
+      apt-get -qq -y --no-install-recommends install virtnbdbackup guestfish virt-install linux-image-cloud-amd64" &&
     rm "$tree/root/usr/sbin/policy-rc.d"
   } </dev/null >"$tree/log" 2>&1 || { tail -n 20 "$tree/log" >&2; exit 1; }
   : >"$tree/made"; echo "$tree"
