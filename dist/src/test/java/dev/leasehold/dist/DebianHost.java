@@ -90,7 +90,15 @@ final class DebianHost implements AutoCloseable {
         "%5.1f s  %s# %s%n".formatted((System.nanoTime() - begin) / 1e9, name, command),
         StandardOpenOption.CREATE,
         StandardOpenOption.APPEND);
-    return result;
+    return result.out().contains("Process exited prior to exec\n") ? withReason(result) : result;
+  }
+
+  /** On a busy host libvirt may read a guest's log before virtlogd has written the reason to it. */
+  private Tool.Result withReason(Tool.Result refused) throws Exception {
+    String reason =
+        until("tail -n 3 $(ls -t /var/log/libvirt/qemu/*.log | head -n 1) | grep '^libvirt: '");
+    return new Tool.Result(
+        refused.code(), refused.out().replace("prior to exec\n", "prior to exec: " + reason));
   }
 
   /** The same, which must succeed; what it prints. */

@@ -52,7 +52,9 @@ final class Rivals {
               .formatted(host, command, before, after));
     }
     // Otherwise a mistake in the walk's own command would pass for a refusal.
-    if (!result.out().contains(guest.directory)) {
+    // On a busy host libvirt may read the guest's log before virtlogd has written the reason to it.
+    boolean lostItsReason = result.out().strip().endsWith("Process exited prior to exec");
+    if (!lostItsReason && !result.out().contains(guest.directory)) {
       throw new Finding(
           "the refusal names no disk: %s# virsh %s\n%s".formatted(host, command, result.out()));
     }

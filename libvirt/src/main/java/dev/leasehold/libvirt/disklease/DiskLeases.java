@@ -151,7 +151,7 @@ public final class DiskLeases implements AutoCloseable {
    */
   public void beforeExec(Guest guest) throws LeaseFailure {
     GuestHolder holder = holders.of(guest);
-    Optional<DomainStatus> status = holder.status();
+    Optional<DomainStatus> status = holder.firstStatus();
     if (status.isEmpty()) {
       return;
     }

@@ -207,14 +207,15 @@ final class GuestFollower implements AutoCloseable {
     }
 
     Stream<DiskLeases.Trouble> troubles() {
-      String words =
-          "guest %s has its leases only while its CPUs run, because %s; do not start it on another"
-              + " host while it has a process here";
-      return Stream.concat(
-          trouble.stream(),
-          holder.limitation().stream()
-              .map(why -> words.formatted(holder.guest().name(), why))
-              .map(text -> new DiskLeases.Trouble(text, false)));
+      return Stream.concat(trouble.stream(), holder.limitation().map(this::limited).stream());
+    }
+
+    private DiskLeases.Trouble limited(String why) {
+      return new DiskLeases.Trouble(
+          ("guest %s has its leases only while its CPUs run, because %s; do not start it on another"
+                  + " host while it has a process here")
+              .formatted(holder.guest().name(), why),
+          false);
     }
   }
 }

@@ -138,8 +138,17 @@ final class GuestHolder {
 
   /** The guest's status file as it is now; empty if it is missing or of an unknown shape. */
   Optional<DomainStatus> status() {
-    return DomainStatus.read(services.world().guests(), guest.name())
-        .filter(status -> status.domain().uuid().equals(guest.uuid()));
+    return DomainStatus.read(services.world().guests(), guest.name()).filter(this::isOwn);
+  }
+
+  /** Like {@link #status}, but waits for the file if libvirt has only just made the process. */
+  Optional<DomainStatus> firstStatus() {
+    return FirstStatus.await(services.world(), guest.name(), guest.pid(), services.log())
+        .filter(this::isOwn);
+  }
+
+  private boolean isOwn(DomainStatus status) {
+    return status.domain().uuid().equals(guest.uuid());
   }
 
   /** When libvirt has written the guest's status file. */
@@ -270,7 +279,7 @@ final class GuestHolder {
     Optional<Refusal> refusal =
         held.tryAcquire(needs.stream().map(need -> need.request(need.mode())).toList());
     if (refusal.isPresent() && !mayBeOfSource(refusal.get())) {
-      throw Refusals.of(refusal.get(), List.of(), services.planner());
+      throw Refusals.of(refusal.get(), guest, List.of(), services.planner());
     }
     return refusal;
   }

@@ -224,7 +224,7 @@ final class GuestLeases {
         fresh.stream().map(it -> it.request(terms.firstMode(it))).toList();
     Optional<Refusal> refusal = held.acquire(requests, terms.options(), terms.sameGuest());
     if (refusal.isPresent()) {
-      throw Refusals.of(refusal.get(), planned.keySet(), services.planner());
+      throw Refusals.of(refusal.get(), held.guest(), planned.keySet(), services.planner());
     }
     List<ResourceId> strengthened = new ArrayList<>();
     try {
@@ -269,7 +269,7 @@ final class GuestLeases {
     }
     Optional<Refusal> refusal = held.tryAcquire(List.copyOf(requests.values()));
     if (refusal.isPresent()) {
-      throw Refusals.of(refusal.get(), List.of(), services.planner());
+      throw Refusals.of(refusal.get(), held.guest(), List.of(), services.planner());
     }
     plans.replaceAll(
         (_, plan) -> plan.stream().map(it -> old.contains(it.id()) ? it.in(to) : it).toList());

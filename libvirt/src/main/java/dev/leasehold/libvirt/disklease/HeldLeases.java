@@ -59,6 +59,10 @@ final class HeldLeases {
     this.log = log;
   }
 
+  Guest guest() {
+    return guest;
+  }
+
   HolderId id() {
     return id;
   }

@@ -60,7 +60,8 @@ final class Planner {
     Wanted.Disk top = new Wanted.Disk(disk.path(), disk.shared());
     add(wanted, top);
     disk.dataFiles().forEach(file -> add(wanted, new Wanted.Disk(file, disk.shared())));
-    if (config.protectBackingFiles() || Domain.isTransientOverlay(disk.path())) {
+    boolean isProtected = config.protectBackingFiles() && !Domain.isReadersOverlay(disk.path());
+    if (isProtected || Domain.isTransientOverlay(disk.path())) {
       disk.backing().forEach(image -> add(wanted, new Wanted.Backing(image, top)));
     }
   }

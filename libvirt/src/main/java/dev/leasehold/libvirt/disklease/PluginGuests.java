@@ -19,6 +19,7 @@ import dev.leasehold.libvirt.conf.LeaseholdConfig;
 import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainStatus.Operation;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.naming.LeaseName;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
@@ -74,7 +75,8 @@ public final class PluginGuests {
    */
   public void beforeExec(HolderId holder, int pid) throws LeaseException {
     Optional<DomainStatus> status =
-        DomainStatus.ofProcess(world.guests(), pid)
+        LibvirtFiles.guestOf(world.guests(), pid)
+            .flatMap(guest -> FirstStatus.await(world, guest, pid, log))
             .filter(it -> it.isStarting() && !it.is(Operation.MIGRATION_IN));
     if (status.isEmpty()) {
       return;

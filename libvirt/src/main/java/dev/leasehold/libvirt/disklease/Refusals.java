@@ -24,11 +24,16 @@ final class Refusals {
   /**
    * A refused acquisition.
    *
+   * @param guest that has asked
    * @param things what the leases were asked for
    */
-  static LeaseFailure of(Refusal refusal, Collection<Wanted> things, Planner planner) {
+  static LeaseFailure of(Refusal refusal, Guest guest, Collection<Wanted> things, Planner planner) {
     if (isBusy(refusal.code())) {
-      return busy(refusal.message() + relation(refusal, things) + hint(refusal, planner));
+      // One guest has the same disks on every host, so the hint would lead its owner astray.
+      boolean isSameGuest =
+          refusal.culprit().flatMap(LeaseHolder::guestUuid).equals(Optional.of(guest.uuid()));
+      String hint = isSameGuest ? "" : hint(refusal, planner);
+      return busy(refusal.message() + relation(refusal, things) + hint);
     }
     return new LeaseFailure(
         refusal.code() == ErrorCode.LEADER_LOCKSPACE
@@ -65,7 +70,7 @@ final class Refusals {
   /** Another host may have a different file under the same path. */
   private static String hint(Refusal refusal, Planner planner) {
     return disk(refusal)
-        .filter(_ -> refusal.culprit().filter(LeaseHolder::local).isEmpty())
+        .filter(_ -> refusal.culprit().filter(holder -> !holder.local()).isPresent())
         .flatMap(planner::localDirectoryHint)
         .map(words -> "; " + words)
         .orElse("");

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -36,6 +37,9 @@ public record Domain(
 
   /** libvirt puts this between the name of a transient disk's image and the guest's name. */
   private static final String TRANSIENT_OVERLAY = ".TRANSIENT-";
+
+  private static final Pattern LIBGUESTFS_OVERLAY =
+      Pattern.compile(".*/libguestfs\\w{6}/overlay\\d+\\.qcow2");
 
   /** Things that matter when a guest is to be started on another host. */
   public enum Feature {
@@ -167,6 +171,14 @@ public record Domain(
   /** Whether an image is the overlay that libvirt makes for a transient disk, and removes again. */
   public static boolean isTransientOverlay(String path) {
     return path.contains(TRANSIENT_OVERLAY);
+  }
+
+  /**
+   * Whether an image is the overlay through which libguestfs reads a disk, as in {@code guestfish
+   * --ro}. It is removed afterwards, so a change of its backing file damages nothing.
+   */
+  public static boolean isReadersOverlay(String path) {
+    return LIBGUESTFS_OVERLAY.matcher(path).matches();
   }
 
   /** Whether the guest has a feature. */

@@ -81,10 +81,7 @@ public record DomainStatus(
    * before it executes QEMU, when the status file may not have the pid yet.
    */
   public static Optional<DomainStatus> ofProcess(Path directory, int pid) {
-    return LibvirtFiles.names(directory).stream()
-        .filter(name -> LibvirtFiles.hasPid(directory, name, pid))
-        .flatMap(name -> read(directory, name).stream())
-        .findFirst();
+    return LibvirtFiles.guestOf(directory, pid).flatMap(name -> read(directory, name));
   }
 
   /** Parses the text of a status file; else like {@link #read}. */

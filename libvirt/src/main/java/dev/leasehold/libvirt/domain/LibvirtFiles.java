@@ -14,14 +14,19 @@ import java.util.Optional;
 /** libvirt's directories that have a file {@code NAME.xml} for each guest, network or pool. */
 public final class LibvirtFiles {
   private static final String SUFFIX = ".xml";
+  private static final String PID_SUFFIX = ".pid";
 
   private LibvirtFiles() {}
 
   /** The names in a directory, sorted; none if the directory is missing or cannot be read. */
   public static List<String> names(Path directory) {
+    return names(directory, SUFFIX);
+  }
+
+  private static List<String> names(Path directory, String suffix) {
     List<String> names = new ArrayList<>();
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*" + SUFFIX)) {
-      files.forEach(file -> nameOf(file).ifPresent(names::add));
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*" + suffix)) {
+      files.forEach(file -> nameOf(file, suffix).ifPresent(names::add));
     } catch (IOException e) {
       // libvirt has not run yet, or only root may look.
     }
@@ -30,10 +35,14 @@ public final class LibvirtFiles {
 
   /** The name of what a file describes; empty for other files. */
   public static Optional<String> nameOf(Path file) {
+    return nameOf(file, SUFFIX);
+  }
+
+  private static Optional<String> nameOf(Path file, String suffix) {
     return Optional.of(String.valueOf(file.getFileName()))
-        .filter(name -> name.endsWith(SUFFIX))
+        .filter(name -> name.endsWith(suffix))
         .filter(name -> name.indexOf('\uFFFD') < 0) // this locale cannot make a path of the name
-        .map(name -> name.substring(0, name.length() - SUFFIX.length()));
+        .map(name -> name.substring(0, name.length() - suffix.length()));
   }
 
   /** The text of the file for a name; empty if it is missing or cannot be read. */
@@ -45,10 +54,17 @@ public final class LibvirtFiles {
     }
   }
 
+  /** The name of the guest whose pid file names a process, if there is one. */
+  public static Optional<String> guestOf(Path guests, int pid) {
+    return names(guests, PID_SUFFIX).stream().filter(name -> hasPid(guests, name, pid)).findFirst();
+  }
+
   /** Whether the pid file of a guest names this process. The file may be a stale one. */
-  static boolean hasPid(Path guests, String name, int pid) {
+  public static boolean hasPid(Path guests, String name, int pid) {
     try {
-      return Files.readString(guests.resolve(name + ".pid")).strip().equals(Integer.toString(pid));
+      return Files.readString(guests.resolve(name + PID_SUFFIX))
+          .strip()
+          .equals(Integer.toString(pid));
     } catch (IOException | InvalidPathException e) {
       return false;
     }

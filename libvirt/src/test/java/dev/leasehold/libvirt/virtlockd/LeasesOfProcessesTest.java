@@ -15,6 +15,7 @@ import static dev.leasehold.libvirt.virtlockd.GuestState.STARTING;
 import static dev.leasehold.libvirt.virtlockd.GuestState.SUSPENDED;
 import static dev.leasehold.libvirt.virtlockd.GuestState.SWITCHING_OVER;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.libvirt.disklease.DiskLeases;
@@ -27,6 +28,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -153,6 +157,28 @@ class LeasesOfProcessesTest {
   }
 
   // ---- starts and pauses ----
+
+  @Test
+  void aStartWaitsForAStatusFileThatLibvirtWritesLate() throws Exception {
+    Qemu.on(one, "late").boot("/images/late");
+    Qemu second = Qemu.on(two, "late");
+    two.notesPid("late", second.process());
+
+    FutureTask<String> answer = new FutureTask<>(second::exec);
+    Thread.ofVirtual().start(answer);
+    assertThatThrownBy(() -> answer.get(200, TimeUnit.MILLISECONDS))
+        .isInstanceOf(TimeoutException.class);
+    second.is(STARTING, "/images/late");
+
+    assertThat(answer.get()).contains("is in use by guest late");
+  }
+
+  @Test
+  void libguestfsMayReadTheDiskOfARunningGuest() throws Exception {
+    Qemu.on(one, "inspected").boot("/images/inspected");
+
+    Qemu.on(two, "guestfs-1").boot("/tmp/libguestfsAb3dE9/overlay1.qcow2 /images/inspected");
+  }
 
   @Test
   void aStartIsRefusedBeforeQemuIsExecuted() throws Exception {

@@ -179,6 +179,11 @@ final class TestDoor implements AutoCloseable {
     Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
   }
 
+  /** Writes the pid file of a guest, as libvirt's child does before it calls the lock manager. */
+  void notesPid(String guest, Process process) throws IOException {
+    Files.writeString(notes.resolve(guest + ".pid"), Long.toString(process.pid()));
+  }
+
   private static String images(String paths) {
     String[] images = paths.split(" ");
     StringBuilder text = new StringBuilder("<source file='" + images[0] + "' index='1'/>");
