@@ -55,8 +55,8 @@ final class Guest {
   /** The images into which a commit was aborted. QEMU keeps them open for writing. */
   final Set<String> abortedCommitBases = new HashSet<>();
 
-  /** Whether the guest has been paused ever since a migration, which may have failed. */
-  boolean pausedSinceMigration;
+  /** Whether a migration or a restore has left QEMU's images inactive until the guest resumes. */
+  boolean inactiveUntilResumed;
 
   /** Whether a checkpoint has put a bitmap into any image. */
   boolean hasBitmaps;
@@ -90,8 +90,7 @@ final class Guest {
   /** Whether the guest has a QEMU that can work with its images. */
   boolean hasActiveImages() {
     return state == State.RUNNING
-        || (state == State.PAUSED
-            && (!pausedSinceMigration || cluster.activatesImagesOfPausedGuests()));
+        || (state == State.PAUSED && !inactiveUntilResumed);
   }
 
   Disk bootDisk() {

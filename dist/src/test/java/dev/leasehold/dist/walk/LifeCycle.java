@@ -174,6 +174,7 @@ final class LifeCycle {
     String paused = step.anyOption("", "", "--paused");
     guest.host.virsh(restoreCommand(guest) + " " + paused);
     guest.state = paused.isEmpty() ? RUNNING : PAUSED;
+    guest.inactiveUntilResumed = true;
   }
 
   private static String restoreCommand(Guest guest) {

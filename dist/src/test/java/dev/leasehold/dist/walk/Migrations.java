@@ -36,7 +36,7 @@ final class Migrations {
 
   /** Prepares the guest, and returns the command of virsh that migrates it. */
   private static String command(Guest guest, Host destination, String options) {
-    guest.pausedSinceMigration = true;
+    guest.inactiveUntilResumed = !guest.cluster.activatesImagesOfPausedGuests();
     guest.forgetSnapshot(); // libvirt migrates no guest that has snapshots.
     return ("migrate %s qemu+unix:///system?socket=%s/sockets/%s --migrateuri unix://%s"
             + " --p2p --unsafe --persistent --undefinesource %s")

@@ -113,7 +113,7 @@ public final class RandomWalk {
     try {
       perform(operation, step);
       guest.assertState();
-      guest.pausedSinceMigration &= guest.state == State.PAUSED;
+      guest.inactiveUntilResumed &= guest.state == State.PAUSED;
       if (guest.state == State.RUNNING) {
         guest.writePattern();
       }

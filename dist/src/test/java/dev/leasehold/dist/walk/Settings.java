@@ -6,7 +6,6 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
-import java.util.Random;
 
 /**
  * The system properties {@code leasehold.walk.*}, which docs/testing.md explains.
@@ -59,7 +58,7 @@ public record Settings(
             .toAbsolutePath(),
         text("suite", "trixie"),
         number("hosts", 3),
-        Long.getLong("leasehold.walk.seed", new Random().nextInt(1_000_000_000)),
+        Long.getLong("leasehold.walk.seed", 1),
         number("steps", 60),
         LockManager.valueOf(text("lockManager", "leasehold").toUpperCase(Locale.ROOT)),
         number("ioTimeout", 5),

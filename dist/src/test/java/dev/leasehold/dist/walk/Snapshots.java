@@ -104,6 +104,7 @@ final class Snapshots {
     guest.state = option.equals("--running") ? RUNNING : PAUSED;
     snapshot.patterns().forEach((disk, old) -> disk.patterns.putAll(old));
     if (snapshot.external()) {
+      guest.inactiveUntilResumed = true; // libvirt loads the memory as it does in a restore.
       guest.readTopImages();
       // libvirt names the new overlays after the current second, so a second revert might fail.
       guest.beforeImagesChange();
