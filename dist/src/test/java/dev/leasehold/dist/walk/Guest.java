@@ -55,7 +55,7 @@ final class Guest {
   /** The images into which a commit was aborted. QEMU keeps them open for writing. */
   final Set<String> abortedCommitBases = new HashSet<>();
 
-  /** Whether a migration or a restore has left QEMU's images inactive until the guest resumes. */
+  /** Whether QEMU has sent or received the memory, and can do little until the guest resumes. */
   boolean inactiveUntilResumed;
 
   /** Whether a checkpoint has put a bitmap into any image. */

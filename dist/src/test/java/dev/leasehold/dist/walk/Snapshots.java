@@ -82,6 +82,7 @@ final class Snapshots {
     }
     step.race();
     guest.virsh("snapshot-create-as", options + " " + reuse);
+    guest.inactiveUntilResumed = withMemory; // QEMU saves the memory as it does in a migration.
     guest.leftImage = Optional.of(guest.bootDisk().top());
     overlays.forEach((disk, overlay) -> disk.chain.addFirst(overlay));
     remember(guest, name, true);

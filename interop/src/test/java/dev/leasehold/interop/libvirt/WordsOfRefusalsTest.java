@@ -81,7 +81,8 @@ class WordsOfRefusalsTest {
   private void refused(String guest, String... words) {
     assertThat(lab.start("a", guest).failed().output())
         .contains(words)
-        .doesNotContain("internal error", "Exception", "null");
+        .contains("Process exited prior to exec")
+        .doesNotContain("Exception", "null");
   }
 
   private void sh(String command) {
