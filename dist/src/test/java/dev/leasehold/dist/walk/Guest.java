@@ -89,8 +89,7 @@ final class Guest {
 
   /** Whether the guest has a QEMU that can work with its images. */
   boolean hasActiveImages() {
-    return state == State.RUNNING
-        || (state == State.PAUSED && !inactiveUntilResumed);
+    return state == State.RUNNING || (state == State.PAUSED && !inactiveUntilResumed);
   }
 
   Disk bootDisk() {

@@ -391,13 +391,17 @@ final class GuestLife {
             eventually(
                 "a start that waits has ended with the guest's process",
                 LONG,
-                () ->
-                    lab.start(away, guest).output().contains(" of guest " + guest + " has ended")),
+                // The process that was killed cannot pass our words on to virsh.
+                () -> lab.start(away, guest).output().contains("Process exited prior to exec\n")),
         () -> {
           Pattern waits = Pattern.compile("guest " + guest + " .*waits for disk ");
           eventually("a start waits", LONG, () -> waits.matcher(lab.log(away)).find());
           lab.on(away, "sh", "-c", stop).succeeded();
         });
+    eventually(
+        "the daemon has given the start up",
+        LONG,
+        () -> lab.log(away).contains(" of guest " + guest + " has ended"));
     eventually("it is over", LONG, () -> lab.state(away, guest).equals("shut off"));
   }
 

@@ -98,7 +98,7 @@ final class GuestHolder {
     this.held = new HeldLeases(services.manager(), services.world(), guest, id, services.log());
     this.leases = new GuestLeases(services, held);
     this.migration = new MigrationLease(services, guest, held);
-    this.handover = new Handover(migration::destination);
+    this.handover = new Handover(migration::hasDestination);
     this.history = new DiskHistory(services, guest, id, process.id());
     this.memo = memo;
     GuestMemo.decode(memo).forEach(wanted -> announcements.add(wanted, Optional.empty()));
@@ -391,7 +391,7 @@ final class GuestHolder {
       announcements.withdraw(key);
       GuestNeeds needs = needs(status());
       if (needs.listed().containsKey(key)) {
-        handover.cpusStopped(needs.status().orElseThrow());
+        handover.cpusStopped(needs.status().orElseThrow(), statusWritten());
       }
       if (!needs.wanted().containsKey(key) && !needs.isComplete()) {
         held.release(held.forThing(key).stream().map(ResourceLocation::id).toList());
@@ -411,6 +411,7 @@ final class GuestHolder {
   Outcome reconcile() {
     turn.lock();
     try {
+      handover.statusWritten(statusWritten());
       Optional<DomainStatus> status = status().filter(it -> !it.hasEnded());
       // A start takes its leases by itself, with the checks that a start needs.
       if (status.isEmpty() || (status.get().isStarting() && held.all().isEmpty())) {
@@ -536,7 +537,12 @@ final class GuestHolder {
    */
   private boolean isTaken(Need need) {
     return held.holds(need.id(), HoldMode.SHARED)
-        && held.holdersOf(need.where()).stream().anyMatch(handover::isDestination);
+        && held.holdersOf(need.where()).stream().anyMatch(this::isSameGuestElsewhere);
+  }
+
+  /** Host ids would not do: a host may have another one in each store. */
+  private boolean isSameGuestElsewhere(LeaseHolder holder) {
+    return !holder.local() && holder.guestUuid().equals(Optional.of(guest.uuid()));
   }
 
   // ---- a store that replaces another one ----

@@ -184,16 +184,14 @@ final class GuestLeases {
     try {
       takePlanned(planned, terms);
     } catch (LeaseFailure e) {
-      if (e.kind() == LeaseFailure.Kind.ELSEWHERE && services.places().areSeveralByNow()) {
-        // Another host has moved the lease in this moment, or to a store that is new to this one.
-        takePlanned(plan(things, terms), terms);
-        return;
+      // Another host may have moved the lease in this moment, or to a store that is new here.
+      boolean hasMoved =
+          e.kind() == LeaseFailure.Kind.ELSEWHERE && services.places().areSeveralByNow();
+      // If the lockspace was left meanwhile, planning waits for the next join or says why it fails.
+      if (!hasMoved && planned.values().stream().flatMap(List::stream).noneMatch(this::isLeft)) {
+        throw e;
       }
-      if (planned.values().stream().flatMap(List::stream).anyMatch(this::isLeft)) {
-        // The lockspace was left meanwhile, because its file is gone: planning again says so.
-        Map<Wanted, List<Need>> _ = plan(things, terms);
-      }
-      throw e;
+      takePlanned(plan(things, terms), terms);
     }
   }
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.disklease;
 
-import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainStatus.Operation;
+import java.time.Instant;
 import java.util.Optional;
-import java.util.function.Supplier;
+import java.util.function.BooleanSupplier;
 
 /**
  * Which part one QEMU process plays in a migration, and so what becomes of the leases that the
@@ -29,46 +29,56 @@ final class Handover {
     YIELDING
   }
 
-  private final Supplier<Optional<LeaseHolder>> findDestination;
+  private final BooleanSupplier hasDestination;
 
   /** The migration that the following fields are about. */
   private Optional<DomainStatus.Job> migration = Optional.empty();
 
-  /** Stays known after the destination has ended: the leases must not be freed because of that. */
-  private Optional<LeaseHolder> destination = Optional.empty();
+  /** Stays true after the destination has ended: the leases must not be freed because of that. */
+  private boolean hadDestination;
 
   private boolean wasOffered;
   private boolean cpusStart;
-  private Optional<DomainStatus> cpusStoppedAt = Optional.empty();
+
+  /** The status file that still says "running" although the CPUs have stopped. */
+  private Optional<Outdated> outdated = Optional.empty();
+
+  /** A guest that resumes by itself may get the same text again, but with another time. */
+  private record Outdated(DomainStatus status, Optional<Instant> written) {}
 
   /**
-   * @param findDestination looks who holds the guest's migration lease
+   * @param hasDestination looks whether another host holds the guest's migration lease
    */
-  Handover(Supplier<Optional<LeaseHolder>> findDestination) {
-    this.findDestination = findDestination;
+  Handover(BooleanSupplier hasDestination) {
+    this.hasDestination = hasDestination;
   }
 
   /** libvirt asks for a disk that the guest has: it is about to start the CPUs. */
   void cpusStart(DomainStatus status) {
     follow(status);
     cpusStart = true;
-    cpusStoppedAt = Optional.empty();
+    outdated = Optional.empty();
   }
 
   /** libvirt gives up a disk that the guest has: the CPUs have stopped. */
-  void cpusStopped(DomainStatus status) {
+  void cpusStopped(DomainStatus status, Optional<Instant> written) {
     follow(status);
     cpusStart = false;
-    cpusStoppedAt = Optional.of(status);
+    outdated = Optional.of(new Outdated(status, written));
+  }
+
+  /** Tells when the status file was written. To be called before that file is read. */
+  void statusWritten(Optional<Instant> written) {
+    outdated = outdated.filter(it -> it.written().equals(written));
   }
 
   private void follow(DomainStatus status) {
     if (migration.filter(status.job()::isSame).isEmpty()) {
       migration = Optional.of(status.job());
-      destination = Optional.empty();
+      hadDestination = false;
       wasOffered = false;
       cpusStart = false;
-      cpusStoppedAt = Optional.empty();
+      outdated = Optional.empty();
     }
   }
 
@@ -88,24 +98,17 @@ final class Handover {
     // Before the phase "perform" the destination has no process, and may not have its lease.
     boolean transfers = status.job().phase().startsWith("perform");
     boolean hasBegun = !status.job().phase().isEmpty() && !status.job().phase().startsWith("begin");
-    if (destination.isEmpty() && hasBegun) {
-      destination = findDestination.get();
-    }
-    boolean justStopped = cpusStoppedAt.filter(status::equals).isPresent();
+    hadDestination = hadDestination || (hasBegun && hasDestination.getAsBoolean());
+    boolean justStopped = outdated.filter(it -> it.status().equals(status)).isPresent();
     if (cpusStart || !hasBegun || (status.isRunning() && !justStopped)) {
       return Role.OWNER;
     }
-    wasOffered |= destination.isPresent() || sharesOwnDisk;
+    wasOffered |= hadDestination || sharesOwnDisk;
     if (wasOffered) {
       return Role.OFFERING;
     }
     return status.isPausedForSwitchOver() || (justStopped && transfers)
         ? Role.YIELDING
         : Role.OWNER;
-  }
-
-  /** Whether a holder of a disk's lease is on the host that the guest migrates to. */
-  boolean isDestination(LeaseHolder holder) {
-    return destination.filter(it -> it.hostId() == holder.hostId()).isPresent();
   }
 }

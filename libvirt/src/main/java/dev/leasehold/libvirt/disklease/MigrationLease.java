@@ -66,9 +66,9 @@ record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
     }
   }
 
-  /** The process on another host that this guest migrates to, if one holds the lease. */
-  Optional<LeaseHolder> destination() {
-    return holder(guest.uuid()).filter(holder -> !holder.local());
+  /** Whether a process on another host holds the lease, because this guest migrates to it. */
+  boolean hasDestination() {
+    return holder(guest.uuid()).filter(holder -> !holder.local()).isPresent();
   }
 
   private Optional<LeaseHolder> holder(UUID uuid) {

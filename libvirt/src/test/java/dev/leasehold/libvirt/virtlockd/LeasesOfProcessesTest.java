@@ -377,6 +377,16 @@ class LeasesOfProcessesTest {
   }
 
   @Test
+  void aSourceThatResumesByItselfTakesItsLeasesBackWhileTheMigrationLasts() throws Exception {
+    String disk = "/srv/resumes";
+    Qemu source = Qemu.on(one, "resumes").boot(disk);
+    Qemu destination = destination("resumes", disk);
+    switchOver(source, disk);
+    destination.end();
+    source.is(SENDING, disk).awaitHolds(disk, EXCLUSIVE);
+  }
+
+  @Test
   void aSuspendedGuestIsHandedOverWithoutAnyCall() throws Exception {
     String disk = "/srv/asleep";
     Qemu source = Qemu.on(one, "asleep").boot(disk).is(SUSPENDED, disk);
