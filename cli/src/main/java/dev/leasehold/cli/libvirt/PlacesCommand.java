@@ -42,15 +42,14 @@ public final class PlacesCommand implements Command {
                 + " the first, which is disk_lease_dir. Run it as root on one host; all others"
                 + " follow within seconds, and guests run on.",
             "add: DIRECTORY is empty, and has this path on all hosts. The lease of a disk moves"
-                + " there when its guest is next started, resumed or migrated. From then on"
+                + " there when its guest is next started. From then on"
                 + " sanlock, libvirt's plugin, former versions and \"leasehold run\" are refused"
                 + " that disk.",
             "In its place a logical volume serves the disks in its volume group. It is formatted"
                 + " if it is all zero; one that holds anything else is refused.",
             "move: a new directory or volume, the second operand, replaces a further place. Guests"
                 + " run on and take their leases along; meanwhile none with a lease there is"
-                + " started or resumed. Let migrations, saves and snapshots end first: they pause"
-                + " a guest.",
+                + " started. Let migrations end first.",
             "remove: no guest may have a lease there. Its disks get new leases at their next"
                 + " start.")
         .with(
@@ -140,7 +139,7 @@ public final class PlacesCommand implements Command {
     String words =
         change(config).add(path)
             ? " is a place of the cluster now. The lease of a disk on its storage moves there"
-                + " when its guest is next started, resumed or migrated."
+                + " when its guest is next started."
             : " is a place of the cluster already.";
     done(path + words, terminal);
   }

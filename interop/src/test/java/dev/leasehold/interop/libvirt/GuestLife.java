@@ -392,7 +392,7 @@ final class GuestLife {
                 "a start that waits has ended with the guest's process",
                 LONG,
                 // The process that was killed cannot pass our words on to virsh.
-                () -> lab.start(away, guest).output().contains("Process exited prior to exec\n")),
+                () -> !lab.start(away, guest).failed().output().contains("resource busy")),
         () -> {
           Pattern waits = Pattern.compile("guest " + guest + " .*waits for disk ");
           eventually("a start waits", LONG, () -> waits.matcher(lab.log(away)).find());

@@ -140,7 +140,7 @@ class GuestsRunAgainTest {
     virsh(lab, "b", "start saved; managedsave saved");
     lab.startSoon("a", "saved");
     virsh(lab, "a", "start snap; autostart snap; start off; destroy off; start held");
-    guest(lab, "asleep", "", "a");
+    guest(lab, "asleep", "", "a", "b");
     virsh(lab, "a", "start asleep; suspend asleep");
     guest(lab, "stalled", "", "a");
     virsh(lab, "a", "start stalled; qemu-monitor-command stalled --hmp stop"); // as on an I/O error
@@ -184,6 +184,10 @@ class GuestsRunAgainTest {
             lab.leasehold("b", "why", "held").output().contains("cannot be started on this host"));
     lab.destroy("b", "blocks");
     awaitLog(lab, "b", "guest held runs again");
+    // The suspended guest was not restarted, and counts as down until a person starts it.
+    assertThat(running(lab, "b")).doesNotContain("asleep");
+    lab.startSoon("b", "asleep");
+    lab.destroy("b", "asleep");
     await(() -> !lab.leasehold("b", "status").output().contains("DOWN"));
 
     lab.destroy("b", "snap");

@@ -92,6 +92,8 @@ class TwoStoragesTest {
     assertThat(lab.leasehold("b", "places").output()).endsWith("\n" + old + "\n");
     HOSTS.forEach(host -> awaitLog(host, "has joined " + old));
     lab.start("a", "both").succeeded();
+    lab.destroy("a", "moves"); // its lease moves to the new store at its next start
+    lab.startSoon("a", "moves");
     lab.run("migrate", "a", "moves").succeeded();
 
     var move =

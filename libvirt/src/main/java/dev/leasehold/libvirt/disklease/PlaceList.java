@@ -72,7 +72,7 @@ public record PlaceList(List<Entry> entries) {
     /** For people: that it is under way, and how it is ended. */
     public String inWords(List<Place> places) {
       return ("%1$s is being moved to %2$s, and until then no guest with a lease there can be"
-              + " started or resumed. If that was broken off, finish it: leasehold places move"
+              + " started. If that was broken off, finish it: leasehold places move"
               + " %1$s %2$s")
           .formatted(ShellWord.of(path(from, places)), ShellWord.of(path(to, places)));
     }
