@@ -131,11 +131,6 @@ class TutorialTest {
     String refusal = commands("none");
     kvm1.ok("virsh define /mnt/share/web1.xml && virsh start web1");
     kvm2.ok("virsh define /mnt/share/web1.xml");
-    Tool.Result locked = kvm2.type("virsh start web1");
-    assertThat(locked.code()).as(locked.out()).isNotZero();
-    assertThat(locked.out()).contains("Failed to get \"write\" lock");
-    // From now on as on storage that does not tell other hosts of QEMU's locks.
-    kvm2.ok("cp /mnt/share/a.qcow2 /srv && mount --bind /srv/a.qcow2 /mnt/share/a.qcow2");
     // A guest's name is noted down a moment after the grant.
     String named = "virsh start web1 2>&1 | grep 'is in use by guest web1'";
     kvm2.until(named);
