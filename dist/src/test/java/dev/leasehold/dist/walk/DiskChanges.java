@@ -72,6 +72,8 @@ final class DiskChanges {
     step.guest.virsh("blockpull", disk.target);
     awaitEndOfJob(step.guest, disk);
     disk.replaceChain(disk.top());
+    // QEMU 7.2 drops the backing file before it has written its tables of the pulled data.
+    step.guest.monitor(step.guest.host, "qemu-io -d %s flush".formatted(disk.device()));
   }
 
   private static void copy(Step step) {
