@@ -57,13 +57,17 @@ record HostPair(Path directory, DebianHost kvm1, DebianHost kvm2) implements Aut
 
   private void setUpBothHosts() throws Exception {
     // libvirt probes QEMU for some seconds when it is first asked for its version.
-    String prepare = "/mnt/share/prepare-host.sh %d && " + SETUP + " && virsh version";
+    String prepare = "/mnt/share/prepare-host.sh %d && virsh version";
     List<Callable<String>> tasks =
         List.of(() -> kvm1.ok(prepare.formatted(1)), () -> kvm2.ok(prepare.formatted(2)));
     try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
       for (Future<String> task : threads.invokeAll(tasks)) {
         task.get();
       }
+    }
+    // One after the other, since only one of them can make the lease directory.
+    for (DebianHost host : List.of(kvm1, kvm2)) {
+      host.ok(SETUP);
     }
   }
 
