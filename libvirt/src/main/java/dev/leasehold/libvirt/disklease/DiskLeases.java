@@ -266,7 +266,7 @@ public final class DiskLeases implements AutoCloseable {
     return places.retire();
   }
 
-  /** Joins no more, and follows no guest any more. Gives up no lease. */
+  /** Stops joining lockspaces and watching status files. The guests keep their leases. */
   @Override
   public void close() {
     follower.close();

@@ -81,7 +81,7 @@ final class GuestHolder {
   /** Whether the guest's CPUs have run in this process, or a revert has changed its disks. */
   private boolean hasWritten;
 
-  /** Whether the process may have got its memory from a file that was not checked. */
+  /** Whether the start found no saved memory, so that a restore must still be checked. */
   private boolean mayBeRestored;
 
   private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();

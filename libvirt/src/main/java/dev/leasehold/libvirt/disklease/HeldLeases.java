@@ -34,10 +34,10 @@ import java.util.Optional;
  * thread-safe.
  */
 final class HeldLeases {
-  /** For a lease that this host is just acquiring, converting or releasing, and for a cleanup. */
+  /** How long to wait while this host is changing a lease, or while a cleanup holds it. */
   private static final Duration PASSING = Duration.ofSeconds(5);
 
-  /** For another guest, which may have lost the disk a moment ago and not have given it back. */
+  /** How long to wait for another guest that has just closed a disk to release its lease. */
   private static final Duration OTHER_GUEST = Duration.ofMillis(500);
 
   private static final Duration FIRST_PAUSE = Duration.ofMillis(5);

@@ -115,7 +115,7 @@ final class Planner {
     }
   }
 
-  /** What to do if a disk that another host holds is a different file there; empty if it is not. */
+  /** The advice to set {@code local_directories}; empty if it does not apply to this disk. */
   Optional<String> localDirectoryHint(String disk) {
     try {
       return files.get("disk " + disk, () -> naming.localDirectoryHint(disk));

@@ -104,7 +104,7 @@ public final class PluginGuests {
             .processes()
             .find(guest.pid())
             .orElseThrow(() -> ErrorCode.ESRCH.fault("no " + guest))) {
-      // Nobody reads the connection during the wait, so its end would go unnoticed.
+      // The server does not read the plugin's socket while we wait, so we watch the process.
       process.onExit(() -> manager.leases().unregister(holder));
       Optional<Refusal> refusal =
           new HeldLeases(manager, world, guest, holder, log)

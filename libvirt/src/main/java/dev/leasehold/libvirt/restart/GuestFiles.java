@@ -67,7 +67,7 @@ public record GuestFiles(String name, DomainStatus status) {
     return domain().uuid();
   }
 
-  /** The guest's process. */
+  /** The process id of the guest's QEMU. */
   public int pid() {
     return status.pid();
   }
