@@ -154,6 +154,14 @@ public interface Leases {
       throws LeaseException;
 
   /**
+   * Converts several exclusive leases of a holder to shared ones, side by side. Each is converted
+   * as by {@link #convert}, whatever becomes of the others. Blocks on storage.
+   *
+   * @throws LeaseException the fault of one lease whose conversion has failed
+   */
+  void shareAll(HolderId holder, List<ResourceId> resources) throws LeaseException;
+
+  /**
    * The leases of a holder in slot order.
    *
    * @throws LeaseException ESRCH, ESTALE, EBUSY

@@ -149,7 +149,7 @@ public final class SetupCommand implements Command {
         making =
             Files.isDirectory(directory)
                 ? List.of()
-                : List.of(new Step("make " + directory, () -> must("mkdir", leases.path())));
+                : List.of(new Step("make " + directory, () -> must("mkdir", "-p", leases.path())));
       }
       requireNobodyElsewhere(leases);
       requireTogether(config, directory, terminal);

@@ -10,7 +10,10 @@ import dev.leasehold.lease.PaxosHold;
 import dev.leasehold.lease.PaxosLease;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 
 /** Conversions (docs/spec/algorithms.md 3.8). Thread-safe. */
 record ConvertCommand(
@@ -40,6 +43,26 @@ record ConvertCommand(
     notes.refresh(resource);
     resource.member().ensureValid();
     return token.view();
+  }
+
+  /** Converts leases to shared ones side by side, for a holder whose command this is. */
+  void shareAll(HolderId holder, List<ResourceId> ids) throws LeaseException {
+    Queue<LeaseException> faults = new ConcurrentLinkedQueue<>();
+    List<Runnable> jobs = new ArrayList<>();
+    for (ResourceId id : ids) {
+      jobs.add(
+          () -> {
+            try {
+              GrantedLease _ = convert(holder, id, HoldMode.SHARED, true);
+            } catch (LeaseException e) {
+              faults.add(e);
+            }
+          });
+    }
+    context.tasks().runAll("convert for " + holder, jobs);
+    if (!faults.isEmpty()) {
+      throw faults.remove();
+    }
   }
 
   private void convertOnDisk(HolderId holder, Resource resource, HoldMode mode, boolean ownerNowait)

@@ -387,6 +387,15 @@ public final class HolderCommands implements Leases {
   }
 
   @Override
+  public void shareAll(HolderId holder, List<ResourceId> resources) throws LeaseException {
+    try (Command _ = begin(holder, false)) {
+      converter.shareAll(holder, resources);
+    } finally {
+      context.journal().writeIfPossible();
+    }
+  }
+
+  @Override
   public List<GrantedLease> inquire(HolderId holder) throws LeaseException {
     context.holders().requireIdle(holder); // only a look: it must not keep a command out
     return context.table().leasesOf(holder);

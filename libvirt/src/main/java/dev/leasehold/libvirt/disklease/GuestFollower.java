@@ -32,6 +32,14 @@ final class GuestFollower implements AutoCloseable {
 
   private static final Duration FIRST_RETRY = Duration.ofMillis(20);
 
+  /**
+   * libvirt makes one call for each disk, a millisecond apart, and the guest waits for the last of
+   * them. So a comparison begins only after a pause of this length, or after {@link #BURST} pauses.
+   */
+  private static final Duration QUIET = Duration.ofMillis(10);
+
+  private static final int BURST = 100;
+
   /** A lease may be in use for a moment, such as at the end of a migration: that is no alarm. */
   private static final Duration ALARM = Duration.ofSeconds(3);
 
@@ -120,7 +128,7 @@ final class GuestFollower implements AutoCloseable {
       try {
         Duration retry = FIRST_RETRY;
         while (!closed && holder.alive()) {
-          long seen = changed.version();
+          long seen = awaitQuiet();
           Optional<Instant> written = holder.statusWritten();
           if (reconcile()) {
             retry = FIRST_RETRY;
@@ -137,6 +145,16 @@ final class GuestFollower implements AutoCloseable {
           log.protectedAgain(holder.guest(), holder.guest() + " has ended on this host");
         }
       }
+    }
+
+    /** Returns the version of the signal at the end of the wait. */
+    private long awaitQuiet() {
+      for (int i = 0; i < BURST; i++) {
+        if (!changed.await(changed.version(), QUIET) && !holder.isBusy()) {
+          break;
+        }
+      }
+      return changed.version();
     }
 
     private void awaitChange(long seen, Optional<Instant> written) {

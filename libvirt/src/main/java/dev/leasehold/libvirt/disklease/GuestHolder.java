@@ -15,7 +15,7 @@ import dev.leasehold.libvirt.disklease.GuestLeases.Terms;
 import dev.leasehold.libvirt.disklease.Handover.Role;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.DomainStatus.Operation;
-import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.libvirt.domain.StatusFile;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.Name;
 import java.time.Duration;
@@ -67,6 +67,7 @@ final class GuestHolder {
   private final GuestServices services;
   private final Guest guest;
   private final Processes.Handle process;
+  private final StatusFile statusFile;
   private final HeldLeases held;
   private final GuestLeases leases;
   private final MigrationLease migration;
@@ -95,6 +96,7 @@ final class GuestHolder {
     this.services = services;
     this.guest = guest;
     this.process = process;
+    this.statusFile = new StatusFile(services.world().guests(), guest.name());
     this.held = new HeldLeases(services.manager(), services.world(), guest, id, services.log());
     this.leases = new GuestLeases(services, held);
     this.migration = new MigrationLease(services, guest, held);
@@ -114,6 +116,11 @@ final class GuestHolder {
 
   boolean alive() {
     return process.alive();
+  }
+
+  /** Whether a command is under way; no promise about the next moment. */
+  boolean isBusy() {
+    return turn.isLocked();
   }
 
   /** Whether the process holds a lease for this thing; no promise about the next moment. */
@@ -138,7 +145,7 @@ final class GuestHolder {
 
   /** The guest's status file as it is now; empty if it is missing or of an unknown shape. */
   Optional<DomainStatus> status() {
-    return DomainStatus.read(services.world().guests(), guest.name()).filter(this::isOwn);
+    return statusFile.read().filter(this::isOwn);
   }
 
   /** Like {@link #status}, but waits for the file if libvirt has only just made the process. */
@@ -153,7 +160,7 @@ final class GuestHolder {
 
   /** When libvirt has written the guest's status file. */
   Optional<Instant> statusWritten() {
-    return LibvirtFiles.written(services.world().guests(), guest.name());
+    return statusFile.written();
   }
 
   /** To be asked when the process has ended: whether libvirt may have ended it for a revert. */
@@ -365,8 +372,10 @@ final class GuestHolder {
             .withShareEnough(migration.isHeld()));
     handover.cpusStart(status);
     // The destination of a migration is recorded when it runs: until then the source may go on.
-    hasWritten |= !status.is(Operation.MIGRATION_IN);
-    boolean _ = history.update(needs, leases, hasWritten);
+    if (!status.is(Operation.MIGRATION_IN)) {
+      hasWritten = true;
+      boolean _ = history.update(needs, leases, true);
+    }
   }
 
   private Check staleProcessCheck(GuestNeeds needs) {
@@ -440,6 +449,9 @@ final class GuestHolder {
       }
     }
     boolean isRecorded = history.update(needs, leases, hasWritten);
+    if (role == Role.OFFERING) {
+      releaseWhatIsTaken(needs);
+    }
     boolean isDone = giveUpUnneeded(needs, role) && isRecorded && failures.isEmpty();
     boolean waitsForPeer = role != Role.ARRIVING && sharesOwnDisk(needs);
     if (role == Role.OWNER && failures.isEmpty() && !waitsForPeer) {
@@ -498,15 +510,16 @@ final class GuestHolder {
     }
     unneeded.removeAll(needed.keySet());
     unneeded.remove(migration.id());
-    boolean isDone = true;
+    List<ResourceId> tooStrong = new ArrayList<>();
     for (Need need : needed.values()) {
       boolean isOwn = need.mode() == HoldMode.EXCLUSIVE;
-      if (isOwn && (role == Role.YIELDING || (role == Role.OFFERING && isTaken(need)))) {
+      if (isOwn && role == Role.YIELDING) {
         unneeded.add(need.id());
       } else if (held.holds(need.id(), HoldMode.EXCLUSIVE) && (!isOwn || role == Role.OFFERING)) {
-        isDone &= held.weaken(need.id());
+        tooStrong.add(need.id());
       }
     }
+    boolean isDone = held.weaken(tooStrong);
     unneeded.removeIf(lease -> held.mode(lease).isEmpty());
     held.release(unneeded);
     return isDone;
@@ -533,8 +546,19 @@ final class GuestHolder {
   }
 
   /**
-   * The destination shares an offered lease only when this process has made its images inactive.
+   * Gives up the offered leases that the destination shares. It takes its shares only when this
+   * process has made its images inactive.
    */
+  private void releaseWhatIsTaken(GuestNeeds needs) {
+    held.release(
+        needs.exclusive().stream()
+            .flatMap(wanted -> leases.heldFor(wanted).stream())
+            .filter(this::isTaken)
+            .map(Need::id)
+            .distinct()
+            .toList());
+  }
+
   private boolean isTaken(Need need) {
     return held.holds(need.id(), HoldMode.SHARED)
         && held.holdersOf(need.where()).stream().anyMatch(this::isSameGuestElsewhere);

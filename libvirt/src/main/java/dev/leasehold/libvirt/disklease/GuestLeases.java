@@ -236,7 +236,7 @@ final class GuestLeases {
         require(terms.check(), unchecked);
       }
     } catch (LeaseFailure e) {
-      strengthened.forEach(held::weaken);
+      boolean _ = held.weaken(strengthened);
       held.release(fresh.stream().map(Need::id).toList());
       throw e;
     }

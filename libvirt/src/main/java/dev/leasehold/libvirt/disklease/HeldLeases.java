@@ -23,7 +23,6 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -166,40 +165,61 @@ final class HeldLeases {
    */
   Optional<Refusal> acquire(List<LeaseRequest> requests, AcquireOptions options, Duration sameGuest)
       throws LeaseFailure {
-    // An exclusive lease gets a new version with each acquisition, and a failover relies on getting
-    // the very next one. So the attempts for one lease must not take another again and again.
-    List<List<LeaseRequest>> commands = new ArrayList<>();
-    commands.add(requests.stream().filter(it -> it.mode() == HoldMode.SHARED).toList());
-    requests.stream()
-        .filter(it -> it.mode() == HoldMode.EXCLUSIVE)
-        .map(List::of)
-        .forEach(commands::add);
     List<ResourceId> fresh =
         requests.stream().map(it -> it.where().id()).filter(it -> mode(it).isEmpty()).toList();
-    for (List<LeaseRequest> command : commands) {
-      Optional<Refusal> refusal = acquireTogether(command, options, sameGuest);
-      if (refusal.isPresent()) {
-        release(fresh.stream().filter(lease -> mode(lease).isPresent()).toList());
-        return refusal;
-      }
+    // If two hosts start one guest at the same moment, the first exclusive lease picks the winner.
+    Optional<LeaseRequest> first =
+        requests.stream().filter(it -> it.mode() == HoldMode.EXCLUSIVE).findFirst();
+    Optional<Refusal> refusal =
+        first.isPresent()
+            ? acquireAfter(first.get(), requests, options, sameGuest)
+            : acquireTogether(requests, options, sameGuest);
+    if (refusal.isPresent()) {
+      release(fresh.stream().filter(lease -> mode(lease).isPresent()).toList());
     }
-    return Optional.empty();
+    return refusal;
   }
 
+  /** Acquires one of the requested leases by itself, with patience, and then the others. */
+  private Optional<Refusal> acquireAfter(
+      LeaseRequest first, List<LeaseRequest> requests, AcquireOptions options, Duration sameGuest)
+      throws LeaseFailure {
+    Retries retries = new Retries();
+    Optional<Refusal> refusal = attempt(List.of(first), options);
+    while (refusal.isPresent() && retries.pauseWithin(patience(refusal.get(), sameGuest))) {
+      refusal = attempt(List.of(first), options);
+    }
+    List<LeaseRequest> others = requests.stream().filter(it -> !it.equals(first)).toList();
+    return refusal.isPresent() ? refusal : acquireTogether(others, options, sameGuest);
+  }
+
+  /**
+   * Acquires leases side by side. If one is refused, only that one is tried again and again: each
+   * acquisition gives a lease a new version, and a failover relies on getting the very next one.
+   */
   private Optional<Refusal> acquireTogether(
       List<LeaseRequest> requests, AcquireOptions options, Duration sameGuest) throws LeaseFailure {
+    Optional<Refusal> refusal = attempt(requests, options);
+    Optional<LeaseRequest> worthWaiting =
+        refusal
+            .filter(why -> patience(why, sameGuest).isPositive())
+            .map(why -> requests.get(why.index().orElse(0)));
+    return worthWaiting.isPresent()
+        ? acquireAfter(worthWaiting.get(), requests, options, sameGuest)
+        : refusal;
+  }
+
+  private Optional<Refusal> attempt(List<LeaseRequest> requests, AcquireOptions options)
+      throws LeaseFailure {
     AcquireRequest request = new AcquireRequest(requests, options.with(Choice.REENTRANT));
-    Retries retries = new Retries();
-    while (!requests.isEmpty()
-        && manager.leases().acquire(id, request) instanceof AcquireResult.Refused(Refusal why)) {
-      if (hasEnded(why.code())) {
-        throw ended();
-      }
-      if (!retries.pauseWithin(patience(why, sameGuest))) {
-        return Optional.of(why);
-      }
+    if (requests.isEmpty()
+        || !(manager.leases().acquire(id, request) instanceof AcquireResult.Refused(Refusal why))) {
+      return Optional.empty();
     }
-    return Optional.empty();
+    if (hasEnded(why.code())) {
+      throw ended();
+    }
+    return Optional.of(why);
   }
 
   /** Like {@link #acquire}, but waits neither for a guest nor for a host that may be dead. */
@@ -247,14 +267,18 @@ final class HeldLeases {
   }
 
   /**
-   * Converts an exclusive lease to a shared one. If that fails, others are kept off: it is safe.
+   * Converts exclusive leases to shared ones, all at the same time.
+   *
+   * @return false if one of them stays exclusive. That is safe, because it only keeps others off
    */
-  boolean weaken(ResourceId lease) {
+  boolean weaken(List<ResourceId> leases) {
     try {
-      manager.leases().convert(id, lease, HoldMode.SHARED, true);
+      if (!leases.isEmpty()) {
+        manager.leases().shareAll(id, leases);
+      }
       return true;
     } catch (LeaseException e) {
-      log.warn(guest + ": lease " + lease + " stays exclusive: " + e.detail());
+      log.warn(guest + ": a lease stays exclusive: " + e.detail());
       return false;
     }
   }

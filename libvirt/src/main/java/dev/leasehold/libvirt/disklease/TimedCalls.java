@@ -3,8 +3,11 @@ package dev.leasehold.libvirt.disklease;
 
 import java.time.Duration;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
@@ -24,6 +27,16 @@ public final class TimedCalls {
   private final Duration limit;
   private final int most;
   private final Semaphore free;
+
+  /** A thread serves the next call, too, if that comes within a second: a guest has many disks. */
+  private final Executor threads =
+      new ThreadPoolExecutor(
+          0,
+          Integer.MAX_VALUE,
+          1,
+          TimeUnit.SECONDS,
+          new SynchronousQueue<>(),
+          Thread.ofPlatform().daemon().name("look at files").stackSize(STACK).factory());
 
   /** A look at files. */
   @FunctionalInterface
@@ -102,7 +115,7 @@ public final class TimedCalls {
               }
             });
     try {
-      Thread.ofPlatform().daemon().name("look at files").stackSize(STACK).start(task);
+      threads.execute(task);
       return task;
     } catch (OutOfMemoryError e) {
       free.release();
