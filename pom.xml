@@ -16,23 +16,25 @@
 
   <!-- A module may depend only on modules above it. -->
   <modules>
-    <module>testkit</module>
-    <module>ondisk</module>
-    <module>storage</module>
-    <module>lease</module>
-    <module>engine</module>
-    <module>linux</module>
-    <module>sanlock</module>
-    <module>libvirt</module>
-    <module>console</module>
-    <module>daemon</module>
-    <module>simulator</module>
-    <module>run</module>
-    <module>sanlock-command</module>
-    <module>cli</module>
-    <module>dist</module>
-    <module>interop</module>
-    <module>bench</module>
+    <module>testing/testkit</module>
+    <module>core/ondisk</module>
+    <module>core/storage</module>
+    <module>core/lease</module>
+    <module>core/engine</module>
+    <module>core/linux</module>
+    <module>cluster</module>
+    <module>guests</module>
+    <module>protocols/sanlock</module>
+    <module>protocols/virtlockd</module>
+    <module>app/console</module>
+    <module>app/daemon</module>
+    <module>testing/simulator</module>
+    <module>app/run</module>
+    <module>app/sanlock-command</module>
+    <module>app/cli</module>
+    <module>packaging</module>
+    <module>testing/interop</module>
+    <module>testing/bench</module>
   </modules>
 
   <properties>
@@ -125,7 +127,17 @@
       </dependency>
       <dependency>
         <groupId>dev.leasehold</groupId>
-        <artifactId>leasehold-libvirt</artifactId>
+        <artifactId>leasehold-cluster</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.leasehold</groupId>
+        <artifactId>leasehold-guests</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.leasehold</groupId>
+        <artifactId>leasehold-virtlockd</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -226,8 +238,8 @@
         <directory>${project.basedir}/src/test/resources</directory>
       </testResource>
       <testResource>
-        <!-- Recorded bytes and lab scripts, on every test class path below /testdata/. -->
-        <directory>${leasehold.root}/testdata</directory>
+        <!-- Recorded bytes, on every test class path below /testdata/. -->
+        <directory>${leasehold.root}/testing/data</directory>
         <targetPath>testdata</targetPath>
       </testResource>
     </testResources>

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli;
+
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.console.hostdaemon.DaemonSocket;
+import dev.leasehold.daemon.DaemonProcess;
+import dev.leasehold.daemon.Environment;
+import dev.leasehold.daemon.LibvirtService;
+import dev.leasehold.daemon.SanlockService;
+import dev.leasehold.daemon.Service;
+import dev.leasehold.daemon.Settings;
+import dev.leasehold.daemon.config.BadOption;
+import dev.leasehold.daemon.config.DaemonOption;
+import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.daemon.config.SanlockConf;
+import dev.leasehold.daemon.failover.FailoverService;
+import dev.leasehold.daemon.fence.FencingService;
+import dev.leasehold.daemon.http.HttpService;
+import dev.leasehold.daemon.http.ListenAddress;
+import dev.leasehold.guests.leases.DiskLeases;
+import dev.leasehold.sanlockcommand.ServiceOptions;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.UnaryOperator;
+
+/** {@code leasehold daemon}: serves every door. */
+final class DaemonCommand implements Command {
+  private static final List<String> LEVELS = List.of("info", "error", "warning", "debug");
+
+  /** As syslog counts them. */
+  private static final List<String> PRIORITIES =
+      List.of("emergency", "alert", "critical", "error", "warning", "notice", "info", "debug");
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("daemon", "serve leases to other programs until stopped")
+        .described(
+            "Runs in the foreground and serves the virtlockd socket, so that libvirt with"
+                + " lock_manager = \"lockd\" in qemu.conf keeps guests off each other's disks, and"
+                + " the sanlock socket, so that libvirt's sanlock plugin, lvmlockd, VDSM and the"
+                + " sanlock command work against it unchanged.",
+            "Guests' leases are as /etc/leasehold/leasehold.conf says, else"
+                + " /etc/libvirt/qemu-sanlock.conf; both may be missing. The lockspace in the lease"
+                + " directory is made and joined by itself (docs/libvirt.md).",
+            "Tells systemd when it is ready. Ends by SIGTERM, SIGINT and SIGHUP, but not while"
+                + " anybody has leases: then it goes on until they are given back, or another"
+                + " daemon is started, which takes over. \"leasehold sanlock client shutdown -f 1\""
+                + " kills the processes that have leases.",
+            "Reads /etc/sanlock/sanlock.conf. SANLOCK_RUN_DIR names another run directory, and"
+                + " SANLOCK_PRIVILEGED=0 leaves user and limits as they are (docs/daemon.md).")
+        .with(
+            Option.value("config", "FILE", "Read this file instead of sanlock.conf."),
+            Option.value(
+                "leases", "FILE", "Read this file instead of /etc/leasehold/leasehold.conf."),
+            Option.value(
+                "log-level", "LEVEL", "What is logged: error, warning, info or debug; info."),
+            Option.value(
+                "metrics-listen",
+                "HOST:PORT",
+                "Serve metrics and the status page there instead of where leasehold.conf says"
+                    + " (docs/metrics.md). Without HOST: the loopback."),
+            Option.flag(
+                "no-watchdog",
+                "Do without wdmd. Nothing resets this host then when leases are lost and their"
+                    + " holders cannot be killed."))
+        .example(
+            "leasehold daemon",
+            "Serves /run/libvirt/virtlockd-sock and /run/sanlock/sanlock.sock; needs root.")
+        .example(
+            "SANLOCK_RUN_DIR=/tmp/lab SANLOCK_PRIVILEGED=0 leasehold daemon --no-watchdog"
+                + " --leases lab.conf",
+            "Serves /tmp/lab/sanlock.sock, to try things out. With virtlockd_socket = \"\" in"
+                + " lab.conf: this host's guests are not its business.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    int leastUrgent = PRIORITIES.indexOf(arguments.choice("log-level", LEVELS));
+    Path sanlock = arguments.value("config").map(Path::of).orElse(SanlockConf.DEFAULT);
+    Path ours = arguments.value("leases").map(Path::of).orElse(ConfigFiles.LEASEHOLD);
+    try {
+      return DaemonProcess.run(
+          place -> {
+            ConfigFiles files = leases(arguments, place).withClusterSettings(StateDirectory.path());
+            files.remarks().forEach(terminal::say);
+            return new Settings(
+                options(arguments, terminal, files, place.apply(sanlock)),
+                Environment.of(DaemonSocket.environment(files.config())),
+                leastUrgent,
+                doors(files.config(), arguments.value("metrics-listen")));
+          },
+          List.of(ours, ConfigFiles.QEMU_SANLOCK, sanlock));
+    } catch (BadOption e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words());
+    }
+  }
+
+  private static DaemonOptions options(
+      Arguments arguments, Terminal terminal, ConfigFiles leases, Path sanlock) throws BadOption {
+    DaemonOptions options = new DaemonOptions();
+    // Guests are other users' processes, and the lease directory is root's: unlike the daemon of
+    // the sanlock socket alone, this one is root unless it is told otherwise.
+    options.put(DaemonOption.UNAME, "root");
+    if (arguments.value("config").isPresent()) {
+      SanlockConf.readNamed(sanlock, options);
+    } else {
+      SanlockConf.read(sanlock, options);
+    }
+    ServiceOptions.take(System.getenv(), options).forEach(terminal::say);
+    LeaseOptions.apply(leases, options);
+    options.put(DaemonOption.FOREGROUND, 1);
+    options.put(DaemonOption.LOGFILE_PRIORITY, -1);
+    options.put(DaemonOption.SYSLOG_PRIORITY, -1);
+    if (arguments.flag("no-watchdog")) {
+      options.put(DaemonOption.WATCHDOG_OFF, "--no-watchdog");
+    }
+    return options;
+  }
+
+  private static ConfigFiles leases(Arguments arguments, UnaryOperator<Path> place)
+      throws BadOption {
+    Path original = place.apply(ConfigFiles.QEMU_SANLOCK);
+    try {
+      Optional<String> named = arguments.value("leases");
+      return named.isPresent()
+          ? ConfigFiles.readNamed(place.apply(Path.of(named.get())), original)
+          : ConfigFiles.read(place.apply(ConfigFiles.LEASEHOLD), original);
+    } catch (ConfException e) {
+      throw new BadOption(e.words());
+    }
+  }
+
+  /** What is served, in the order in which it is opened. */
+  private static List<Service.Maker> doors(LeaseholdConfig leases, Optional<String> named)
+      throws BadOption {
+    List<Service.Maker> doors = new ArrayList<>();
+    if (leases.sanlockSocket().isPresent()) {
+      doors.add(SanlockService::new);
+    }
+    // Before libvirt can ask for anything: it must not start marked guests by itself.
+    List<FailoverService> restarts = new CopyOnWriteArrayList<>();
+    if (leases.virtlockdSocket().isPresent()) {
+      if (leases.restarts().isOn()) {
+        LeaseStore primary = LeaseStore.at(HostPorts.system(), leases.primary());
+        if (!primary.supports(LeaseStore.Use.FAILOVER)) {
+          throw new BadOption(primary.noFailover());
+        }
+        doors.add(
+            context -> {
+              restarts.add(new FailoverService(context, leases));
+              return restarts.getFirst();
+            });
+      }
+      doors.add(
+          context ->
+              new LibvirtService(
+                  context,
+                  leases,
+                  restarts.isEmpty() ? DiskLeases.Witness.NONE : restarts.getFirst().witness(),
+                  Version.TEXT));
+    }
+    if (leases.fenceCommand().isPresent()) {
+      doors.add(
+          context -> {
+            FencingService fence =
+                new FencingService(context, leases, leases.fenceCommand().orElseThrow());
+            restarts.forEach(door -> door.fenceBy(fence::wanted));
+            return fence;
+          });
+    }
+    Optional<String> listen = named.or(leases::metricsListen);
+    if (listen.isPresent()) {
+      try {
+        ListenAddress address = ListenAddress.parse(listen.get()).calledToo(leases.metricsNames());
+        doors.add(HttpService.at(address, Path.of(leases.lockspacePath()), Version.TEXT));
+      } catch (IllegalArgumentException e) {
+        throw new BadOption("metrics_listen " + e.getMessage());
+      }
+    }
+    return doors;
+  }
+}

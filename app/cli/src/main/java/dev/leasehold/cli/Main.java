@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli;
+
+import dev.leasehold.cli.demo.DemoCommand;
+import dev.leasehold.cli.demo.DemoHostCommand;
+import dev.leasehold.cli.dump.DumpCommand;
+import dev.leasehold.cli.libvirt.CheckCommand;
+import dev.leasehold.cli.libvirt.CleanupCommand;
+import dev.leasehold.cli.libvirt.GuestsCommand;
+import dev.leasehold.cli.libvirt.SettingsCommand;
+import dev.leasehold.cli.libvirt.SetupCommand;
+import dev.leasehold.cli.libvirt.StoresCommand;
+import dev.leasehold.cli.libvirt.VirtSanlockCleanup;
+import dev.leasehold.cli.verify.VerifyStorageCommand;
+import dev.leasehold.cli.view.EventsCommand;
+import dev.leasehold.cli.view.FencedCommand;
+import dev.leasehold.cli.view.HostsCommand;
+import dev.leasehold.cli.view.StatusCommand;
+import dev.leasehold.cli.view.TopCommand;
+import dev.leasehold.cli.view.WhoCommand;
+import dev.leasehold.cli.view.WhyCommand;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.Nearest;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Program;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Help;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.run.OtherWriters;
+import dev.leasehold.run.RunCommand;
+import dev.leasehold.sanlockcommand.SanlockCommand;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/** Entry point of the {@code leasehold} command. */
+public final class Main {
+  /** What the whole is for, in one sentence. */
+  public static final String PURPOSE =
+      "Keeps two processes, on one host or on many, off one disk: holds a lease on shared storage"
+          + " for every disk while a command runs.";
+
+  private Main() {}
+
+  /** Runs one command and ends the process with its exit code. */
+  public static void main(String[] args) {
+    Terminal terminal = Terminal.ofProcess();
+    Program.main(terminal, () -> dispatch(Arrays.asList(args), terminal));
+  }
+
+  /** Every command, in the order in which help lists them. */
+  static List<Command> commands() {
+    return List.of(
+        new RunCommand(Main::guests),
+        new StatusCommand(),
+        new WhoCommand(),
+        new WhyCommand(),
+        new EventsCommand(),
+        new HostsCommand(),
+        new GuestsCommand(),
+        new FencedCommand(),
+        new DumpCommand(),
+        new TopCommand(),
+        new SetupCommand(),
+        new StoresCommand(),
+        new SettingsCommand(),
+        new CheckCommand(),
+        new CleanupCommand(),
+        new DaemonCommand(),
+        new VerifyStorageCommand(),
+        new DemoCommand());
+  }
+
+  private static List<OtherWriters.GuestProcess> guests() {
+    return RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS).stream()
+        .map(guest -> new OtherWriters.GuestProcess(guest.name(), guest.pid(), guest.disks()))
+        .toList();
+  }
+
+  /** What every command is called and takes, for help, man pages and completion. */
+  public static List<CommandSpec> specs() {
+    return commands().stream().map(Command::spec).toList();
+  }
+
+  /** Runs one command; never throws. */
+  static int run(List<String> args, Terminal terminal) {
+    return Program.exitCode(terminal, () -> dispatch(args, terminal));
+  }
+
+  private static int dispatch(List<String> args, Terminal terminal) throws Failure {
+    return StatusCommand.isMonitor(args)
+        ? StatusCommand.monitored(terminal, () -> carriedOut(args, terminal))
+        : carriedOut(args, terminal);
+  }
+
+  private static int carriedOut(List<String> args, Terminal terminal) throws Failure {
+    List<CommandSpec> specs = specs();
+    List<String> known = specs.stream().map(CommandSpec::name).toList();
+    String names = String.join(", ", known);
+    if (args.isEmpty()) {
+      throw new UsageException(
+          "which command? One of " + names + "; \"leasehold --help\" explains them");
+    }
+    checkEncoding(args);
+    String name = args.getFirst();
+    List<String> rest = args.subList(1, args.size());
+    if (name.equals("--help") || name.equals("-h") || name.equals("help")) {
+      if (!rest.isEmpty() && !rest.getFirst().startsWith("-")) {
+        return dispatch(List.of(rest.getFirst(), "--help"), terminal);
+      }
+      terminal.print(Help.overview(PURPOSE, specs));
+      return ExitCode.OK.number();
+    }
+    if (name.equals("--version") || name.equals("version")) {
+      terminal.print("leasehold " + Version.TEXT + "\n" + Version.java() + "\n");
+      return ExitCode.OK.number();
+    }
+    if (name.equals(SanlockCommand.NAME)) {
+      return SanlockCommand.run(rest, System.getenv(), terminal.out());
+    }
+    if (name.equals(VirtSanlockCleanup.NAME)) {
+      return VirtSanlockCleanup.run(rest, terminal);
+    }
+    List<Command> all = new ArrayList<>(commands());
+    all.addAll(List.of(new DemoHostCommand(), new WarmUpCommand()));
+    for (Command command : all) {
+      if (command.spec().name().equals(name)) {
+        return Program.run(command, rest, terminal);
+      }
+    }
+    String guess = Nearest.of(name, known).map(word -> "; did you mean " + word + "?").orElse("");
+    throw new UsageException(
+        "there is no command \"%s\"%s\nThe commands are %s.".formatted(name, guess, names));
+  }
+
+  /**
+   * Refuses arguments that the JVM could not decode: it puts U+FFFD in their place, and a lease for
+   * a path with such a character would be the lease of another disk.
+   */
+  private static void checkEncoding(List<String> args) throws UsageException {
+    for (String arg : args) {
+      if (arg.indexOf('\uFFFD') >= 0) {
+        throw new UsageException(
+            ("the argument \"%s\" holds bytes that are no %s text; start leasehold with"
+                    + " LC_ALL=C.UTF-8, or give the disk a name in UTF-8")
+                .formatted(arg, System.getProperty("sun.jnu.encoding", "text")));
+      }
+    }
+  }
+}

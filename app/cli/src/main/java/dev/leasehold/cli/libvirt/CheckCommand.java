@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Level;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.console.hostdaemon.DaemonWatchdog;
+import dev.leasehold.console.json.Json;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.guests.check.Doctor;
+import dev.leasehold.guests.check.Surroundings;
+import dev.leasehold.guests.failover.FailoverCheck;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.run.WatchdogFire;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** {@code leasehold check}. */
+public final class CheckCommand implements Command {
+  static final Option ACCEPT =
+      Option.repeated(
+          "accept",
+          "TOPIC",
+          "Count what is unsafe about this topic as a warning, because it is meant: "
+              + topics()
+              + ".");
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("check", "say what is wrong with the set-up of this host")
+        .described(
+            "Looks at the configuration, the lease directory, the lockspace and this host's place"
+                + " in it, the watchdog, and whether libvirt asks and a daemon answers. Says in"
+                + " words what is wrong and what to do. Run it as root on every host.",
+            "Changes nothing; makes and removes one small file in the lease directory.",
+            "The exit code is 0 if two hosts cannot come to write to one disk as far as this can"
+                + " see, else 78. Warnings do not count.")
+        .with(
+            Configuration.LEASE_DIR,
+            Configuration.CONFIG,
+            ACCEPT,
+            Option.flag("quiet", "Only what is wrong."),
+            Option.JSON)
+        .example("leasehold check", "Looks at this host.")
+        .example(
+            "leasehold check --quiet --accept watchdog",
+            "Says what is wrong, on hosts that are meant to have no watchdog.");
+  }
+
+  private static String topics() {
+    return Arrays.stream(Topic.values()).map(CheckCommand::text).collect(Collectors.joining(", "));
+  }
+
+  private static String text(Topic topic) {
+    return topic.name().toLowerCase(Locale.ROOT).replace('_', '-');
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    Set<Topic> accepted = accepted(arguments);
+    ConfigFiles files = Configuration.read(arguments);
+    terminal.progress("looking at this host");
+    String directory = Configuration.directory(arguments, files);
+    LeaseDirectory leases = new LeaseDirectory(directory, LeaseDirectory.Origin.DAEMON);
+    Surroundings host =
+        Surroundings.here(
+            StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> hostId(leases));
+    List<Finding> found =
+        Doctor.examine(
+            host,
+            files,
+            directory,
+            place -> LocalHost.ask(leases.at(place)).storage() == DaemonInquiry.Answering.SOON);
+    List<Finding> findings = endangered(leases, found);
+    soon(WatchdogFire.of(files)).ifPresent(findings::add);
+    findings.addAll(found);
+    FailoverCheck.of(files.config(), StateDirectory.path(), HostPorts.clock().wallTime()).stream()
+        .forEach(findings::add);
+    findings.replaceAll(one -> accepted.contains(one.topic()) ? one.accepted() : one);
+    terminal.endProgress();
+    if (arguments.flag("json")) {
+      terminal.print(json(findings));
+    } else {
+      tell(findings, arguments.flag("quiet"), terminal);
+    }
+    return (count(findings, Level.UNSAFE) == 0 ? ExitCode.OK : ExitCode.BAD_CONFIGURATION).number();
+  }
+
+  /** Of this host's daemon, if it has joined. */
+  private static long hostId(LeaseDirectory leases) {
+    return DaemonInquiry.ask(leases, System.getenv())
+        .here()
+        .filter(space -> space.health() != Health.JOINING)
+        .map(DaemonSpace::hostId)
+        .orElse(0L);
+  }
+
+  /**
+   * Guests that run without the daemon, or without leases, and what keeps it out: nothing else is
+   * as urgent.
+   *
+   * @param known what need not be said again
+   */
+  private static List<Finding> endangered(LeaseDirectory leases, List<Finding> known) {
+    Instant now = HostPorts.clock().wallTime();
+    LocalHost host = LocalHost.ask(leases);
+    Optional<DaemonReport> facts = host.daemon().said();
+    List<Finding> found = new ArrayList<>();
+    facts
+        .flatMap(DaemonReport::obstacle)
+        .map(Obstacle::words)
+        .filter(words -> known.stream().noneMatch(finding -> words.equals(finding.words())))
+        .map(words -> Finding.warning(Topic.DAEMON, words, "no guest can be started here"))
+        .ifPresent(found::add);
+    host.abandoned()
+        .ifPresent(it -> found.add(Finding.unsafe(Topic.DAEMON, it.words(now), it.remedy(now))));
+    facts.map(DaemonReport::troubles).orElse(List.of()).stream()
+        .filter(words -> words.startsWith(StatusVerdict.NOT_PROTECTED))
+        .map(words -> words.substring(StatusVerdict.NOT_PROTECTED.length()))
+        .filter(words -> known.stream().noneMatch(finding -> words.startsWith(finding.words())))
+        .forEach(words -> found.add(Finding.unsafe(Topic.LIBVIRT, words, "")));
+    return found;
+  }
+
+  /** Each host takes it for granted that the watchdogs of the others fire as soon as its own. */
+  private static Optional<Finding> soon(int fireTimeout) {
+    return fireTimeout >= DaemonWatchdog.USUAL
+        ? Optional.empty()
+        : Optional.of(
+            Finding.unsafe(
+                Topic.WATCHDOG,
+                ("watchdog_fire_timeout = %s: watchdogs usually fire after %s s, and this host"
+                        + " takes the disks of other hosts before")
+                    .formatted(fireTimeout, DaemonWatchdog.USUAL),
+                "set it to %s; if it is the same on all hosts, say --accept watchdog"
+                    .formatted(DaemonWatchdog.USUAL)));
+  }
+
+  static Set<Topic> accepted(Arguments arguments) throws UsageException {
+    Set<Topic> accepted = EnumSet.noneOf(Topic.class);
+    for (String word : arguments.values("accept")) {
+      List<Topic> named = Stream.of(Topic.values()).filter(it -> text(it).equals(word)).toList();
+      if (named.isEmpty()) {
+        throw new UsageException("--accept " + word + ": expected one of " + topics());
+      }
+      accepted.addAll(named);
+    }
+    return accepted;
+  }
+
+  private static long count(List<Finding> findings, Level level) {
+    return findings.stream().filter(finding -> finding.level() == level).count();
+  }
+
+  private static void tell(List<Finding> findings, boolean quiet, Terminal terminal) {
+    for (Finding finding : findings) {
+      if (finding.level() != Level.OK || !quiet) {
+        terminal.print(lines(finding));
+      }
+    }
+    long unsafe = count(findings, Level.UNSAFE);
+    long warnings = count(findings, Level.WARNING);
+    if (!quiet || unsafe + warnings > 0) {
+      terminal.print(
+          (unsafe == 0 ? "Nothing unsafe was found" : "UNSAFE: " + unsafe + " to put right")
+              + (warnings == 0 ? "" : ", " + warnings + (warnings == 1 ? " warning" : " warnings"))
+              + ".\n");
+    }
+  }
+
+  private static String lines(Finding finding) {
+    String level =
+        switch (finding.level()) {
+          case OK -> "ok     ";
+          case WARNING -> "warning";
+          case UNSAFE -> "UNSAFE ";
+        };
+    String remedy =
+        finding.remedy().isEmpty()
+            ? ""
+            : " ".repeat(10) + "-> " + Printable.line(finding.remedy()) + "\n";
+    return "%s  %s: %s\n%s"
+        .formatted(level, text(finding.topic()), Printable.line(finding.words()), remedy);
+  }
+
+  private static Json json(List<Finding> findings) {
+    return new Json()
+        .put("safe", count(findings, Level.UNSAFE) == 0)
+        .put("warnings", count(findings, Level.WARNING))
+        .put("findings", findings, CheckCommand::json);
+  }
+
+  private static Json json(Finding finding) {
+    return new Json()
+        .put("level", finding.level())
+        .put("topic", text(finding.topic()))
+        .put("words", finding.words())
+        .put("remedy", Optional.of(finding.remedy()).filter(text -> !text.isEmpty()));
+  }
+}

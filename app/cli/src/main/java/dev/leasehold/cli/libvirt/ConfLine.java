@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * A key in a configuration file that {@code leasehold setup} changes. What stood there before stays
+ * as a comment above the new line, so that it can be put back.
+ *
+ * @param file in libvirt's syntax; may be missing
+ */
+record ConfLine(Path file, String key) {
+  private static final String BEFORE = "# Before \"leasehold setup\" this was: ";
+  private static final String NOT_SET = BEFORE + "not set";
+
+  /** What it is set to; empty if it is not set. */
+  Optional<String> value() throws Failure {
+    try {
+      return ConfFile.read(file).flatMap(found -> found.text(key));
+    } catch (ConfException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words());
+    }
+  }
+
+  /** Whether it is set to this. */
+  boolean is(String value) throws Failure {
+    return value().equals(Optional.of(value));
+  }
+
+  /**
+   * Sets it; what is set already is kept from the first time.
+   *
+   * @throws Failure if the file cannot be changed, or would not say that then; it is as it was
+   */
+  void set(String value) throws Failure {
+    byte[] bytes = (key + " = \"" + value + "\"").getBytes(StandardCharsets.UTF_8);
+    List<String> lines = new ArrayList<>();
+    restored().forEach(old -> lines.add(isSetting(old) ? BEFORE + old : old));
+    if (lines.stream().noneMatch(old -> old.startsWith(BEFORE))) {
+      lines.add(NOT_SET);
+    }
+    lines.add(new String(bytes, StandardCharsets.ISO_8859_1)); // as the others are read
+    requireSet(lines, value);
+    write(lines);
+  }
+
+  /** There are no escapes, and several settings may be on one line: the first one counts. */
+  private void requireSet(List<String> lines, String value) throws Failure {
+    byte[] content = String.join("\n", lines).getBytes(StandardCharsets.ISO_8859_1);
+    String why = "another line sets it, or it has a character that cannot stand there";
+    try {
+      if (ConfFile.parse(file.toString(), content).text(key).equals(Optional.of(value))) {
+        return;
+      }
+    } catch (ConfException e) {
+      why = e.words();
+    }
+    throw new Failure(
+        ExitCode.BAD_CONFIGURATION,
+        file + " was not changed, since " + key + " cannot be set to " + value + ": " + why);
+  }
+
+  /** Whether {@link #set} has changed it. */
+  boolean isOurs() throws Failure {
+    return read().stream().anyMatch(line -> line.startsWith(BEFORE));
+  }
+
+  /** Puts back what stood there before. */
+  void restore() throws Failure {
+    write(restored());
+  }
+
+  private List<String> restored() throws Failure {
+    return isOurs()
+        ? read().stream()
+            .filter(line -> !isSetting(line) && !line.equals(NOT_SET))
+            .map(line -> line.startsWith(BEFORE) ? line.substring(BEFORE.length()) : line)
+            .toList()
+        : read();
+  }
+
+  private boolean isSetting(String line) {
+    return Pattern.compile("\\s*" + key + "\\s*=").matcher(line).lookingAt();
+  }
+
+  private List<String> read() throws Failure {
+    try {
+      return Files.exists(file) ? Files.readAllLines(file, StandardCharsets.ISO_8859_1) : List.of();
+    } catch (IOException e) {
+      throw failure(e);
+    }
+  }
+
+  /** The whole file or nothing of it, whatever happens meanwhile. */
+  private void write(List<String> lines) throws Failure {
+    try {
+      Path real = Files.exists(file) ? file.toRealPath() : file;
+      Path next = real.resolveSibling("." + real.getFileName() + ".leasehold-setup");
+      Files.deleteIfExists(next);
+      if (Files.exists(real)) {
+        Files.copy(real, next, StandardCopyOption.COPY_ATTRIBUTES); // its owner and permissions
+      }
+      Files.write(
+          next,
+          lines,
+          StandardCharsets.ISO_8859_1,
+          StandardOpenOption.CREATE,
+          StandardOpenOption.TRUNCATE_EXISTING,
+          StandardOpenOption.WRITE,
+          StandardOpenOption.DSYNC); // else it may be empty after a power cut
+      Files.move(next, real, StandardCopyOption.ATOMIC_MOVE);
+    } catch (IOException e) {
+      throw failure(e);
+    }
+  }
+
+  private Failure failure(IOException e) {
+    return new Failure(ExitCode.BAD_CONFIGURATION, file + " cannot be changed: " + Reason.of(e), e);
+  }
+}

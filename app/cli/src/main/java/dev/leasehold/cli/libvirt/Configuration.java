@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.guests.check.Surroundings;
+import dev.leasehold.linux.HostName;
+import java.nio.file.Path;
+import java.util.Optional;
+
+/** The configuration that a command line means. */
+final class Configuration {
+  static final Option CONFIG =
+      Option.value(
+          "config",
+          "FILE",
+          "In place of /etc/leasehold/leasehold.conf; what it does not set is looked up in"
+              + " /etc/libvirt/qemu-sanlock.conf.");
+
+  static final Option LEASE_DIR =
+      Option.value(
+          "lease-dir",
+          "DIR",
+          "The lease directory, in place of disk_lease_dir of the configuration.");
+
+  private Configuration() {}
+
+  static ConfigFiles read(Arguments arguments) throws Failure {
+    return read(arguments.value(CONFIG.name()).map(Path::of));
+  }
+
+  static ConfigFiles read(Optional<Path> file) throws Failure {
+    try {
+      ConfigFiles files =
+          file.isPresent()
+              ? ConfigFiles.readNamed(file.get().toAbsolutePath(), ConfigFiles.QEMU_SANLOCK)
+              : ConfigFiles.readUsual();
+      return files.withClusterSettings(StateDirectory.path());
+    } catch (ConfException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+  }
+
+  /** The lease directory. */
+  static String directory(Arguments arguments, ConfigFiles files) {
+    return arguments
+        .value(LEASE_DIR.name())
+        .map(path -> Path.of(path).toAbsolutePath().toString())
+        .orElse(files.config().diskLeaseDir());
+  }
+
+  /** This host, for those who look at it before it has joined. */
+  static Surroundings host() {
+    return Surroundings.here(
+        StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> 0);
+  }
+}

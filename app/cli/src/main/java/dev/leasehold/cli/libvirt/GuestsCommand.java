@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cli.view.Table;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.naming.GuestLease;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.console.json.Json;
+import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.ThisMachine;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Collectors;
+
+/** {@code leasehold guests}. */
+public final class GuestsCommand implements Command {
+  private static final String MISSING = "GUEST is missing: which one is meant?";
+  private static final long LONGEST_PAUSE = 366L * 86_400;
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of(
+            "guests", "show where guests live; pause their restarts; lease their network disks")
+        .described(
+            "With restart_guests in leasehold.conf, the definition of each guest is kept beside"
+                + " the leases, and the guests of a dead host are started on the others. This shows"
+                + " the host that each one ran on last; whether it runs now says \"leasehold who\"."
+                + " GUEST is a name or a UUID. Needs root.")
+        .with(
+            Option.value(
+                "pause",
+                "TIME",
+                "No restarts for so long, as in 30m or 2h; 0 ends a pause. Of GUEST; without it,"
+                    + " none of this host's guests elsewhere, and none on this host."),
+            Option.flag(
+                "forget",
+                "Remove what is kept of GUEST, until it runs again: it is not started by itself,"
+                    + " and no definition of it is refused as older."),
+            Option.flag("xml", "Print the definition that GUEST ran with last, for virsh define."),
+            Option.flag(
+                "lease",
+                "Print a <lease> element for GUEST, which protects its network disks (RBD, iSCSI,"
+                    + " NBD): libvirt asks for no leases of those. Needs no restart_guests."),
+            Option.JSON)
+        .taking("[GUEST]")
+        .example("leasehold guests", "Shows where each guest lives.")
+        .example("leasehold guests --pause 2h", "Before work on this host: no restarts for now.")
+        .example(
+            "leasehold guests web1 --xml | virsh define /dev/stdin",
+            "Gives this host the newest definition of web1.")
+        .example(
+            "leasehold guests web1 --lease | virsh attach-device web1 /dev/stdin --persistent",
+            "Gives web1 a lease for its network disks, also while it runs.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    List<String> asked =
+        List.of("pause", "forget", "xml", "lease", "json").stream()
+            .filter(arguments::flag)
+            .toList();
+    if (asked.size() > 1) {
+      throw new UsageException("give only one of --" + String.join(", --", asked));
+    }
+    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    if (arguments.flag("lease")) {
+      terminal.print(lease(arguments.operands().stream().findFirst(), config));
+      return ExitCode.OK.number();
+    }
+    try {
+      carryOut(arguments, config, terminal);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the guests in %s: %s%nRun this as root, with the lease directory mounted."
+              .formatted(config.diskLeaseDir(), Reason.of(e)),
+          e);
+    }
+    return ExitCode.OK.number();
+  }
+
+  /** Our daemon goes by the key; the path is for libvirt's sanlock plugin. */
+  private static String lease(Optional<String> name, LeaseholdConfig config) throws Failure {
+    String guest = name.orElseThrow(() -> new UsageException(MISSING));
+    Optional<UUID> uuid =
+        GuestFiles.of(guest).map(GuestFiles::uuid).or(() -> GuestFiles.uuidOf(guest));
+    if (uuid.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "libvirt has no guest %s on this host%nRun this as root, where \"virsh list --all\" shows it."
+              .formatted(Printable.line(guest)));
+    }
+    String key = new GuestLease(uuid.get()).key();
+    String path = config.primary().leasePath(key);
+    String escaped = path.replace("&", "&amp;").replace("<", "&lt;").replace("'", "&apos;");
+    return "<lease><lockspace>%s</lockspace><key>%s</key><target path='%s'/></lease>\n"
+        .formatted(LeaseholdConfig.LOCKSPACE, key, escaped);
+  }
+
+  private static void carryOut(Arguments arguments, LeaseholdConfig config, Terminal terminal)
+      throws IOException, Failure {
+    GuestStore store = new GuestStore(config.diskLeaseDir());
+    Instant now = HostPorts.clock().wallTime();
+    Optional<String> name = arguments.operands().stream().findFirst();
+    List<GuestRecord> guests =
+        store.records().stream()
+            .filter(guest -> !guest.isForgotten())
+            .filter(guest -> name.isEmpty() || guest.isCalled(name.get()))
+            .sorted(Comparator.comparing(guest -> guest.guest().name()))
+            .toList();
+    if (name.isPresent() && guests.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "nothing is kept of a guest %s in %s%n\"leasehold guests\" shows those that are known."
+              .formatted(Printable.line(name.get()), config.diskLeaseDir()));
+    }
+    if (arguments.flag("pause")) {
+      Instant until = now.plusSeconds(arguments.seconds("pause", 0, LONGEST_PAUSE).orElseThrow());
+      store.pause(
+          name.isPresent()
+              ? one(name, guests).uuid().toString()
+              : ThisMachine.of(StateDirectory.path(), config).id(),
+          until.equals(now) ? Instant.EPOCH : until); // over by every host's clock
+      String whose =
+          name.map(it -> "of guest " + Printable.line(it)).orElse("from and on this host");
+      String how =
+          until.equals(now) ? "not paused any more" : "paused until " + ClockTime.of(until, now);
+      terminal.print("restarts " + whose + " are " + how + "\n");
+    } else if (arguments.flag("forget")) {
+      store.keep(one(name, guests).forgotten(), Map.of());
+      terminal.print("guest " + Printable.line(name.orElseThrow()) + " is forgotten\n");
+    } else if (arguments.flag("xml")) {
+      Map<String, byte[]> parts =
+          store
+              .kept(one(name, guests).uuid())
+              .orElseThrow(() -> new IOException("its definition is damaged"))
+              .definition();
+      terminal.print(
+          new String(parts.getOrDefault(GuestFiles.RUNNING, new byte[0]), StandardCharsets.UTF_8));
+    } else {
+      list(guests, store, config, arguments.flag("json"), terminal);
+    }
+  }
+
+  private static GuestRecord one(Optional<String> name, List<GuestRecord> guests)
+      throws UsageException {
+    if (name.isEmpty()) {
+      throw new UsageException(MISSING);
+    }
+    if (guests.size() > 1) {
+      throw new UsageException(
+          guests.stream()
+              .map(it -> "\n  " + it.uuid() + "  on host " + Printable.line(it.run().host()))
+              .collect(
+                  Collectors.joining("", "several guests have that name; give the UUID:", "")));
+    }
+    return guests.getFirst();
+  }
+
+  private static void list(
+      List<GuestRecord> guests,
+      GuestStore store,
+      LeaseholdConfig config,
+      boolean json,
+      Terminal terminal)
+      throws IOException {
+    Instant now = HostPorts.clock().wallTime();
+    Table table = new Table("GUEST", "HOST", "SINCE", "IF THAT HOST DIES");
+    List<Json> all = new ArrayList<>();
+    for (GuestRecord guest : guests) {
+      GuestRecord.Run run = guest.run();
+      Optional<Instant> paused = store.pausedUntil(now, guest.uuid().toString(), run.machine());
+      table.row(
+          guest.guest().name(),
+          run.host(),
+          ClockTime.of(run.since(), now),
+          paused.map(until -> "paused until " + ClockTime.of(until, now)).orElse(fate(guest)));
+      all.add(
+          new Json()
+              .put("guest", guest.guest().name())
+              .put("uuid", guest.uuid())
+              .put("host", run.host())
+              .put("since", run.since().toString())
+              .put("wanted", guest.guest().wanted())
+              .put("restarts", guest.restarts())
+              .put("paused_until", paused));
+    }
+    String directory = config.diskLeaseDir();
+    if (json) {
+      terminal.print(new Json().put("lease_dir", directory).put("guests", all));
+    } else {
+      String advice = config.restarts().isOn() ? "" : "; set restart_guests in leasehold.conf";
+      terminal.tell(table.text().orElse("no guest is known in " + directory + advice + "\n"));
+    }
+  }
+
+  private static String fate(GuestRecord guest) {
+    if (!guest.guest().wanted()) {
+      return "stays down: not marked";
+    }
+    if (!guest.guest().unfit().isEmpty()) {
+      return "stays down: " + guest.guest().unfit();
+    }
+    if (!guest.guest().bound().isEmpty()) {
+      return "waits for it: has " + guest.guest().bound();
+    }
+    return guest.run().watchdog() ? "is restarted if it ran" : "waits until it is said to be off";
+  }
+}

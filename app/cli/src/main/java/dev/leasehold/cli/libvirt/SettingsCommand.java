@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.KnownStore;
+import dev.leasehold.cluster.StoreList;
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.LockspaceSnapshot;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Faults;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.json.Json;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Function;
+
+/** {@code leasehold settings}. */
+public final class SettingsCommand implements Command {
+  /** In place of a value: the cluster does not set the key. */
+  private static final String UNSET = "unset";
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of(
+            "settings", "show or change the settings that all hosts of the cluster share")
+        .described(
+            "The settings io_timeout, watchdog_fire_timeout, lease_identity and restart_guests must"
+                + " be the same on all hosts. They are kept once, in the primary lease store, and"
+                + " count before each host's leasehold.conf. Without operands, the command shows"
+                + " them, and the values that each host has in effect.",
+            "With KEY and VALUE it changes one; run that as root on one host. The value \"unset\""
+                + " leaves the key to each host's file. A host takes new settings when its daemon"
+                + " is restarted (systemctl restart leasehold), and its guests keep running"
+                + " meanwhile. Until all hosts have done so, each waits for another by that host's"
+                + " own times.")
+        .with(Configuration.CONFIG, Option.flag("json", "Print the settings as JSON."))
+        .taking("[KEY]", "[VALUE]")
+        .example("leasehold settings", "Shows the settings of the cluster and of each host.")
+        .example(
+            "leasehold settings restart_guests all",
+            "Switches high availability on for every host, also for those that join later.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    List<String> operands = arguments.operands();
+    if (operands.size() == 1) {
+      throw new UsageException("give a key and its value, or nothing: " + spec().usage());
+    }
+    LeaseholdConfig config = Configuration.read(arguments).config();
+    LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
+    try {
+      LockspaceSnapshot lockspace = requireCluster(primary);
+      if (operands.isEmpty()) {
+        show(
+            ClusterSettings.read(primary.records()),
+            hosts(primary, lockspace),
+            arguments,
+            terminal);
+      } else {
+        change(primary, key(operands.getFirst()), operands.getLast(), terminal);
+      }
+      return ExitCode.OK.number();
+    } catch (DamagedRecordException e) {
+      Records records = primary.records();
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "%s is damaged: %s\nRemove it (%s), and set the keys again. Until then the hosts keep the settings that they have."
+              .formatted(
+                  records.describe(ClusterSettings.RECORD),
+                  Printable.line(String.valueOf(e.getMessage())),
+                  records.removalCommand(ClusterSettings.RECORD)),
+          e);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the settings in %s: %s\nRun this as root, and look at that storage."
+              .formatted(Printable.line(primary.path()), Reason.of(e)),
+          e);
+    }
+  }
+
+  private static LockspaceSnapshot requireCluster(LeaseStore primary) throws Failure {
+    try {
+      primary.requireAnswer();
+      LockspaceSnapshot lockspace =
+          primary
+              .lockspace()
+              .orElseThrow(
+                  () ->
+                      new Failure(
+                          ExitCode.NO_INPUT,
+                          "there is no cluster in %s\nMount its storage, or set this host up first: leasehold setup DIRECTORY"
+                              .formatted(Printable.line(primary.path()))));
+      new KnownStore(HostPorts.system(), primary).requireSame(lockspace.identity());
+      return lockspace;
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.words()), e);
+    } catch (LeaseException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR, Faults.words(Printable.line(primary.path()), e.code(), e.detail()), e);
+    }
+  }
+
+  private static Key key(String text) throws UsageException {
+    List<String> keys = ClusterSettings.KEYS.stream().map(Key::text).toList();
+    if (!keys.contains(text)) {
+      throw new UsageException(
+          "the cluster has no setting \"%s\"; its settings are %s"
+              .formatted(Printable.line(text), String.join(", ", keys)));
+    }
+    return ClusterSettings.KEYS.get(keys.indexOf(text));
+  }
+
+  private static void change(LeaseStore primary, Key key, String value, Terminal terminal)
+      throws Failure, IOException {
+    if (key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value)) {
+      requireFailoverPossible(primary);
+    }
+    try {
+      ClusterSettings.read(primary.records())
+          .with(key, Optional.of(value).filter(text -> !text.equals(UNSET)))
+          .write(primary.records());
+    } catch (ConfException e) {
+      throw new UsageException(Printable.line(e.words()));
+    }
+    terminal.print(
+        "The cluster's %s is %s now.\nEach host takes that at the next restart of its daemon, during which guests keep running: systemctl restart leasehold\n"
+            .formatted(key.text(), value));
+    if (key == Key.IO_TIMEOUT) {
+      terminal.print(
+          "A host with running guests keeps its io timeout until it has had none at a restart.\n");
+    }
+  }
+
+  private static void requireFailoverPossible(LeaseStore primary) throws Failure, IOException {
+    if (!primary.supports(LeaseStore.Use.FAILOVER)) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, primary.noFailover());
+    }
+    if (!StoreList.read(primary).used().isEmpty()) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, LeaseholdConfig.NO_RESTARTS);
+    }
+  }
+
+  /** The hosts that have not left, with the io timeout of their delta leases. */
+  private static Map<String, Map<Key, String>> hosts(
+      LeaseStore primary, LockspaceSnapshot lockspace) throws IOException {
+    Map<String, Map<Key, String>> hosts = new TreeMap<>();
+    for (LeaderRecord member : lockspace.members()) {
+      Map<Key, String> values = new TreeMap<>();
+      HostRecord.read(primary.records(), member.ownerId())
+          .filter(record -> record.member().generation() == member.ownerGeneration())
+          .ifPresent(record -> values.putAll(record.settings().values()));
+      values.put(Key.IO_TIMEOUT, Integer.toString(member.ioTimeout()));
+      if (!HostNames.isRun(member.resourceName().toString())) {
+        hosts.put(HostNames.shown(member.resourceName()), values);
+      }
+    }
+    return hosts;
+  }
+
+  private static void show(
+      ClusterSettings cluster,
+      Map<String, Map<Key, String>> hosts,
+      Arguments arguments,
+      Terminal terminal) {
+    if (arguments.flag("json")) {
+      List<Json> all =
+          hosts.entrySet().stream()
+              .map(it -> json(it.getValue()).put("host", it.getKey()))
+              .toList();
+      terminal.print(new Json().put("cluster", json(cluster.values())).put("hosts", all));
+      return;
+    }
+    int width = Math.max(9, hosts.keySet().stream().mapToInt(String::length).max().orElse(0));
+    terminal.print(row("", width, Key::text));
+    terminal.print(row("(cluster)", width, key -> cluster.values().getOrDefault(key, UNSET)));
+    hosts.forEach(
+        (host, values) -> terminal.print(row(host, width, key -> values.getOrDefault(key, "?"))));
+  }
+
+  private static Json json(Map<Key, String> values) {
+    Json json = new Json();
+    ClusterSettings.KEYS.forEach(key -> json.put(key.text(), Optional.ofNullable(values.get(key))));
+    return json;
+  }
+
+  private static String row(String name, int width, Function<Key, String> cell) {
+    StringBuilder line = new StringBuilder(padded(name, width));
+    ClusterSettings.KEYS.forEach(key -> line.append(padded(cell.apply(key), key.text().length())));
+    return line.toString().stripTrailing() + "\n";
+  }
+
+  private static String padded(String text, int width) {
+    String shown = Printable.line(text);
+    return shown + " ".repeat(Math.max(0, width - shown.length()) + 2);
+  }
+}

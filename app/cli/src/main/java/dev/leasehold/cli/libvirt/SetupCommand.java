@@ -1,0 +1,544 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cluster.KnownStore;
+import dev.leasehold.cluster.PrimaryChange;
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Level;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.area.LockspaceAreaReader;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.guests.check.Doctor;
+import dev.leasehold.guests.check.LocalDirectoriesCheck;
+import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.guests.check.Surroundings;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * {@code leasehold setup}: everything that a host with libvirt needs so that each guest has a lease
+ * for each disk. It changes what {@code leasehold check} would complain of, and nothing else.
+ */
+public final class SetupCommand implements Command {
+  private static final ConfLine DIRECTORY = new ConfLine(ConfigFiles.LEASEHOLD, "disk_lease_dir");
+  private static final ConfLine MANAGER =
+      new ConfLine(ConfigFiles.LIBVIRT.resolve("qemu.conf"), "lock_manager");
+
+  private static final ConfLine PLUGIN = new ConfLine(ConfigFiles.QEMU_SANLOCK, "disk_lease_dir");
+
+  private static final String LOCKD = "lockd";
+  private static final String SANLOCK = "sanlock";
+  private static final String SERVICE = "leasehold.service";
+  private static final Path TAKE_OVER = Path.of("/usr/lib/leasehold/take-over");
+
+  /** What {@link #TAKE_OVER} makes. */
+  private static final List<String> DROP_INS =
+      List.of(
+          "/etc/systemd/system/virtlockd.socket.d/leasehold.conf",
+          "/etc/systemd/system/virtlockd.service.d/leasehold.conf");
+
+  /** What status says of guests that the daemon misses. */
+  private static final String WITHOUT = "without leases";
+
+  /** What {@code status} says of a guest whose lease somebody else has. */
+  private static final String SPLIT_BRAIN = "SPLIT BRAIN";
+
+  /** A join takes some io timeouts. */
+  private static final Duration PATIENCE = Duration.ofSeconds(90);
+
+  /** One change of this host. */
+  private record Step(String words, Work work) {}
+
+  @FunctionalInterface
+  private interface Work {
+    void run() throws Failure;
+  }
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of(
+            "setup", "set this host up, so that libvirt's guests have their disks for themselves")
+        .described(
+            "Run it as root on every host, with the directory that all of them share. It says what"
+                + " it will change, asks once, and does it: where the leases are, whom libvirt"
+                + " asks for them, who answers, and the start at boot. Guests run on.",
+            "In place of a directory it takes a block device that all hosts see. One that is all"
+                + " zero is formatted; one that holds anything else than leases is refused.",
+            "What is right already stays, so a second time changes nothing. --remove puts back"
+                + " what was there before.",
+            "The exit code is that of \"leasehold status\" at the end: 0 if guests are protected."
+                + " With --dry-run it is 0 if nothing is to be changed, else 1.")
+        .with(
+            Option.flag("yes", "Do not ask."),
+            Option.flag("dry-run", "Only say what would be changed."),
+            Option.flag("remove", "Put back what was there before, without a directory."),
+            CheckCommand.ACCEPT)
+        .taking("[DIRECTORY]")
+        .example("leasehold setup /mnt/share/leases", "Sets this host up.")
+        .example(
+            "leasehold setup --yes --accept shared /srv/leases",
+            "Sets up a host that shares its disks with no other one.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    boolean remove = arguments.flag("remove");
+    if (remove == !arguments.operands().isEmpty()) {
+      throw new UsageException(
+          "give either the directory that all hosts share, or --remove: " + spec().usage());
+    }
+    requireHost();
+    // Not used by --remove, which has no operand.
+    Path directory = Path.of(String.join("", arguments.operands())).toAbsolutePath().normalize();
+    LeaseDirectory leases = new LeaseDirectory(directory.toString(), LeaseDirectory.Origin.NAMED);
+    List<Step> steps;
+    List<String> guests = List.of();
+    if (remove) {
+      requireNobody(leases);
+      steps = back();
+    } else {
+      LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+      Surroundings host = Configuration.host();
+      requireDriver(host, config, directory);
+      LeaseStore store = leases.store();
+      requireSupported(store, config);
+      List<Step> making =
+          plan(store, config, CheckCommand.accepted(arguments), terminal).stream()
+              .map(work -> new Step(work, () -> prepare(store, config, terminal)))
+              .toList();
+      requireNobodyElsewhere(leases);
+      requireTogether(config, directory, terminal);
+      terminal.print(hosts(leases));
+      for (LeaseDirectory place : LeaseDirectories.additional(leases, true)) {
+        terminal.print(place.shown() + " is an additional store of that cluster; mount it, too.\n");
+      }
+      for (Finding note : LocalDirectoriesCheck.of(host, config, leases.path())) {
+        terminal.print("Note: " + Printable.line(note.words() + "; " + note.remedy()) + ".\n");
+      }
+      guests = withoutLeases(leases);
+      steps = new ArrayList<>(making);
+      steps.addAll(forth(host, config, leases));
+    }
+    if (!steps.isEmpty() || !guests.isEmpty()) {
+      terminal.print("To be changed on this host:\n");
+      steps.forEach(step -> terminal.print("  * " + step.words + "\n"));
+      guests.forEach(
+          guest -> terminal.print("  * guest " + guest + " gets its leases while it runs\n"));
+      if (arguments.flag("dry-run")) {
+        return ExitCode.NO.number();
+      }
+      if (!arguments.flag("yes") && !isAgreed(terminal)) {
+        terminal.print("Nothing was changed.\n");
+        return ExitCode.NO.number();
+      }
+      if (remove) {
+        requireNobody(leases); // the answer may have taken long
+      }
+      for (Step step : steps) {
+        terminal.progress(step.words);
+        step.work.run();
+      }
+      terminal.endProgress();
+      terminal.print("Done.\n");
+    } else {
+      terminal.print("Nothing is to be changed on this host.\n");
+    }
+    return remove || arguments.flag("dry-run")
+        ? ExitCode.OK.number()
+        : verdict(leases, guests, terminal);
+  }
+
+  private static boolean isAgreed(Terminal terminal) throws Failure {
+    Optional<String> answer = terminal.ask("Change that? [y/N] ");
+    if (answer.isEmpty()) {
+      throw new UsageException("nobody can be asked here: say --yes, or --dry-run");
+    }
+    return List.of("y", "yes").contains(answer.get().strip().toLowerCase(Locale.ROOT));
+  }
+
+  private static void requireHost() throws Failure {
+    if (!"root".equals(System.getProperty("user.name"))) {
+      throw new Failure(ExitCode.NO_PERMISSION, "only root can set a host up: use sudo");
+    }
+    if (!Files.exists(TAKE_OVER) || !Files.isDirectory(Path.of("/run/systemd/system"))) {
+      throw wrong(
+          "this needs the package of Leasehold (there is no "
+              + TAKE_OVER
+              + ") and a host with systemd: see \"Two hosts with libvirt\" in the README");
+    }
+    if (!Files.exists(MANAGER.file())) {
+      throw wrong(
+          "libvirt's QEMU driver is not installed here (there is no %s): install it first"
+              .formatted(MANAGER.file()));
+    }
+  }
+
+  /** The set-up is not as it must be. */
+  private static Failure wrong(String words) {
+    return new Failure(ExitCode.BAD_CONFIGURATION, words);
+  }
+
+  /**
+   * Checks that leases in a store would protect disks. Else a host seems to be set up, and is not.
+   *
+   * @return what has to be done to prepare the store, if anything has
+   */
+  static Optional<String> plan(
+      LeaseStore store, LeaseholdConfig config, Set<Topic> accepted, Terminal terminal)
+      throws Failure {
+    if (GuestDisks.ofThisHost().stream().anyMatch(store::liesOn)) {
+      throw wrong(
+          store.path() + " is a disk of a guest of this host, so it is left alone; check the name");
+    }
+    terminal.progress("testing the storage of " + store.path());
+    LeaseStore.Plan plan;
+    try {
+      plan = store.plan(config);
+    } catch (LeaseFailure e) {
+      boolean isMissing = e.kind() == LeaseFailure.Kind.MISSING;
+      throw new Failure(isMissing ? ExitCode.NO_INPUT : ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+    for (Finding found : plan.findings()) {
+      if (found.level() == Level.UNSAFE && !accepted.contains(found.topic())) {
+        throw wrong(found.words() + "\n" + found.remedy());
+      }
+      if (found.level() != Level.OK) {
+        terminal.say(found.words());
+      }
+    }
+    terminal.endProgress();
+    return plan.work();
+  }
+
+  private static void requireSupported(LeaseStore store, LeaseholdConfig config) throws Failure {
+    if (config.restarts().isOn() && !store.supports(LeaseStore.Use.FAILOVER)) {
+      throw wrong(store.noFailover());
+    }
+    if (MANAGER.is(SANLOCK) && !store.supports(LeaseStore.Use.SANLOCK_PLUGIN)) {
+      throw wrong(
+          ("libvirt's sanlock plugin needs a directory, and %s is a %s; end all guests, set"
+                  + " lock_manager = \"lockd\" in %s, and run this again")
+              .formatted(store.path(), store.noun(), MANAGER.file()));
+    }
+  }
+
+  private static void prepare(LeaseStore store, LeaseholdConfig config, Terminal terminal)
+      throws Failure {
+    try {
+      store.prepare(
+          UUID.randomUUID(),
+          config,
+          percent -> terminal.progress("reading " + store.path() + ": " + percent + " %"));
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+  }
+
+  /** Without the right driver libvirt protects nothing, or starts no guest at all. */
+  private static void requireDriver(Surroundings host, LeaseholdConfig config, Path directory)
+      throws Failure {
+    if (!MANAGER.is(SANLOCK)) {
+      Optional<Finding> fault = Doctor.lockdDriver(host, config).stream().findFirst();
+      if (fault.isPresent()) {
+        throw wrong(fault.get().words() + "\n" + fault.get().remedy());
+      }
+      return;
+    }
+    String plugins = PLUGIN.value().orElse(LeaseholdConfig.USUAL_DIRECTORY);
+    if (!Path.of(plugins).equals(directory)) {
+      throw wrong(
+          ("libvirt asks through its sanlock plugin, which has its leases in %s (%s)\n"
+               + "Name that directory; or end all guests, set lock_manager = \"lockd\" in %s, and"
+               + " run this again.")
+              .formatted(plugins, PLUGIN.file(), MANAGER.file()));
+    }
+  }
+
+  /** Hosts that do not see each other's leases start each other's guests. */
+  private static void requireTogether(LeaseholdConfig config, Path directory, Terminal terminal)
+      throws Failure {
+    terminal.progress("looking whether other hosts are left where this one had its leases");
+    HostSystem host = HostPorts.system();
+    KnownStore next = KnownStore.at(host, StoreAddress.primary(directory.toString()));
+    try {
+      new PrimaryChange(host, next, config.timing(), HostPorts.pause()::sleep)
+          .requireFormerDeserted();
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+    terminal.endProgress();
+  }
+
+  /** Their leases stay where they are until they end, and other hosts could start them. */
+  private static void requireNobodyElsewhere(LeaseDirectory directory) throws Failure {
+    HolderNames holders = LocalHost.ask(directory).elsewhere();
+    if (!holders.isEmpty()) {
+      String them = holders.them();
+      throw new Failure(
+          ExitCode.LEASE_BUSY,
+          """
+          %s leases in another directory, and hosts with leases in %s could start %s, too
+          Shut %s down first, or save %s until this host has changed over: virsh managedsave \
+          GUEST, and when this command has ended, virsh start GUEST.\
+          """
+              .formatted(holders.words("has", "have"), directory.path(), them, them, them));
+    }
+  }
+
+  private static String hosts(LeaseDirectory directory) throws Failure {
+    List<String> names = List.of();
+    if (directory.store().hasLockspace()) {
+      try (LockspaceAreaReader reader = LockspaceAreaReader.open(directory, HostPorts.storage())) {
+        names =
+            HostNames.ofHosts(
+                reader.read().used().stream().map(slot -> slot.record().resourceName()));
+      }
+    }
+    return names.isEmpty()
+        ? "No host has leases in "
+            + directory.path()
+            + " yet. If others are set up already, this is the wrong directory.\n"
+        : directory.path() + " has the leases of " + String.join(", ", names) + ".\n";
+  }
+
+  /** So that a new host has the cluster's settings from the first start of its daemon on. */
+  private static void takeSettings(LeaseDirectory primary) throws Failure {
+    try {
+      ClusterSettings.read(primary.store().records())
+          .remember(HostPorts.system().memory(ClusterSettings.MEMORY), primary.path());
+    } catch (IOException e) {
+      throw wrong(
+          "the cluster's settings in %s cannot be taken: %s\n\"leasehold settings\" says more."
+              .formatted(primary.path(), Reason.of(e)));
+    }
+  }
+
+  private static List<Step> forth(Surroundings host, LeaseholdConfig config, LeaseDirectory leases)
+      throws Failure {
+    String directory = leases.path();
+    List<Step> steps = new ArrayList<>();
+    boolean isFirstOfList =
+        !config.additionalStores().isEmpty() && config.diskLeaseDir().equals(directory);
+    boolean moved = !isFirstOfList && !DIRECTORY.is(directory);
+    if (moved) {
+      String words = "leases are in " + directory + " (" + DIRECTORY.file() + ")";
+      steps.add(new Step(words, () -> DIRECTORY.set(directory)));
+    }
+    boolean served = !LockSocket.startsVirtlockd();
+    if (!served) {
+      steps.add(
+          new Step("Leasehold answers libvirt, not virtlockd", () -> must(TAKE_OVER.toString())));
+    }
+    boolean asked = MANAGER.is(LOCKD) || MANAGER.is(SANLOCK);
+    if (!service("is-enabled")) {
+      steps.add(
+          new Step("the daemon starts at boot", () -> must("systemctl", "-q", "enable", SERVICE)));
+    }
+    // It may run since before the directory was set: by hand, or by a setup that did not get far.
+    if (moved || !service("is-active") || !DaemonInquiry.uses(leases)) {
+      steps.add(
+          new Step(
+              "the daemon is started",
+              () -> {
+                takeSettings(leases);
+                must("systemctl", "restart", SERVICE);
+              }));
+    }
+    // Only now: from here on the daemon gives running guests leases, in the directory that it has.
+    if (!asked) {
+      steps.add(
+          new Step("libvirt asks for leases (" + MANAGER.file() + ")", () -> MANAGER.set(LOCKD)));
+    }
+    if (!served || !asked || Doctor.isLibvirtOutdated(host)) {
+      steps.add(new Step("libvirt is restarted; guests run on", SetupCommand::restartLibvirt));
+    }
+    return steps;
+  }
+
+  /** Guests that run and write to disks, and have no leases of the daemon. */
+  private static List<String> withoutLeases(LeaseDirectory directory) {
+    LocalHost host = LocalHost.ask(directory);
+    return RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS).stream()
+        .filter(guest -> !host.hasLeases(guest))
+        .map(RunningGuest::name)
+        .toList();
+  }
+
+  /** The daemon would go on for whoever has leases, and guests would go on without. */
+  private static void requireNobody(LeaseDirectory directory) throws Failure {
+    HolderNames holders = LocalHost.ask(directory).everybody();
+    RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS)
+        .forEach(guest -> holders.addGuest(guest.name()));
+    if (!holders.isEmpty()) {
+      throw new Failure(
+          ExitCode.LEASE_BUSY,
+          ("the daemon cannot be stopped, since %s here, and other hosts could take the disks:"
+                  + " shut %s down first")
+              .formatted(holders.words("runs", "run"), holders.them()));
+    }
+  }
+
+  private static List<Step> back() throws Failure {
+    List<Step> steps = new ArrayList<>();
+    for (ConfLine line : List.of(MANAGER, DIRECTORY)) {
+      if (line.isOurs()) {
+        steps.add(new Step(line.key() + " is in " + line.file() + " as before", line::restore));
+      }
+    }
+    // If libvirt asked its lockd driver before, virtlockd answered.
+    if (!MANAGER.isOurs() && MANAGER.is(LOCKD) && isServing()) {
+      steps.add(new Step("virtlockd answers libvirt, as before", SetupCommand::giveBack));
+    }
+    if (service("is-enabled") || service("is-active")) {
+      steps.add(
+          new Step(
+              "the daemon is stopped, and not started at boot",
+              () -> must("systemctl", "--quiet", "disable", "--now", SERVICE)));
+    }
+    if (!steps.isEmpty()) {
+      steps.add(new Step("libvirt is restarted", SetupCommand::restartLibvirt));
+    }
+    return steps;
+  }
+
+  private static boolean isServing() {
+    return DROP_INS.stream()
+        .anyMatch(link -> Files.exists(Path.of(link), LinkOption.NOFOLLOW_LINKS));
+  }
+
+  private static void giveBack() throws Failure {
+    must("rm", "-f", DROP_INS.getFirst(), DROP_INS.getLast());
+    must("systemctl", "daemon-reload");
+  }
+
+  /**
+   * The one that runs; else the next connection starts it. A pattern that fits none is no error.
+   */
+  private static void restartLibvirt() throws Failure {
+    must("systemctl", "try-restart", "virtqemu[d].service", "libvirt[d].service");
+  }
+
+  /**
+   * The first line of {@code leasehold status}, as soon as this host has joined.
+   *
+   * @param guests that have no leases yet
+   */
+  private static int verdict(LeaseDirectory directory, List<String> guests, Terminal terminal)
+      throws Failure {
+    terminal.progress("joining the other hosts, which takes some ten seconds");
+    boolean joined = isJoined(directory);
+    long end = System.nanoTime() + PATIENCE.toNanos();
+    while (joined && lacksLeases(directory, guests) && System.nanoTime() < end) {
+      HostPorts.pause().sleep(Duration.ofMillis(200)); // the daemon gives them their leases
+    }
+    Said status = ask("leasehold", "status");
+    while (joined
+        && MANAGER.is(LOCKD)
+        && status.text.contains(WITHOUT)
+        && !status.text.contains(SPLIT_BRAIN)
+        && System.nanoTime() < end) {
+      HostPorts.pause().sleep(Duration.ofSeconds(1)); // the daemon looks now and then
+      status = ask("leasehold", "status");
+    }
+    terminal.endProgress();
+    if (!joined && !guests.isEmpty()) {
+      terminal.say(
+          "still without leases: "
+              + String.join(", ", guests)
+              + "; when \"leasehold status\" says that this host has joined, run this again");
+    }
+    terminal.print(status.text.lines().findFirst().orElse("") + "\n");
+    return joined || guests.isEmpty() ? status.code : ExitCode.NO.number();
+  }
+
+  /** Waits for it. Before, and where something is in the way, no guest can get a lease. */
+  private static boolean isJoined(LeaseDirectory directory) {
+    long end = System.nanoTime() + PATIENCE.toNanos();
+    while (true) {
+      DaemonAnswer daemon = DaemonInquiry.ask(directory, System.getenv());
+      boolean hindered = daemon.said().flatMap(DaemonReport::obstacle).isPresent();
+      boolean well = daemon.here().filter(space -> space.health() == Health.WELL).isPresent();
+      if (hindered || well || System.nanoTime() > end) {
+        return well && !hindered;
+      }
+      HostPorts.pause().sleep(Duration.ofSeconds(1));
+    }
+  }
+
+  /** Whether one of these guests is still waiting for its leases, and may get them. */
+  private static boolean lacksLeases(LeaseDirectory directory, List<String> guests) throws Failure {
+    return MANAGER.is(LOCKD)
+        && withoutLeases(directory).stream().anyMatch(guests::contains)
+        && !ask("leasehold", "status").text.contains(SPLIT_BRAIN);
+  }
+
+  /** What a program of this system said. */
+  private record Said(int code, String text) {}
+
+  private static Said ask(String... command) {
+    try {
+      Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+      process.getOutputStream().close();
+      String text = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+      return new Said(process.waitFor(), text.strip());
+    } catch (IOException e) {
+      return new Said(ExitCode.COMMAND_NOT_FOUND.number(), Reason.of(e));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return new Said(ExitCode.INTERNAL.number(), "interrupted");
+    }
+  }
+
+  /** What systemctl answers to a question about the daemon. */
+  private static boolean service(String question) {
+    return ask("systemctl", "--quiet", question, SERVICE).code == 0;
+  }
+
+  private static void must(String... command) throws Failure {
+    Said said = ask(command);
+    if (said.code != 0) {
+      throw wrong(
+          String.join(" ", command)
+              + " failed, and what comes after it was not done; put that right and try again\n"
+              + said.text);
+    }
+  }
+}

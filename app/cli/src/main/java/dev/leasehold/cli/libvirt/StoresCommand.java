@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cluster.StoreChange;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.ondisk.LeaseException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+
+/** {@code leasehold stores}. */
+public final class StoresCommand implements Command {
+  /** How many operands there are, by the first one. */
+  private static final Map<String, Integer> OPERANDS = Map.of("", 0, "add", 2, "remove", 2);
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of(
+            "stores",
+            "list the lease stores of the cluster; add one on another storage, or remove one")
+        .described(
+            "With a lease store on each storage, a storage that fails stops only the guests that"
+                + " have disks there. The lease of a disk lies in the store on its own file system,"
+                + " and else in the primary store, which is disk_lease_dir. Run the command as root"
+                + " on one host. All others follow within seconds, and guests keep running.",
+            "add: DIRECTORY is empty, and has this path on all hosts. The lease of a disk moves"
+                + " there when its guest is next started. From then on sanlock, libvirt's sanlock"
+                + " plugin and \"leasehold run\" are refused that disk.",
+            "In place of a directory, a logical volume serves the disks in its volume group. It is"
+                + " formatted if it is all zero, and refused if it holds anything else.",
+            "remove: no guest may have a lease in the store. Its disks get new leases at their next"
+                + " start. If the command is interrupted, the hosts put the store back in use.")
+        .with(
+            Configuration.CONFIG,
+            CheckCommand.ACCEPT,
+            Option.flag(
+                "gone",
+                "With remove: the storage is gone for good, and you have made sure that no guest"
+                    + " with a lease there runs on any host."))
+        .taking("[add|remove]", "[DIRECTORY]")
+        .example("leasehold stores", "Lists the stores, the primary one first.")
+        .example(
+            "leasehold stores add /mnt/fast/leases",
+            "Disks on that storage have their leases there from now on.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    List<String> operands = arguments.operands();
+    String action = operands.isEmpty() ? "" : operands.getFirst();
+    if (operands.size() != OPERANDS.getOrDefault(action, -1)) {
+      throw new UsageException(
+          "give add or remove, and a directory; or nothing: " + spec().usage());
+    }
+    if (arguments.flag("gone") && !action.equals("remove")) {
+      throw new UsageException("--gone is for remove");
+    }
+    ConfigFiles files = Configuration.read(arguments);
+    LeaseholdConfig config = files.config();
+    LeaseDirectory primary =
+        new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
+    if (action.isEmpty()) {
+      terminal.print(primary.shown() + "\n");
+      LocalHost.ask(primary).additional().forEach(store -> terminal.print(store.shown() + "\n"));
+      return ExitCode.OK.number();
+    }
+    String path = Path.of(operands.getLast()).toAbsolutePath().normalize().toString();
+    String outcome;
+    try (StoreClaims claims = new StoreClaims(files, primary, config.ioTimeout(), terminal)) {
+      StoreChange change =
+          new StoreChange(HostPorts.system(), config, () -> open(claims), HostPorts.pause()::sleep);
+      if (action.equals("add")) {
+        requireFit(path, config, arguments, terminal);
+        outcome =
+            change.add(path)
+                ? " is a store of the cluster now. The lease of a disk on its storage moves there"
+                    + " when its guest is next started."
+                : " is a store of the cluster already.";
+      } else {
+        terminal.progress("waiting until no host uses " + Printable.line(path));
+        change.remove(path, arguments.flag("gone"));
+        outcome = " is no store of the cluster any more.";
+      }
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.words()), e);
+    } finally {
+      terminal.endProgress();
+    }
+    terminal.print(Printable.line(path + outcome) + "\n");
+    return ExitCode.OK.number();
+  }
+
+  private static Claim open(StoreClaims claims) throws LeaseException, LeaseFailure {
+    try {
+      return claims.open();
+    } catch (Failure e) {
+      throw LeaseFailure.unavailable(e.words());
+    }
+  }
+
+  private static void requireFit(
+      String path, LeaseholdConfig config, Arguments arguments, Terminal terminal) throws Failure {
+    LeaseStore store = new LeaseDirectory(path, LeaseDirectory.Origin.NAMED).store();
+    if (store.absence().isPresent()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "there is no %s %s\nMount or activate its storage, and create it there."
+              .formatted(store.noun(), Printable.line(path)));
+    }
+    SetupCommand.plan(store, config, CheckCommand.accepted(arguments), terminal)
+        .ifPresent(terminal::progress);
+  }
+}

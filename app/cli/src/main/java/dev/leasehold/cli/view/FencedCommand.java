@@ -1,0 +1,318 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Faults;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.area.LockspaceAreaReader;
+import dev.leasehold.console.area.LockspaceImage;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.lease.FencedHost;
+import dev.leasehold.lease.LeaseArea;
+import dev.leasehold.lease.Member;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.BlockStore;
+import dev.leasehold.storage.StorageException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/** {@code leasehold fenced HOST}. */
+public final class FencedCommand implements Command {
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of(
+            "fenced",
+            "say that a host is switched off, so that its guests can start elsewhere at once")
+        .described(
+            "Sets the leases of HOST free, which is a host's name or host id as \"leasehold hosts\""
+                + " shows it. Without this command other hosts wait for them until the watchdog of"
+                + " HOST must have reset it: 140 s with the usual io timeout. With it they wait for"
+                + " 32 s, in which it is seen that HOST does not renew.",
+            "Switch the power of HOST off before, and make sure that it is off. A host that has"
+                + " only lost its network or its storage may still write: then its guests and those"
+                + " that are started elsewhere damage the same disks. A host that renews its lease"
+                + " is left alone.")
+        .with(
+            LeaseDirectories.LOOK_OPTION,
+            Option.flag("yes", "The host is off: do not ask. For scripts."))
+        .taking("HOST")
+        .example(
+            "leasehold fenced kvm2",
+            "Shows what kvm2 holds, asks whether it is off, and sets its leases free.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    String wanted = arguments.operands().getFirst();
+    LeaseDirectory directory = LeaseDirectories.withHosts(arguments, DaemonInquiry::uses);
+    try (View first = View.open(LocalHost.ask(directory), terminal)) {
+      List<StoreStatus> places = StoreStatus.all(first.host(), terminal, false);
+      try {
+        List<View> views = new ArrayList<>(List.of(first));
+        for (StoreStatus place : places) {
+          place.fault().ifPresent(why -> terminal.say(why + ": leases there stay as they are"));
+          place.view().ifPresent(views::add);
+        }
+        fence(views, wanted, arguments.flag("yes"), terminal);
+      } finally {
+        places.forEach(StoreStatus::close);
+      }
+    }
+    return ExitCode.OK.number();
+  }
+
+  private static void fence(List<View> views, String wanted, boolean yes, Terminal terminal)
+      throws Failure {
+    // It may have left the primary store, or be marked there. A host id is one of the primary
+    // store.
+    View view =
+        views.stream()
+            .filter(_ -> !wanted.matches("[0-9]+"))
+            .filter(one -> one.hosts(false).stream().anyMatch(it -> isNamed(it, wanted)))
+            .findFirst()
+            .orElse(views.getFirst());
+    List<SeenHost> named = named(view, wanted);
+    view.observe(seen -> named.stream().anyMatch(host -> host.hostId() == seen.hostId()));
+    List<SeenHost> hosts = named(view, wanted);
+    requireSilent(view, hosts);
+    String name = hosts.getFirst().name();
+    Map<View, List<SeenHost>> all = new LinkedHashMap<>();
+    for (View place : views) {
+      all.put(place, place.equals(view) ? hosts : silent(place, hosts));
+    }
+    all.values().removeIf(List::isEmpty);
+    all.forEach((where, those) -> show(where, name, those, terminal));
+    if (!yes) {
+      confirm(terminal, name);
+    }
+    for (Map.Entry<View, List<SeenHost>> one : all.entrySet()) {
+      String which = views.size() == 1 ? name : name + " in " + one.getKey().directory().shown();
+      free(one.getKey(), which, one.getValue(), terminal);
+    }
+  }
+
+  /**
+   * The records of the same host in another place, where it has other host ids. One that renews
+   * there has lost a storage, and is not off.
+   */
+  private static List<SeenHost> silent(View place, List<SeenHost> first) throws Failure {
+    Predicate<SeenHost> isSame =
+        host ->
+            host.state() != SeenHost.State.LEFT
+                && HostNames.fencer(Name.of(host.signed())).isEmpty()
+                && first.stream().anyMatch(one -> one.signed().equals(host.signed()));
+    place.observe(isSame);
+    List<SeenHost> found = place.hosts().stream().filter(isSame).toList();
+    requireSilent(place, found);
+    return found.size() == 1 ? found : List.of(); // which of two it is nobody has said
+  }
+
+  /**
+   * A host may have several host ids: its daemon's, and one for each run. Names may be cut in its
+   * records, and hosts may have one name: which daemon is meant must be certain.
+   */
+  private static List<SeenHost> named(View view, String wanted) throws Failure {
+    List<SeenHost> found =
+        view.hosts(false).stream().filter(host -> isNamed(host, wanted)).toList();
+    if (found.isEmpty()) {
+      throw new Failure(ExitCode.NO_INPUT, notFound(view, wanted));
+    }
+    if (found.stream().filter(host -> !HostNames.isRun(host.signed())).count() > 1) {
+      throw new Failure(
+          ExitCode.USAGE,
+          "several hosts may be called %s%nGive the host id of the one that is off:%s"
+              .formatted(Printable.line(wanted), list(found)));
+    }
+    return found;
+  }
+
+  private static String notFound(View view, String wanted) {
+    if (view.hosts().stream().anyMatch(host -> isNamed(host, wanted))) {
+      return "host " + Printable.line(wanted) + " has left: it holds no lease";
+    }
+    String others = view.hosts(false).isEmpty() ? "" : "\nThese do:" + list(view.hosts(false));
+    return "no host " + Printable.line(wanted) + " uses " + view.directory().shown() + others;
+  }
+
+  private static String list(List<SeenHost> hosts) {
+    return hosts.stream()
+        .map(host -> "\n  " + host.hostId() + "  " + Printable.line(host.name()))
+        .collect(Collectors.joining());
+  }
+
+  /** One that bears a mark is called after who made that: only its host id will do. */
+  private static boolean isNamed(SeenHost host, String wanted) {
+    boolean marked = HostNames.fencer(Name.of(host.signed())).isPresent();
+    return wanted.equals(Long.toString(host.hostId()))
+        || (!marked && (wanted.equalsIgnoreCase(host.name()) || wanted.equals(host.signed())));
+  }
+
+  private static void requireSilent(View view, List<SeenHost> hosts) throws Failure {
+    for (SeenHost host : hosts) {
+      String which = described(host);
+      if (view.run(host).isPresent()
+          || view.host().isDaemons(host.member())
+          || HostNames.mayBeOf(host.signed(), HostName.current())) {
+        throw new Failure(
+            ExitCode.USAGE,
+            which
+                + " has the name of this host, which is not off\nIf it is another one, say so on a"
+                + " host with another name.");
+      }
+      switch (host.state()) {
+        case SILENT, DEAD -> {}
+        case DAMAGED ->
+            throw new Failure(
+                ExitCode.BAD_DATA,
+                "the record of %s is damaged: %s"
+                    .formatted(which, Printable.line(host.fault().orElse(""))));
+        default ->
+            throw new Failure(
+                ExitCode.LEASE_BUSY,
+                ("%s lives: it renewed its lease %s%n"
+                        + "Nothing was changed. Switch it off first, or stop its guests there.")
+                    .formatted(which, host.renewed("more than ")));
+      }
+    }
+  }
+
+  private static String described(SeenHost host) {
+    return "host " + Printable.line(host.name()) + " (host id " + host.hostId() + ")";
+  }
+
+  private static void show(View view, String name, List<SeenHost> hosts, Terminal terminal) {
+    for (SeenHost host : hosts) {
+      terminal.print(
+          described(host) + " last renewed its lease " + host.renewed("more than ") + "\n");
+    }
+    Optional<String> leases = StatusText.leasesOf(view, hosts).map(table -> "\n" + table);
+    terminal.print(leases.orElse(Printable.line(name) + " holds no lease") + "\n");
+  }
+
+  private static void confirm(Terminal terminal, String name) throws Failure {
+    String question =
+        ("If %s still runs, its guests and those that start elsewhere damage the same disks.%n"
+                + "Is its power off? Type its name to confirm: ")
+            .formatted(name);
+    Optional<String> answer = terminal.ask(question);
+    if (answer.isEmpty()) {
+      throw new UsageException(
+          "nobody can be asked whether " + name + " is off; give --yes if that is certain");
+    }
+    if (!answer.get().strip().equalsIgnoreCase(name)) {
+      throw new Failure(ExitCode.USAGE, "not confirmed; nothing was changed");
+    }
+  }
+
+  private static void free(View view, String name, List<SeenHost> hosts, Terminal terminal)
+      throws Failure {
+    LockspaceAreaReader lockspace = view.lockspace().orElseThrow();
+    LockspaceImage image = lockspace.read();
+    List<LeaderRecord> records = new ArrayList<>();
+    for (SeenHost host : hosts) {
+      records.add(asShown(host, image.slot(host.hostId()).record()));
+    }
+    Duration watched =
+        Duration.ofSeconds(hosts.stream().mapToLong(host -> host.age().age()).min().orElse(0));
+    String path = view.directory().lockspacePath();
+    Optional<Member> by = view.daemon().here().map(DaemonSpace::member);
+    AtomicReference<String> ifItLives = new AtomicReference<>("Nothing was changed.");
+    try (BlockStore store = HostPorts.storage().open(path, TIMEOUT)) {
+      FencedHost fenced =
+          new FencedHost(
+              new LeaseArea(store, 0, lockspace.geometry()),
+              lockspace.name(),
+              by,
+              HostName.current(),
+              TIMEOUT,
+              HostPorts.clock(),
+              HostPorts.pause());
+      fenced.run(
+          records,
+          watched,
+          step -> {
+            ifItLives.set(after(step));
+            tell(step, name, hosts, terminal);
+          });
+    } catch (StorageException e) {
+      throw Faults.of(e);
+    } catch (LeaseException e) {
+      if (e.code() == ErrorCode.HOSTID_BUSY) {
+        String then = ifItLives.get();
+        throw new Failure(ExitCode.LEASE_BUSY, Printable.lines(e.detail()) + "\n" + then, e);
+      }
+      throw Faults.of(path, e);
+    }
+  }
+
+  /** Nobody has said that a host is off which has written anything since. */
+  private static LeaderRecord asShown(SeenHost host, LeaderRecord now) throws Failure {
+    if (host.timestamp() != now.timestamp()
+        || host.generation() != now.ownerGeneration()
+        || !now.resourceName().toString().equals(host.signed())) {
+      throw new Failure(
+          ExitCode.LEASE_BUSY,
+          described(host) + " lives: it has written to its record since\nNothing was changed.");
+    }
+    return now;
+  }
+
+  private static String after(FencedHost.Step last) {
+    return last == FencedHost.Step.MARKED
+        ? "None of its leases was given away. If it finds the mark on its record, it ends its"
+            + " guests."
+        : "ITS LEASES ARE FREE, and its guests may still write: switch it off now.";
+  }
+
+  private static void tell(
+      FencedHost.Step step, String name, List<SeenHost> hosts, Terminal terminal) {
+    int slowest = hosts.stream().mapToInt(host -> host.ioTimeout()).max().orElse(0);
+    Instant now = HostPorts.clock().wallTime();
+    String then = ClockTime.of(now.plus(FencedHost.interval(slowest)), now);
+    String host = Printable.line(name);
+    switch (step) {
+      case MARKED ->
+          terminal.say("if " + name + " does not write until " + then + ", its leases are free");
+      case FREE -> {
+        terminal.print(
+            "the leases of %s are free since %s: start its guests on other hosts%n"
+                .formatted(host, ClockTime.of(now, now)));
+        terminal.flush();
+        terminal.say("until " + then + " it is watched whether something of " + name + " arrives");
+      }
+      case REVIVED ->
+          terminal.say(
+              ("A LATE WRITE OF %s HAS ARRIVED: make sure that it is off. Its leases were set free"
+                      + " again")
+                  .formatted(name));
+    }
+  }
+}

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.daemon.verdict.DaemonStanding;
+import dev.leasehold.daemon.verdict.HostAge;
+import dev.leasehold.daemon.verdict.HostStanding;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.run.local.RunRecord;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.BiPredicate;
+
+/** How this host stands, as commands find it out: the first line of {@code status}. */
+final class HostVerdict {
+  /** Why the directory is not looked at. */
+  static final String HANGS = "the storage does not answer, so it was not asked";
+
+  private static final StatusVerdict WITHOUT_DAEMON =
+      StatusVerdict.ok("no daemon of this host uses this directory", "");
+
+  private HostVerdict() {}
+
+  /**
+   * By what is known without asking the storage. A user who may not ask the daemon learns that of
+   * his own runs alone.
+   */
+  static StatusVerdict of(LocalHost host) {
+    boolean ofRuns =
+        host.directory().isDefault()
+            && host.daemon() instanceof DaemonAnswer.Mute mute
+            && mute.isForbidden();
+    return ofRuns ? WITHOUT_DAEMON : ofGuests(host);
+  }
+
+  /** Of this host's guests, whatever the directory is. */
+  static StatusVerdict ofGuests(LocalHost host) {
+    if (LockSocket.isVirtlockds()) {
+      return StatusVerdict.critical(
+          "NOT PROTECTED: libvirt asks virtlockd, so its guests here have no leases",
+          LockSocket.REMEDY);
+    }
+    Instant now = HostPorts.clock().wallTime();
+    Optional<LocalHost.Abandoned> abandoned = host.abandoned();
+    if (abandoned.isPresent()) {
+      return StatusVerdict.critical(
+          StatusVerdict.NOT_PROTECTED + abandoned.get().words(now), abandoned.get().remedy(now));
+    }
+    boolean isDaemons = host.directory().origin() == LeaseDirectory.Origin.DAEMON;
+    return switch (host.daemon()) {
+      case DaemonAnswer.Absent _ ->
+          isDaemons
+              ? StatusVerdict.critical(
+                  "NOT PROTECTED: the daemon does not run, so no guest can be started here",
+                  "start it: systemctl start leasehold")
+              : WITHOUT_DAEMON;
+      case DaemonAnswer.Mute mute ->
+          StatusVerdict.unknown(
+              "NOT KNOWN: the daemon of this host does not tell: " + mute.why(),
+              mute.isForbidden()
+                  ? "run this as root"
+                  : "look at its log (journalctl -u leasehold); if it hangs: systemctl restart"
+                      + " leasehold");
+      case DaemonAnswer.Told told -> {
+        DaemonStanding standing = host.standing(told.facts());
+        boolean elsewhere = standing.disks().isElsewhere() && !isDaemons;
+        yield elsewhere && (standing.others().isEmpty() || standing.othersAreWell(now))
+            ? WITHOUT_DAEMON
+            : withDenial(standing.verdict(now));
+      }
+    };
+  }
+
+  /** The daemon does not know of guests that are kept from asking it. */
+  private static StatusVerdict withDenial(StatusVerdict verdict) {
+    return LockSocket.denied()
+        .map(denial -> StatusVerdict.critical(denial.words(), denial.remedy()))
+        .map(denial -> verdict.amid(List.of(denial)))
+        .orElse(verdict);
+  }
+
+  /** The same together with what the directory says of runs here and of other hosts. */
+  static StatusVerdict with(StatusVerdict verdict, View view) {
+    StatusVerdict own = verdict.equals(WITHOUT_DAEMON) ? ofRuns(view) : verdict;
+    return own.isAlarming() ? own : own.amid(guestsDown(view));
+  }
+
+  /** The same together with what additional stores say. */
+  static StatusVerdict with(StatusVerdict verdict, List<StoreStatus> places) {
+    List<StatusVerdict> matters = new ArrayList<>();
+    for (StoreStatus place : places) {
+      if (place.fault().isPresent()) {
+        matters.add(StatusVerdict.warning(place.fault().get(), "look at that storage"));
+      }
+    }
+    places.forEach(place -> place.view().ifPresent(view -> matters.addAll(guestsDown(view))));
+    return verdict.isAlarming() || matters.isEmpty() ? verdict : verdict.amid(matters);
+  }
+
+  /** Guests of hosts that are gone, and guests of this one that were stopped. */
+  private static List<StatusVerdict> guestsDown(View view) {
+    Instant now = HostPorts.clock().wallTime();
+    if (!HostStanding.hasNews(view.host().lossesHere(), now)
+        && view.hosts().stream().noneMatch(SeenHost::isSilent)) {
+      return List.of(); // without a look at every lease
+    }
+    Map<Long, HolderNames> guests = new HashMap<>(); // by the host id of those who keep their disks
+    Map<String, Long> taken = new HashMap<>(); // the second in which each guest got a lease last
+    for (LeaseLine lease : view.leases(true)) {
+      lease.guests().forEach(note -> taken.merge(note.holderName(), note.acquiredAt(), Math::max));
+      for (Holding one : view.holders(lease)) {
+        if (one.host().map(host -> host.isDownWith(one.holder().shared())).orElse(true)) {
+          guests
+              .computeIfAbsent(one.holder().hostId(), _ -> new HolderNames())
+              // Hosts that run sanlock do not say who has a lease.
+              .add(one.pid().orElse(0L).intValue(), one.label(), lease.title());
+        }
+      }
+    }
+    List<StatusVerdict> matters =
+        new ArrayList<>(
+            SeenHost.gone(
+                view.hosts().stream().filter(host -> view.run(host).isEmpty()).toList(),
+                host -> view.host().isOwn(host.member()),
+                host -> guests.getOrDefault(host.hostId(), new HolderNames()),
+                SeenHost::fenced,
+                now));
+    BiPredicate<String, Instant> isBack =
+        (guest, at) -> taken.getOrDefault(guest, 0L) >= at.getEpochSecond();
+    matters.addAll(view.host().stopped(isBack, now));
+    return matters;
+  }
+
+  private static StatusVerdict ofRuns(View view) {
+    if (view.directory().isDefault()) {
+      return StatusVerdict.ok(
+          view.leases(true).isEmpty()
+              ? "no \"leasehold run\" uses a disk of this machine now"
+              : "protected from other starts on this host: what \"leasehold run\" uses",
+          "");
+    }
+    List<SeenHost> runs =
+        view.hosts().stream()
+            .filter(host -> view.run(host).filter(HostVerdict::lives).isPresent())
+            .toList();
+    Optional<SeenHost> silent =
+        runs.stream().filter(SeenHost::isSilent).max(Comparator.comparing(SeenHost::state));
+    if (silent.isPresent()) {
+      HostAge age = silent.get().age();
+      String run =
+          "\"leasehold run\" (pid %d) on this host"
+              .formatted(view.run(silent.get()).orElseThrow().supervisor().pid());
+      String remedy = "look at the storage, and whether that process is stopped";
+      return age.isLost()
+          ? StatusVerdict.critical(
+              "LOST: the leases of %s, not renewed for %d s".formatted(run, age.age()), remedy)
+          : StatusVerdict.warning(
+              "AT RISK: %s has not renewed its leases for %d s".formatted(run, age.age()), remedy);
+    }
+    String those = runs.size() == 1 ? "a run" : runs.size() + " runs";
+    return StatusVerdict.ok(
+        runs.isEmpty()
+            ? "nothing of this host uses this directory now"
+            : "protected: " + those + " of \"leasehold run\" on this host",
+        "");
+  }
+
+  /** Also what a run has started, and left behind. */
+  private static boolean lives(RunRecord run) {
+    return LocalHost.lives(run.supervisor()) || run.command().filter(LocalHost::lives).isPresent();
+  }
+
+  /** The same where the directory cannot be read. */
+  static StatusVerdict unreadable(StatusVerdict verdict, Failure why) {
+    String remedy = "look at the storage of the lease directory";
+    return verdict.isAlarming()
+        ? verdict
+        : StatusVerdict.unknown("NOT KNOWN: " + why.firstLine(), remedy);
+  }
+}

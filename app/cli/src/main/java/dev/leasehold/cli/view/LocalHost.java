@@ -1,0 +1,301 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.area.HolderLine;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonInquiry.Answering;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.daemon.journal.LossBook;
+import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.daemon.journal.NotedHolders;
+import dev.leasehold.daemon.verdict.DaemonStanding;
+import dev.leasehold.daemon.verdict.HostStanding;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.daemon.verdict.StopOutcome;
+import dev.leasehold.daemon.verdict.StopOutcomes;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.lease.Member;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiPredicate;
+import java.util.stream.Stream;
+
+/**
+ * What is known of this host without asking the storage: by its daemon, and by what that has noted
+ * down, also if it does not run.
+ *
+ * @param directory that it was asked about
+ * @param storage how that of the directory answers the daemon: whoever asks one that hangs, hangs
+ * @param losses of leases in this boot of the host, oldest first; in any lockspace
+ */
+public record LocalHost(
+    LeaseDirectory directory,
+    DaemonAnswer daemon,
+    Optional<NotedHolders> noted,
+    Answering storage,
+    List<LossReport> losses) {
+
+  /** Asks within three seconds. */
+  public static LocalHost ask(LeaseDirectory directory) {
+    DaemonAnswer daemon = DaemonInquiry.ask(directory, System.getenv());
+    return new LocalHost(
+        directory,
+        daemon,
+        NotedHolders.read(daemon.socket(), HostPorts.processes()),
+        HostStanding.hangs(daemon.here(), daemon.said().flatMap(DaemonReport::obstacle))
+            ? Answering.NEVER
+            : directory.isDefault() ? Answering.SOON : DaemonInquiry.storage(directory, daemon),
+        LossBook.read(daemon.socket()));
+  }
+
+  /** The additional stores of the cluster, if the directory is its primary store. */
+  public List<LeaseDirectory> additional() {
+    return LeaseDirectories.additional(directory, storage == Answering.SOON);
+  }
+
+  /** Whether it is known that nobody is to ask the storage of the directory. */
+  boolean storageHangs() {
+    return storage == Answering.NEVER;
+  }
+
+  /** Whether the storage of the directory can be asked; waits for as long as a read may take. */
+  boolean storageAnswers() {
+    return storage == Answering.SOON
+        || (storage == Answering.LATE && DaemonInquiry.answersInTheEnd(directory, daemon));
+  }
+
+  /** Of the lockspace in the directory, as the daemon calls it. */
+  private String lockspacePath() {
+    return daemon.here().map(DaemonSpace::path).orElse(directory.lockspacePath());
+  }
+
+  /** Losses in the directory. */
+  List<LossReport> lossesHere() {
+    return LossReport.in(lockspacePath(), losses);
+  }
+
+  /** Who lives and has leases in a lockspace. */
+  private HolderNames holders(String path) {
+    if (noted.isPresent()) {
+      return HolderNames.of(living(path));
+    }
+    Optional<DaemonReport> facts = daemon.joined().filter(_ -> path.equals(lockspacePath()));
+    return HolderNames.ofDaemon(facts.map(DaemonReport::held).orElse(List.of()));
+  }
+
+  private List<HolderSnapshot> living(String path) {
+    return noted.map(known -> known.living(path, HostPorts.processes())).orElse(List.of());
+  }
+
+  private Stream<HolderSnapshot> living() {
+    return notedPaths().flatMap(path -> living(path).stream());
+  }
+
+  /** Of the lockspaces that the daemon has noted down. */
+  private Stream<String> notedPaths() {
+    return noted.stream().flatMap(known -> known.lockspacePaths().stream());
+  }
+
+  /** Who lives and has leases of this host's daemon, wherever. */
+  public HolderNames everybody() {
+    return HolderNames.of(living().toList());
+  }
+
+  /** Who lives and has leases in another lease directory: hosts that use this one see none. */
+  public HolderNames elsewhere() {
+    List<String> further = additional().stream().map(LeaseDirectory::lockspacePath).toList();
+    return HolderNames.of(
+        notedPaths()
+            .filter(path -> path.endsWith("/" + LeaseDirectory.LOCKSPACE))
+            .filter(path -> !path.equals(lockspacePath()) && !further.contains(path))
+            .flatMap(path -> living(path).stream())
+            .toList());
+  }
+
+  /** Whether a guest of that name has leases of this host's daemon. */
+  boolean runs(String guest) {
+    return living()
+        .anyMatch(holder -> holder.label().guest() && holder.label().name().equals(guest));
+  }
+
+  /** Whether a guest has its leases, of this host's daemon. */
+  public boolean hasLeases(RunningGuest guest) {
+    return living().anyMatch(holder -> holder.process().pid() == guest.pid())
+        && noted.filter(known -> guest.hasLeases(known.left().resources().leases())).isPresent();
+  }
+
+  /** A lease of this host as its daemon has noted it down. */
+  Optional<LeaseSnapshot> lease(String name) {
+    return noted.stream()
+        .flatMap(known -> known.leases(lockspacePath()).stream())
+        .filter(one -> one.where().id().resource().toString().equals(name))
+        .findFirst();
+  }
+
+  /** What a process calls itself that has leases of the daemon. */
+  Optional<HolderLabel> label(int pid) {
+    return noted.stream()
+        .flatMap(known -> known.left().resources().holders().stream())
+        .filter(holder -> holder.process().pid() == pid && !holder.label().name().isEmpty())
+        .map(HolderSnapshot::label)
+        .findFirst();
+  }
+
+  /**
+   * Whether a record in the lockspace is, or was in this boot, that of this host's daemon. Another
+   * host may have the same name, and a copy of its configuration.
+   */
+  boolean isOwn(Member member) {
+    return hasWritten(member)
+        || lossesHere().stream().anyMatch(loss -> loss.member().equals(Optional.of(member)));
+  }
+
+  /** Whether this host's daemon has written it since the boot: its times are of our clock then. */
+  boolean hasWritten(Member member) {
+    return isDaemons(member)
+        || noted.stream()
+            .flatMap(known -> known.left().lockspaces().stream())
+            .filter(space -> space.spec().path().equals(lockspacePath()))
+            .anyMatch(space -> space.renewed().member().equals(member));
+  }
+
+  /** Whether it is the one that renews now. */
+  boolean isDaemons(Member member) {
+    return daemon.said().filter(facts -> facts.isOwn(member)).isPresent();
+  }
+
+  /**
+   * Whether a lease was held by a process of this host that has ended since, and could not be given
+   * back. Of what the daemon holds now, that knows more: a child may have taken a lease over.
+   */
+  boolean hasEnded(HolderLine holder, Member host) {
+    return daemon.said().isPresent() && !isDaemons(host) && isOwn(host) && ended(holder);
+  }
+
+  private static boolean ended(HolderLine holder) {
+    return holder
+        .note()
+        .filter(note -> note.pid() != 0 && note.pidStart() != 0)
+        .map(note -> new ProcessId((int) note.pid(), note.pidStart()))
+        .filter(process -> !lives(process))
+        .isPresent();
+  }
+
+  static boolean lives(ProcessId id) {
+    return HostPorts.processes().lives(id);
+  }
+
+  /** Finds out what became of those who were told to stop. */
+  private StopOutcomes outcomes() {
+    return new StopOutcomes(
+        LocalHost::lives,
+        id -> noted.isEmpty() || living().anyMatch(one -> one.process().equals(id)));
+  }
+
+  /** What became of somebody who was told to stop; "has ended" only if that is certain. */
+  StopOutcome outcome(LossReport.Stopped holder) {
+    return outcomes().of(holder);
+  }
+
+  /** All of it, with what the daemon said. */
+  DaemonStanding standing(DaemonReport facts) {
+    boolean slow = storage != Answering.SOON;
+    return DaemonStanding.of(
+        facts, slow, lockspacePath(), this::holders, losses, outcomes(), LockSocket.unasked());
+  }
+
+  /** Of guests that were stopped here and not started since: what is to be done. */
+  List<StatusVerdict> stopped(BiPredicate<String, Instant> isBack, Instant now) {
+    List<LossReport> missing = HostStanding.missing(lossesHere(), outcomes(), isBack, now);
+    return HostStanding.stopped(missing, outcomes(), now);
+  }
+
+  /**
+   * The last loss that is not over: this host has not joined again since, and the lockspace is that
+   * of the directory, or somebody who had leases in it runs still.
+   */
+  Optional<LossReport> openLoss() {
+    return losses.stream()
+        .filter(loss -> loss.over().isEmpty())
+        .filter(loss -> loss.path().equals(lockspacePath()) || outcomes().stillRuns(loss))
+        .reduce((_, last) -> last);
+  }
+
+  /**
+   * The leases that the daemon does not renew any more, if somebody still uses them.
+   *
+   * @param hangs whether the daemon runs
+   * @param holders who does
+   * @param lost when they are lost, since nobody renews them
+   * @param taken when other hosts can take them
+   * @param reset whether a watchdog resets this host by then
+   */
+  public record Abandoned(
+      boolean hangs, HolderNames holders, Instant lost, Instant taken, boolean reset) {
+    /** What that means now. */
+    public String words(Instant now) {
+      String first =
+          hangs
+              ? "the daemon hangs, but " + holders.words("runs", "run")
+              : "the daemon does not run, but " + holders.words("does", "do");
+      String then = ClockTime.of(taken, now);
+      if (now.isBefore(lost)) {
+        return first + ": nobody renews their leases, which are lost at " + ClockTime.of(lost, now);
+      }
+      if (reset) {
+        return first + ": their leases are lost, and this host is reset at " + then;
+      }
+      return first
+          + (now.isBefore(taken)
+              ? ": their leases are lost, and other hosts can take the disks at " + then
+              : ": other hosts can take the disks since " + then + ", and two may write to one");
+    }
+
+    /** What is to be done. */
+    public String remedy(Instant now) {
+      String start = hangs ? "restart" : "start";
+      return start
+          + (now.isBefore(lost) ? " it before that" : " it now, and it stops them")
+          + ": systemctl "
+          + start
+          + " leasehold";
+    }
+  }
+
+  /** Whoever runs on with leases that nobody renews, first those that are lost first. */
+  public Optional<Abandoned> abandoned() {
+    if (daemon.said().isPresent() || noted.isEmpty()) {
+      return Optional.empty();
+    }
+    return notedPaths()
+        .flatMap(path -> abandoned(path, noted.get()).stream())
+        .min(Comparator.comparing(Abandoned::lost));
+  }
+
+  private Optional<Abandoned> abandoned(String path, NotedHolders known) {
+    long boot = HostPorts.clock().bootNanos();
+    HolderNames holders = holders(path);
+    // One that runs and is not heard may be slow. Then its last renewal is not long ago.
+    if (holders.isEmpty() || (known.running() && !known.isOverdue(path, boot))) {
+      return Optional.empty();
+    }
+    Instant lost = HostPorts.clock().wallTime().plus(known.good(path, boot).orElse(Duration.ZERO));
+    Instant taken = lost.plusSeconds(daemon.fireTimeout());
+    return Optional.of(new Abandoned(known.running(), holders, lost, taken, known.guarded()));
+  }
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.console.disk.Disk;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.domain.DomainDisk;
+import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.ShellWord;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * An image that a guest writes to since a snapshot, where its definition on this host still has the
+ * one below. Once nobody uses them the older one could be started, and the newer one would be lost.
+ */
+final class NewerImage {
+  private NewerImage() {}
+
+  /**
+   * Compares the definition on this host with what the leases say of the guest's last run.
+   *
+   * @param leases all that it ever had
+   */
+  static Optional<StatusVerdict> of(String guest, List<LeaseLine> leases, Instant now) {
+    List<DomainDisk> defined = GuestDisks.ofGuest(guest).orElse(List.of());
+    for (DomainDisk disk : defined) {
+      Optional<HolderNote> newer =
+          leases.stream()
+              .filter(lease -> lease.name().equals(Disk.leaseName(disk.path())))
+              .flatMap(lease -> lease.lastNoteOf(guest).stream())
+              .filter(note -> note.shared() && !disk.shared())
+              .findFirst()
+              .flatMap(below -> above(below, defined, leases));
+      if (newer.isPresent()) {
+        return Optional.of(verdict(disk.path(), newer.get(), now));
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** The image that the guest took for itself when it began to share the one below. */
+  private static Optional<HolderNote> above(
+      HolderNote below, List<DomainDisk> defined, List<LeaseLine> leases) {
+    List<String> paths = defined.stream().map(DomainDisk::path).toList();
+    return leases.stream()
+        .flatMap(lease -> lease.lastNoteOf(below.holderName()).stream())
+        .filter(note -> !note.shared() && !paths.contains(note.diskPath()))
+        .filter(note -> !Files.notExists(Path.of(note.diskPath())))
+        .min(Comparator.comparingLong(note -> Math.abs(note.acquiredAt() - below.acquiredAt())));
+  }
+
+  private static StatusVerdict verdict(String older, HolderNote newer, Instant now) {
+    String image = Printable.line(newer.diskPath());
+    String host = Printable.line(HostNames.shown(newer.hostName()));
+    String guest = Printable.line(newer.holderName());
+    String since = ClockTime.of(Instant.ofEpochSecond(newer.acquiredAt()), now);
+    return StatusVerdict.critical(
+        ("the definition of guest %s on this host is OLDER than its data: it has disk %s, and the"
+                + " guest went on with %s, which is based on that, on host %s since %s")
+            .formatted(guest, Printable.line(older), image, host, since),
+        ("do not start it so, that would destroy the newer data: put %s into the definition first"
+                + " (virsh edit %s)")
+            .formatted(image, ShellWord.of(guest)));
+  }
+}

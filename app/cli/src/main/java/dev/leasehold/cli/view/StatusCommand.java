@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Program;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonInquiry.Answering;
+import dev.leasehold.console.json.Json;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.storage.Reason;
+import java.util.List;
+import java.util.Optional;
+
+/** {@code leasehold status}. */
+public final class StatusCommand implements Command {
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of(
+            "status",
+            "say whether guests are protected and, if not, what to do; show who holds what")
+        .described(
+            "The first line says whether this host's guests are protected, and if not, what to do."
+                + " Below it are the leases and hosts of a lease directory. Only looks, takes part"
+                + " in nothing.",
+            "The exit code is 0 if guests are protected, 1 if not or if some are down. With"
+                + " --monitor there is one line, and the codes are those of Nagios: 0 OK, 1"
+                + " WARNING, 2 CRITICAL, 3 UNKNOWN.")
+        .with(
+            LeaseDirectories.LOOK_OPTION,
+            ViewOptions.ALL,
+            ViewOptions.NO_WAIT,
+            Option.flag("monitor", "One line for a monitoring system, at once."),
+            Option.JSON)
+        .example("leasehold status", "What this host's daemon or the runs of this machine hold.")
+        .example("leasehold status --monitor", "The same in one line, as a check of Nagios.")
+        .example(
+            "leasehold status --lease-dir /mnt/share/leases --json",
+            "The same for a shared directory, for a program to read.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    LeaseDirectory directory = LeaseDirectories.lookedAt(arguments, DaemonInquiry::uses);
+    LocalHost host = LocalHost.ask(directory);
+    if (arguments.flag("monitor")) {
+      return monitor(host, terminal);
+    }
+    StatusVerdict verdict = HostVerdict.of(host);
+    boolean isUrgent = verdict.isAlarming() && !arguments.flag("json");
+    if (isUrgent) { // before the storage is asked, which may not answer
+      terminal.tell(verdict.lines() + "\n" + StatusText.head(host));
+      terminal.out().flush();
+    }
+    List<StoreStatus> places = StoreStatus.all(host, terminal, !arguments.flag("no-wait"));
+    try {
+      return answer(host, verdict, new Answer(arguments, terminal, isUrgent, places));
+    } finally {
+      places.forEach(StoreStatus::close);
+    }
+  }
+
+  private static int answer(LocalHost host, StatusVerdict verdict, Answer answer) throws Failure {
+    Terminal terminal = answer.terminal();
+    if (host.storageHangs()) {
+      return answer.print(View.ofDaemon(host, terminal), verdict, Optional.of(HostVerdict.HANGS));
+    }
+    try (View view = View.open(host, terminal)) {
+      if (!answer.arguments().flag("no-wait")) {
+        view.observe(_ -> true);
+      }
+      StatusVerdict all = HostVerdict.with(HostVerdict.with(verdict, view), answer.places());
+      return answer.print(view, all, Optional.empty());
+    } catch (Failure e) {
+      if (verdict.isAlarming() || host.daemon().joined().isPresent()) {
+        StatusVerdict told = HostVerdict.unreadable(verdict, e);
+        answer.print(View.ofDaemon(host, terminal), told, Optional.of(e.words()));
+      }
+      throw e;
+    }
+  }
+
+  /**
+   * Where the answer goes.
+   *
+   * @param isTold whether the first lines stand there already
+   */
+  private record Answer(
+      Arguments arguments, Terminal terminal, boolean isTold, List<StoreStatus> places) {
+    /**
+     * With {@code fault}, why the directory cannot be read, the view is that of the daemon.
+     *
+     * @return the exit code
+     */
+    int print(View view, StatusVerdict verdict, Optional<String> fault) {
+      boolean all = arguments.flag("all");
+      if (arguments.flag("json")) {
+        Json status = ViewJson.status(view, verdict, all, fault);
+        if (!places.isEmpty()) {
+          status.put("additional_stores", places, place -> place.json(all));
+        }
+        terminal.print(status);
+      } else {
+        terminal.tell(
+            (isTold ? "" : verdict.lines() + "\n" + StatusText.head(view.host()))
+                + (fault.isPresent() ? StatusText.ofDaemon(view) : StatusText.text(view, all)));
+        places.forEach(place -> terminal.tell(place.text(all)));
+      }
+      return (verdict.isAlarming() ? ExitCode.NO : ExitCode.OK).number();
+    }
+  }
+
+  /** One line, as Nagios has it, and what is known at once. */
+  private static int monitor(LocalHost host, Terminal terminal) {
+    StatusVerdict told = HostVerdict.ofGuests(host);
+    if (!told.isAlarming() && host.storage() == Answering.SOON) {
+      try (View view = View.open(host, terminal)) {
+        told = HostVerdict.with(told, view);
+      } catch (Failure e) {
+        told = HostVerdict.unreadable(told, e);
+      }
+      List<StoreStatus> places = StoreStatus.all(host, terminal, false);
+      told = HostVerdict.with(told, places);
+      places.forEach(StoreStatus::close);
+    }
+    return told(terminal, told);
+  }
+
+  private static int told(Terminal terminal, StatusVerdict told) {
+    terminal.print("LEASEHOLD " + told.level() + " - " + told.line() + "\n");
+    return told.level().number();
+  }
+
+  /** Whether a command line is that of a monitoring system. */
+  public static boolean isMonitor(List<String> args) {
+    return !args.isEmpty() && args.getFirst().equals("status") && args.contains("--monitor");
+  }
+
+  /** A monitoring system knows no other codes than its own, whatever is wrong. */
+  public static int monitored(Terminal terminal, Program.Body body) {
+    try {
+      return body.run();
+    } catch (Failure e) {
+      return notKnown(terminal, e.words());
+    } catch (RuntimeException | Error e) {
+      return notKnown(terminal, Reason.of(e));
+    }
+  }
+
+  private static int notKnown(Terminal terminal, String why) {
+    return told(
+        terminal, StatusVerdict.unknown("NOT KNOWN: " + why.strip().replace("\n", "; "), ""));
+  }
+}

@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.area.HolderLine;
+import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.console.hostdaemon.DaemonHeld;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.ondisk.Geometry;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/** The lines of {@code status}. */
+final class StatusText {
+  private static final int MOST_NAMES = 60;
+  private static final String NOBODY =
+      "none configured: nothing resets this host if a process cannot be killed";
+
+  private StatusText() {}
+
+  /** The first ones: what is known without reading the lease directory. */
+  static String head(LocalHost host) {
+    LeaseDirectory directory = host.directory();
+    DaemonAnswer daemon = host.daemon();
+    if (directory.isDefault()) {
+      return line("lease directory", "none: runs of this machine, seen in " + directory.shown());
+    }
+    boolean isDaemons = directory.origin() == LeaseDirectory.Origin.DAEMON;
+    String whose = isDaemons ? " (of this host's daemon)" : "";
+    StringBuilder text = new StringBuilder(line("lease directory", directory.shown() + whose));
+    text.append(
+        line(daemon.here().isPresent() ? "this host" : "daemon", daemon(daemon, directory)));
+    String resumed = daemon.joined().map(DaemonReport::resumed).orElse("");
+    text.append(resumed.isEmpty() ? "" : line("daemon", resumed));
+    text.append(line("watchdog", watchdog(directory, daemon)));
+    daemon.said().ifPresent(facts -> others(text, facts, directory));
+    host.openLoss().ifPresent(loss -> stopped(text, loss, host));
+    return text.toString();
+  }
+
+  static String line(String label, String words) {
+    return String.format("%-17s%s%n", label, words);
+  }
+
+  /** What became of everybody who had leases. */
+  private static void stopped(StringBuilder text, LossReport loss, LocalHost host) {
+    Instant now = HostPorts.clock().wallTime();
+    for (LossReport.Stopped holder : loss.holders()) {
+      String name = holder.label().inWords();
+      String end =
+          holder
+              .ended()
+              .map(at -> "ended at " + ClockTime.of(at, now))
+              .orElseGet(() -> host.outcome(holder).text());
+      String who = Printable.line(name.isEmpty() ? "a process" : name);
+      text.append(line("stopped", "%s (pid %d), %s".formatted(who, holder.process().pid(), end)));
+    }
+  }
+
+  /** How the daemon stands with the directory, or why it could not be asked. */
+  static String daemon(DaemonAnswer daemon, LeaseDirectory directory) {
+    String socket = Printable.line(daemon.socket().toString());
+    return switch (daemon) {
+      case DaemonAnswer.Absent _ -> "none answers at " + socket;
+      case DaemonAnswer.Mute mute -> mute.why() + " at " + socket;
+      case DaemonAnswer.Told told ->
+          told.here().map(StatusText::health).orElseGet(() -> joining(told.facts(), directory));
+    };
+  }
+
+  private static String joining(DaemonReport facts, LeaseDirectory directory) {
+    return facts.lockspaces().stream()
+        .filter(space -> isIn(space, directory))
+        .findFirst()
+        .map(space -> "joins this directory as host id " + space.hostId())
+        .orElse("has not joined this directory");
+  }
+
+  private static boolean isIn(DaemonSpace space, LeaseDirectory directory) {
+    return space.path().equals(directory.lockspacePath());
+  }
+
+  /** A lockspace in words that fit beside a label. */
+  private static String health(DaemonSpace space) {
+    String id = "host id " + space.hostId();
+    long ago = space.unrenewed().toSeconds();
+    String lost = space.lostAt(HostPorts.clock().wallTime());
+    return switch (space.health()) {
+      case JOINING -> id + ", is being joined";
+      case LEAVING -> id + ", is being left, renewed " + ago + " s ago";
+      case WELL -> id + ", renewed " + ago + " s ago, its leases are good until " + lost;
+      case MISSING -> "ITS FILE IS GONE: " + id + ", renewed " + ago + " s ago";
+      case FAILING -> id + ", RENEWALS FAIL, renewed " + ago + " s ago, lost at " + lost;
+      case AT_RISK -> "AT RISK: " + id + ", not renewed for " + ago + " s, leases lost at " + lost;
+      case LOST -> "LOST: " + id + ", not renewed for " + ago + " s, holders are being ended";
+    };
+  }
+
+  /** What resets this host for the leases of a directory: safety rule 3 of docs/design.md. */
+  static String watchdog(LeaseDirectory directory, DaemonAnswer daemon) {
+    return switch (daemon) {
+      case DaemonAnswer.Told(_, DaemonReport facts)
+          when facts.here().isPresent()
+              || facts.lockspaces().stream().anyMatch(it -> StoreAddress.isAdditional(it.name())) ->
+          facts.watchdog().words();
+      case DaemonAnswer.Told _ -> "not armed, since the daemon has not joined this directory";
+      case DaemonAnswer.Mute _ ->
+          isWatchdogKnown(directory, daemon) ? NOBODY : "not known, since the daemon was not heard";
+      case DaemonAnswer.Absent _ ->
+          directory.origin() == LeaseDirectory.Origin.DAEMON
+              ? "none armed, since no daemon runs: nothing resets this host"
+              : NOBODY;
+    };
+  }
+
+  /** A daemon that is not heard may have joined any directory but that of the runs of a user. */
+  static boolean isWatchdogKnown(LeaseDirectory directory, DaemonAnswer daemon) {
+    return !(daemon instanceof DaemonAnswer.Mute) || directory.isDefault();
+  }
+
+  /** The daemon's other lockspaces: what is not well by name, the rest in one line. */
+  private static void others(StringBuilder text, DaemonReport facts, LeaseDirectory directory) {
+    List<String> well = new ArrayList<>();
+    for (DaemonSpace space : facts.lockspaces()) {
+      if (facts.here().filter(space::equals).isPresent()
+          || isIn(space, directory)
+          || (StoreAddress.isAdditional(space.name())
+              && directory.origin() == LeaseDirectory.Origin.DAEMON)) {
+        continue;
+      }
+      if (space.health() == Health.WELL) {
+        well.add(Printable.line(space.name()));
+      } else {
+        text.append(line("lockspace", Printable.line(space.name()) + ": " + health(space)));
+      }
+    }
+    if (!well.isEmpty()) {
+      String names = well.stream().sorted().collect(Collectors.joining(", "));
+      String words = names.length() <= MOST_NAMES ? names : well.size() + " lockspaces";
+      text.append(line("also renewed", words));
+    }
+  }
+
+  /** The lines below: what the lease directory says. */
+  static String text(View view, boolean all) {
+    long free =
+        view.leases(true).stream().filter(one -> view.state(one) == LeaseState.FREE).count();
+    String summary = "leases: %d, of these free: %d%n".formatted(view.leases(true).size(), free);
+    String leases = "\n" + leaseTable(view, all, summary);
+    if (view.directory().isDefault()) {
+      return leases;
+    }
+    // The daemon's watchdog is for what the daemon holds.
+    boolean armed = view.daemon().joined().filter(facts -> facts.watchdog().isSound()).isPresent();
+    return line("lockspace", lockspace(view))
+        + (armed ? runs(view, false, "no watchdog", "") : "")
+        + runs(view, true, "own watchdog", "wdmd, ")
+        + "\n"
+        + HostsCommand.table(view, all).orElse("no hosts\n")
+        + leases;
+  }
+
+  /** What this host's daemon holds, where the directory cannot be read. */
+  static String ofDaemon(View view) {
+    String summary = "leases of this host, as its daemon says: " + view.leases(true).size() + "\n";
+    return view.hosts().isEmpty() ? "" : "\n" + leaseTable(view, false, summary);
+  }
+
+  private static String lockspace(View view) {
+    if (view.lockspace().isEmpty()) {
+      return view.daemon().joined().isPresent()
+          ? "NOT THERE ANY MORE"
+          : view.directory().origin() == LeaseDirectory.Origin.DAEMON
+              ? "not made yet: the daemon makes it when it joins"
+              : "not made yet: the first \"leasehold run\" makes it";
+    }
+    Geometry geometry = view.lockspace().get().geometry();
+    return "%s, %d-byte sectors, host ids 1 to %d"
+        .formatted(
+            view.cluster().orElse(LeaseDirectory.LOCKSPACE),
+            geometry.sectorSize(),
+            geometry.maxHosts());
+  }
+
+  /** The runs of this host that are under wdmd, or those that are not, if there are any. */
+  private static String runs(View view, boolean watchdog, String label, String words) {
+    long runs =
+        view.hosts(false).stream()
+            .flatMap(host -> view.run(host).stream())
+            .filter(run -> run.watchdog() == watchdog)
+            .count();
+    String them = runs == 1 ? "run" : runs + " runs";
+    return runs == 0
+        ? ""
+        : line(label, words + "for the " + them + " of \"leasehold run\" on this host");
+  }
+
+  private static String leaseTable(View view, boolean all, String summary) {
+    Table table = newTable();
+    for (LeaseLine lease : view.leases(all)) {
+      List<Holding> holders = view.holders(lease);
+      holders.forEach(holding -> row(table, lease, holding, view));
+      if (holders.isEmpty()) {
+        String why = lease.fault().or(() -> kept(lease, view)).orElse("-");
+        table.row(view.state(lease).text(), "-", "-", "-", lease.title(), why);
+      }
+    }
+    return table.text().map(text -> text + "\n").orElse("") + summary;
+  }
+
+  /** What these hosts hold; empty if that is nothing. */
+  static Optional<String> leasesOf(View view, List<SeenHost> hosts) {
+    Table table = newTable();
+    for (LeaseLine lease : view.leases(true)) {
+      view.holders(lease).stream()
+          .filter(one -> hosts.stream().anyMatch(host -> host.hostId() == one.holder().hostId()))
+          .forEach(holding -> row(table, lease, holding, view));
+    }
+    return table.text();
+  }
+
+  private static Table newTable() {
+    return new Table("STATE", "HOST", "PID", "SINCE", "DISK", "HOLDER");
+  }
+
+  /** Who had it last, and when others can have it. */
+  private static Optional<String> kept(LeaseLine lease, View view) {
+    return lease.holders().stream()
+        .map(view::holding)
+        .filter(Holding::isKept)
+        .findFirst()
+        .map(
+            holding ->
+                holding.who().orElse("its process")
+                    + " has ended"
+                    + holding.host().map(host -> host.free(holding.now())).orElse(""));
+  }
+
+  /** For one holder. */
+  private static void row(Table table, LeaseLine lease, Holding holding, View view) {
+    HolderLine line = holding.holder();
+    table.row(
+        view.state(lease).text(),
+        line.isLocal() ? "here" : Long.toUnsignedString(line.hostId()) + mark(holding, view),
+        holding.pid().map(Object::toString).orElse("-"),
+        holding.sinceText(),
+        lease.title(),
+        holding.who().or(() -> process(lease, holding, view)).orElse("-"));
+  }
+
+  /** What runs there, if the lease does not say it and this host's daemon holds it. */
+  private static Optional<String> process(LeaseLine lease, Holding holding, View view) {
+    return view.daemon().said().stream()
+        .filter(facts -> holding.host().map(SeenHost::member).filter(facts::isOwn).isPresent())
+        .flatMap(facts -> facts.held().stream())
+        .filter(held -> held.lease().equals(lease.name()) && !held.process().isEmpty())
+        .filter(held -> holding.pid().filter(pid -> pid == held.pid()).isPresent())
+        .map(DaemonHeld::process)
+        .findFirst();
+  }
+
+  /** Behind a host id: whether it is this host's daemon, and how its leases stand. */
+  private static String mark(Holding holding, View view) {
+    if (view.daemon().here().isEmpty() || holding.host().isEmpty()) {
+      return "";
+    }
+    SeenHost host = holding.host().get();
+    if (view.host().isDaemons(host.member())) {
+      return switch (view.daemon().here().get().health()) {
+        case AT_RISK -> " AT RISK";
+        case LOST -> " LOST";
+        case JOINING, WELL, MISSING, FAILING, LEAVING -> " here";
+      };
+    }
+    return host.isSilent() ? " " + host.state().text() : "";
+  }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.json.Json;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * An additional store of the cluster, open for looking.
+ *
+ * @param view empty if it cannot be looked at
+ * @param fault why not
+ */
+record StoreStatus(LeaseDirectory place, Optional<View> view, Optional<String> fault) {
+  /**
+   * All beside the first; to be closed.
+   *
+   * @param wait whether hosts are watched until it is known which are alive
+   */
+  static List<StoreStatus> all(LocalHost first, Terminal terminal, boolean wait) {
+    return first.additional().stream().map(place -> of(place, terminal, wait)).toList();
+  }
+
+  private static StoreStatus of(LeaseDirectory place, Terminal terminal, boolean wait) {
+    Optional<View> view = Optional.empty();
+    try {
+      view = Optional.of(View.ofStore(place, terminal));
+      if (wait) {
+        view.get().observe(_ -> true);
+      }
+      return new StoreStatus(place, view, Optional.empty());
+    } catch (Failure e) {
+      view.ifPresent(View::close);
+      return new StoreStatus(place, Optional.empty(), e.words().lines().findFirst());
+    }
+  }
+
+  /** Its part of {@code status}. */
+  String text(boolean all) {
+    return "\n"
+        + StatusText.line("additional store", place.shown())
+        + view.map(
+                known ->
+                    StatusText.line("this host", StatusText.daemon(known.daemon(), place))
+                        + StatusText.text(known, all))
+            .orElseGet(() -> StatusText.line("lockspace", "NOT READ: " + fault.orElse("")));
+  }
+
+  /** The same as docs/cli.md promises it. */
+  Json json(boolean all) {
+    return new Json()
+        .put("lease_dir", place.path())
+        .put("lockspace", place.lockspace())
+        .put("hosts", view.map(known -> ViewJson.hosts(known, all)).orElse(List.of()))
+        .put("leases", view.map(known -> ViewJson.leases(known, all)).orElse(List.of()))
+        .put("fault", fault);
+  }
+
+  void close() {
+    view.ifPresent(View::close);
+  }
+}

@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.cluster.naming.GuestLease;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.Briefly;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.area.HolderLine;
+import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.disk.Disk;
+import dev.leasehold.console.disk.DiskArguments;
+import dev.leasehold.console.disk.DiskMode;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.domain.DomainDisk;
+import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.run.local.LocalRuns;
+import dev.leasehold.run.local.RunRecord;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * What {@code who} and {@code why} are asked about: a disk, a lease file, or a guest.
+ *
+ * @param operand as it was given
+ * @param lease if it is a disk or a lease
+ * @param disk if it is one
+ */
+record Subject(LeaseDirectory directory, String operand, String lease, Optional<String> disk) {
+  static final String OPERAND = "DISK|GUEST";
+
+  /** A question about one name of what was asked about. */
+  interface Question<T> {
+    T ask(Subject subject) throws Failure;
+  }
+
+  /**
+   * Where to look, one after the other, until somebody holds it: a disk may have several names. A
+   * path in a lease directory that has a lease's name is the lease; any other is a disk.
+   */
+  private static List<Subject> all(Arguments arguments) throws Failure {
+    String operand = arguments.operands().getFirst();
+    LeaseDirectory named = LeaseDirectories.lookedAt(arguments, DaemonInquiry::uses);
+    if (GuestLease.is(operand)) {
+      return List.of(ofDisk(named, operand, operand));
+    }
+    List<String> names = DiskArguments.allNames(OPERAND, operand);
+    String path = names.getFirst();
+    int slash = path.lastIndexOf('/');
+    String file = path.substring(slash + 1);
+    String directory = path.substring(0, Math.max(1, slash));
+    if (LeaseName.is(file) && hasLockspace(directory)) {
+      return List.of(new Subject(in(directory, named), operand, file, Optional.empty()));
+    }
+    Optional<String> target = Briefly.look(() -> Disk.fileAt(path), Optional.empty());
+    Disk disk = new Disk(path, DiskMode.EXCLUSIVE, target);
+    List<Subject> all = new ArrayList<>();
+    for (RunRecord run : LocalRuns.HERE.all()) {
+      LeaseDirectory its =
+          run.isLocal() ? LeaseDirectories.none() : in(run.leaseDirectory(), named);
+      run.disks().stream()
+          .filter(disk::isSameAs)
+          .forEach(held -> all.add(ofDisk(its, operand, held.path())));
+    }
+    names.forEach(name -> all.add(ofDisk(named, operand, name)));
+    return all.stream().distinct().toList();
+  }
+
+  /**
+   * Asks about one after the other until an answer is enough; else the last one's counts, since an
+   * earlier run had its leases elsewhere.
+   */
+  static <T> T ask(Arguments arguments, Question<T> question, Predicate<T> isEnough)
+      throws Failure {
+    List<Subject> subjects = all(arguments);
+    for (Subject subject : subjects.subList(0, subjects.size() - 1)) {
+      try {
+        T answer = question.ask(subject);
+        if (isEnough.test(answer)) {
+          return answer;
+        }
+      } catch (Failure _) {
+        // What was asked for comes last.
+      }
+    }
+    return question.ask(subjects.getLast());
+  }
+
+  /**
+   * What it is in each place of the cluster that has a lease of it; else itself. Of a guest that
+   * may be several.
+   *
+   * @param unread is told of each place that cannot be looked at, and may have one
+   */
+  List<Subject> inStores(LocalHost host, Terminal terminal, Consumer<Failure> unread) {
+    List<LeaseDirectory> further = host.additional();
+    if (further.isEmpty()) {
+      return List.of(this);
+    }
+    List<Subject> found = new ArrayList<>();
+    List<Failure> failures = new ArrayList<>();
+    for (LeaseDirectory place : Stream.concat(Stream.of(directory), further.stream()).toList()) {
+      Subject there = new Subject(place, operand, lease, disk);
+      try (View view = View.ofStore(place, terminal)) {
+        Optional<LeaseLine> line = view.lease(lease).filter(it -> !it.forwarded());
+        if (line.isPresent()) {
+          return List.of(there);
+        }
+        if (!ofGuest(view).isEmpty()) {
+          found.add(there);
+        }
+      } catch (Failure e) {
+        failures.add(e);
+      }
+    }
+    failures.forEach(unread);
+    return found.isEmpty() ? List.of(this) : found;
+  }
+
+  private static Subject ofDisk(LeaseDirectory directory, String operand, String disk) {
+    return new Subject(directory, operand, Disk.leaseName(disk), Optional.of(disk));
+  }
+
+  private static LeaseDirectory in(String path, LeaseDirectory named) {
+    return named.path().equals(path)
+        ? named
+        : new LeaseDirectory(path, LeaseDirectory.Origin.NAMED);
+  }
+
+  /** That there is no lease. */
+  String nobody() {
+    return directory.isDefault()
+        ? "no run of this machine uses it"
+        : "nobody ever took a lease on it in " + directory.shown();
+  }
+
+  /** Whether it is a disk that is not there. */
+  boolean isMissing() {
+    return disk.isPresent() && Files.notExists(Path.of(disk.get()));
+  }
+
+  private static boolean hasLockspace(String directory) {
+    return new LeaseDirectory(directory, false).store().hasLockspace();
+  }
+
+  /** Whether it cannot be the name of a guest. */
+  boolean isPath() {
+    return operand.contains("/");
+  }
+
+  /** Whether libvirt knows a guest of that name on this host. */
+  boolean isDefinedGuest() {
+    return !isPath() && GuestDisks.ofGuest(operand).isPresent();
+  }
+
+  String words() {
+    return disk.map(path -> "disk " + Printable.line(path)).orElse("lease " + lease);
+  }
+
+  /** For example {@code guest web1}. */
+  String guest() {
+    return "guest " + Printable.line(operand);
+  }
+
+  /**
+   * The leases of the guest of that name, as its definition on this host has them, and those that
+   * it ever had; none if it is a disk.
+   */
+  List<LeaseLine> ofGuest(View view) {
+    if (isPath() || view.lease(lease).isPresent()) {
+      return List.of();
+    }
+    List<String> defined = definedLeases().orElse(List.of());
+    return view.leases(true).stream()
+        .filter(one -> defined.contains(one.name()) || one.lastNoteOf(operand).isPresent())
+        .toList();
+  }
+
+  /** What hosts with {@code restart_guests} know of its last run; only root may read that. */
+  private Optional<GuestRecord> lastRun() {
+    if (isPath() || directory.isDefault()) {
+      return Optional.empty();
+    }
+    try {
+      Optional<UUID> uuid = GuestFiles.uuidOf(operand);
+      GuestStore store = new GuestStore(directory.path());
+      return uuid.isPresent()
+          ? store.record(uuid.get())
+          : store.records().stream().filter(record -> record.isCalled(operand)).findFirst();
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Where it lives, behind a semicolon; nothing if that is not known. */
+  String home(Instant now) {
+    return lastRun()
+        .filter(record -> !record.isForgotten())
+        .map(GuestRecord::run)
+        .map(
+            run ->
+                "; it lives on host %s since %s"
+                    .formatted(Printable.line(run.host()), ClockTime.of(run.since(), now)))
+        .orElse("");
+  }
+
+  /** That its definition on this host is older than its last run, or than its data, if it is. */
+  Optional<StatusVerdict> outdated(List<LeaseLine> leases, Instant now) {
+    return lastRun()
+        .flatMap(last -> GuestFiles.definitionOf(operand).flatMap(it -> last.refusal(operand, it)))
+        .map(words -> StatusVerdict.critical(Printable.line(words), ""))
+        .or(() -> NewerImage.of(operand, leases, now));
+  }
+
+  /** The names of its leases, if it has a definition on this host. */
+  private Optional<List<String>> definedLeases() {
+    return GuestDisks.ofGuest(operand)
+        .map(disks -> disks.stream().map(disk -> Disk.leaseName(disk.path())).toList());
+  }
+
+  /** Whether a disk that is wanted has no lease yet. */
+  boolean needsNewLease(List<LeaseLine> leases) {
+    List<String> names = leases.stream().map(LeaseLine::name).toList();
+    Optional<List<String>> wanted = isPath() ? Optional.empty() : definedLeases();
+    return wanted.isPresent() ? !names.containsAll(wanted.get()) : leases.isEmpty();
+  }
+
+  /**
+   * Whether the guest cannot have its disk while somebody holds the lease. It may have had other
+   * disks before: if its definition is here, that counts.
+   */
+  boolean isKeptOut(LeaseLine wanted, HolderLine holder) {
+    Optional<List<DomainDisk>> defined = GuestDisks.ofGuest(operand);
+    if (defined.isEmpty()) {
+      return !(holder.shared()
+          && wanted.lastNoteOf(operand).filter(HolderNote::shared).isPresent());
+    }
+    return defined.get().stream()
+        .filter(disk -> Disk.leaseName(disk.path()).equals(wanted.name()))
+        .anyMatch(disk -> !(holder.shared() && disk.shared()));
+  }
+}

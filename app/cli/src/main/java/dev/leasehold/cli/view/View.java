@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.area.HolderLine;
+import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.console.area.LeaseReader;
+import dev.leasehold.console.area.LockspaceAreaReader;
+import dev.leasehold.console.area.LockspaceImage;
+import dev.leasehold.console.area.LockspaceImage.Slot;
+import dev.leasehold.console.disk.Disk;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.daemon.verdict.SeenHost.State;
+import dev.leasehold.lease.Member;
+import dev.leasehold.run.local.LocalRuns;
+import dev.leasehold.run.local.RunRecord;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** A lease directory, open for looking, together with what is known of this host. */
+final class View implements AutoCloseable {
+  private static final long LOOK_MILLIS = 500;
+
+  /** Who makes or removes a lease on a device has its guard for milliseconds. */
+  private static final Duration GUARD_STUCK = Duration.ofSeconds(2);
+
+  private final LocalHost host;
+  private final Terminal terminal;
+  private final List<String> files;
+
+  /** Of this boot of this machine. */
+  private final List<RunRecord> runs;
+
+  private final Optional<LockspaceAreaReader> lockspace;
+  private final LeaseReader leases;
+  private final HostWatch watch;
+  private final List<LeaseLine> locals;
+  private Optional<String> cluster = Optional.empty();
+  private Optional<Duration> readTime = Optional.empty();
+  private List<SeenHost> hosts = List.of();
+  private List<LeaseLine> all = List.of();
+
+  /**
+   * @param files of the directory; none if it is not read
+   * @param locals leases that have no file
+   */
+  private View(
+      LocalHost host,
+      Terminal terminal,
+      List<LeaseLine> locals,
+      List<String> files,
+      List<RunRecord> runs,
+      HostWatch watch)
+      throws Failure {
+    this.host = host;
+    this.terminal = terminal;
+    this.locals = locals;
+    this.files = files;
+    String boot = HostPorts.processes().bootId();
+    this.runs = runs.stream().filter(run -> run.origin().bootId().equals(boot)).toList();
+    this.watch = watch;
+    Map<String, String> disks = new HashMap<>();
+    runs.forEach(run -> run.disks().forEach(disk -> disks.put(disk.leaseName(), disk.path())));
+    this.leases = new LeaseReader(host.directory(), HostPorts.storage(), disks);
+    this.lockspace =
+        files.contains(LeaseDirectory.LOCKSPACE)
+            ? Optional.of(LockspaceAreaReader.open(host.directory(), HostPorts.storage()))
+            : Optional.empty();
+  }
+
+  /** What the daemon of this host tells, where the lease directory cannot be read. */
+  static View ofDaemon(LocalHost host, Terminal terminal) throws Failure {
+    HostWatch nobody = new HostWatch(HostPorts.clock());
+    View view = new View(host, terminal, LeasesHere.ofDaemon(host), List.of(), List.of(), nobody);
+    view.hosts = host.daemon().joined().map(LeasesHere::host).stream().toList();
+    return view;
+  }
+
+  /**
+   * Opens it and looks at the hosts once.
+   *
+   * @param host what is known of this host without asking the storage
+   * @throws Failure if the directory or its lockspace cannot be read
+   */
+  static View open(LocalHost host, Terminal terminal) throws Failure {
+    return open(host, terminal, new HostWatch(HostPorts.clock()));
+  }
+
+  /** The same, with hosts that were seen before. */
+  static View open(LocalHost host, Terminal terminal, HostWatch watch) throws Failure {
+    LeaseDirectory directory = host.directory();
+    if (!host.storageAnswers()) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the storage of "
+              + directory.shown()
+              + " does not answer\nLook at that storage. What this host's daemon knows without it:"
+              + " leasehold status");
+    }
+    loadMeanwhile();
+    List<LeaseLine> locals =
+        directory.origin() == LeaseDirectory.Origin.NAMED ? List.of() : LeasesHere.ofRuns();
+    List<String> files =
+        directory.isDefault() ? List.of() : LeaseDirectories.list(directory, HostPorts.storage());
+    List<RunRecord> runs = directory.isDefault() ? List.of() : LocalRuns.HERE.in(directory);
+    View view = new View(host, terminal, locals, files, runs, watch);
+    try {
+      view.look();
+      return view;
+    } catch (Failure e) {
+      view.close();
+      throw e;
+    }
+  }
+
+  /**
+   * The same of an additional store, for a look at all of them: one that answers late is not waited
+   * for.
+   */
+  static View ofStore(LeaseDirectory place, Terminal terminal) throws Failure {
+    LocalHost host = LocalHost.ask(place);
+    if (host.storage() != DaemonInquiry.Answering.SOON) {
+      throw new Failure(ExitCode.IO_ERROR, "the storage of " + place.shown() + " does not answer");
+    }
+    View view = open(host, terminal);
+    if (view.lockspace.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT, "the cluster's lockspace is not in " + place.shown() + "; mount it");
+    }
+    return view;
+  }
+
+  private void look() throws Failure {
+    if (lockspace.isPresent()) {
+      long start = HostPorts.clock().bootNanos();
+      LockspaceImage image = lockspace.get().read();
+      readTime = Optional.of(Duration.ofNanos(HostPorts.clock().bootNanos() - start));
+      cluster = image.cluster(HostPorts.clock().wallTime());
+      hosts = image.used().stream().map(this::look).toList();
+    }
+  }
+
+  private SeenHost look(Slot slot) {
+    boolean isOwn =
+        run(slot.record().resourceName().toString(), runs).isPresent()
+            || host.hasWritten(new Member(slot.hostId(), slot.record().ownerGeneration()));
+    return watch.look(slot, isOwn, daemon().joined(), daemon().fireTimeout());
+  }
+
+  /** The run that signs with a name. */
+  static Optional<RunRecord> run(String signed, List<RunRecord> runs) {
+    return runs.stream().filter(run -> run.owner().equals(signed)).findFirst();
+  }
+
+  /** What the journal of this machine says of a host, if that is a run of this user here. */
+  Optional<RunRecord> run(SeenHost seen) {
+    return run(seen.signed(), runs);
+  }
+
+  /** All of them. */
+  List<RunRecord> runs() {
+    return runs;
+  }
+
+  /**
+   * Half of the time until an answer goes into loading what it needs: digests and time zones on one
+   * side, native calls on the other. Nothing depends on this thread.
+   */
+  private static void loadMeanwhile() {
+    Thread.ofPlatform()
+        .daemon()
+        .start(
+            () -> {
+              Disk.leaseName("");
+              ClockTime.of(Instant.EPOCH, Instant.EPOCH);
+            });
+  }
+
+  LeaseDirectory directory() {
+    return host.directory();
+  }
+
+  /** What is known of this host without asking the storage. */
+  LocalHost host() {
+    return host;
+  }
+
+  /** What this host's daemon said. */
+  DaemonAnswer daemon() {
+    return host.daemon();
+  }
+
+  /** Empty if no lockspace was made yet. */
+  Optional<LockspaceAreaReader> lockspace() {
+    return lockspace;
+  }
+
+  /** Whose lockspace it is, if that is known. */
+  Optional<String> cluster() {
+    return cluster;
+  }
+
+  /** How long the last look at the lockspace took. */
+  Optional<Duration> readTime() {
+    return readTime;
+  }
+
+  /** The names of all files in the directory. */
+  List<String> files() {
+    return files;
+  }
+
+  /** The lease in that file. */
+  LeaseLine read(String file) {
+    return leases.read(file);
+  }
+
+  /** Every host id that was ever used. */
+  List<SeenHost> hosts() {
+    return hosts;
+  }
+
+  /** Those that have not left; with {@code all} the others, too. */
+  List<SeenHost> hosts(boolean all) {
+    return hosts.stream().filter(seen -> all || seen.state() != State.LEFT).toList();
+  }
+
+  /** Watches the hosts that these leases name. */
+  void observeHostsOf(Stream<LeaseLine> named) throws Failure {
+    Set<Long> ids =
+        named
+            .flatMap(one -> one.holders().stream())
+            .map(HolderLine::hostId)
+            .collect(Collectors.toSet());
+    observe(seen -> ids.contains(seen.hostId()));
+  }
+
+  /** Watches hosts until it is known whether they are alive. */
+  void observe(Predicate<SeenHost> which) throws Failure {
+    while (true) {
+      LongSummaryStatistics left =
+          hosts.stream()
+              .filter(seen -> seen.state() == State.UNKNOWN && which.test(seen))
+              .mapToLong(seen -> seen.age().silentAfter() + 1 - seen.age().age())
+              .summaryStatistics();
+      if (left.getCount() == 0) {
+        terminal.endProgress();
+        return;
+      }
+      terminal.progress(
+          "at most " + left.getMax() + " s left: watching whether the hosts renew their leases");
+      HostPorts.pause().sleep(Duration.ofMillis(LOOK_MILLIS));
+      look();
+    }
+  }
+
+  /** The lease of that name; empty if it has no file. */
+  Optional<LeaseLine> lease(String name) {
+    return locals.stream()
+        .filter(line -> line.name().equals(name))
+        .findFirst()
+        .or(() -> files.contains(name) ? Optional.of(leases.read(name)) : Optional.empty());
+  }
+
+  /**
+   * The leases in the directory, by the names of the disks; read once.
+   *
+   * @param withFree also those that nobody holds
+   */
+  List<LeaseLine> leases(boolean withFree) {
+    if (all.isEmpty()) {
+      all =
+          Stream.concat(locals.stream(), files.stream().filter(LeaseName::is).map(leases::read))
+              .filter(line -> !line.forwarded())
+              .sorted(Comparator.comparing(LeaseLine::title))
+              .toList();
+    }
+    return all.stream().filter(line -> withFree || state(line) != LeaseState.FREE).toList();
+  }
+
+  LeaseState state(LeaseLine lease) {
+    return LeaseState.of(lease, this::holding);
+  }
+
+  /** A holder with its host. */
+  Holding holding(HolderLine holder) {
+    Optional<SeenHost> seen =
+        hosts.stream().filter(one -> one.hostId() == holder.hostId()).findFirst();
+    boolean hasEnded = seen.isPresent() && host.hasEnded(holder, seen.get().member());
+    return new Holding(holder, seen, hasEnded, HostPorts.clock().wallTime());
+  }
+
+  /** Those who have a lease now. */
+  List<Holding> holders(LeaseLine lease) {
+    return lease.holders().stream().map(this::holding).filter(Holding::holds).toList();
+  }
+
+  /**
+   * Who keeps all others from making a lease, if the directory is a device: he has its guard, and
+   * does not give it back. That of a dead host is taken over.
+   */
+  List<Holding> stuckGuard() {
+    String guard = directory().store().creationLease().orElse("");
+    List<Holding> before = guard.isEmpty() ? List.of() : holders(read(guard));
+    if (before.isEmpty() || !HostPorts.pause().sleep(GUARD_STUCK)) {
+      return List.of();
+    }
+    return holders(read(guard)).stream()
+        .filter(one -> before.getFirst().holder().acquired() == one.holder().acquired())
+        .filter(one -> one.host().filter(seen -> seen.state() == State.DEAD).isEmpty())
+        .toList();
+  }
+
+  @Override
+  public void close() {
+    lockspace.ifPresent(LockspaceAreaReader::close);
+  }
+}

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.json.Json;
+import dev.leasehold.console.json.JsonWriter;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.ondisk.ShellWord;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** {@code leasehold who DISK}. */
+public final class WhoCommand implements Command {
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("who", "show who holds a disk, or where a guest runs")
+        .described(
+            "Shows who holds the lease of DISK, which is the path of a disk or of a lease file; or"
+                + " where the guest of that name runs."
+                + " Exits with 0 if somebody holds it, with 1 if nobody does. Only looks, takes"
+                + " part in nothing.")
+        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, Option.JSON)
+        .taking(Subject.OPERAND)
+        .example("leasehold who vm.qcow2", "Says which process on which host uses vm.qcow2.")
+        .example("leasehold who web1", "Says on which host guest web1 runs.");
+  }
+
+  /** What is to be said, and the exit code. */
+  private record Answer(ExitCode code, String text, List<Json> leases) {
+    Answer(ExitCode code, String text) {
+      this(code, text, List.of());
+    }
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    Answer answer =
+        Subject.ask(
+            arguments,
+            subject -> inAllPlaces(subject, arguments, terminal),
+            told -> told.code() != ExitCode.NO);
+    if (arguments.flag("json")) {
+      terminal.print(answer.text());
+    } else {
+      terminal.tell(answer.text());
+    }
+    return answer.code().number();
+  }
+
+  private static Answer inAllPlaces(Subject asked, Arguments arguments, Terminal terminal)
+      throws Failure {
+    LocalHost first = LocalHost.ask(asked.directory());
+    List<Failure> unread = new ArrayList<>();
+    List<Answer> answers = new ArrayList<>();
+    for (Subject subject : asked.inStores(first, terminal, unread::add)) {
+      LocalHost host = subject.equals(asked) ? first : LocalHost.ask(subject.directory());
+      answers.add(answer(subject, host, arguments, terminal));
+    }
+    List<Answer> held = answers.stream().filter(one -> one.code() == ExitCode.OK).toList();
+    if (held.isEmpty() && !unread.isEmpty()) {
+      throw unread.getFirst();
+    }
+    unread.forEach(why -> terminal.say(why.firstLine()));
+    if (held.size() < 2) {
+      return held.isEmpty() ? answers.getFirst() : held.getFirst();
+    }
+    return new Answer(
+        ExitCode.OK,
+        arguments.flag("json")
+            ? json(asked, held.stream().flatMap(one -> one.leases().stream()).toList())
+            : held.stream()
+                .flatMap(one -> one.text().lines())
+                .distinct()
+                .collect(Collectors.joining("\n", "", "\n")));
+  }
+
+  private static Answer answer(
+      Subject subject, LocalHost host, Arguments arguments, Terminal terminal) throws Failure {
+    try (View view = View.open(host, terminal)) {
+      List<LeaseLine> guests = subject.ofGuest(view);
+      Optional<LeaseLine> lease = view.lease(subject.lease());
+      if (!arguments.flag("no-wait")) {
+        view.observeHostsOf(Stream.concat(guests.stream(), lease.stream()));
+      }
+      boolean json = arguments.flag("json");
+      Answer answer =
+          guests.isEmpty() ? disk(subject, lease, view, json) : guest(subject, guests, view, json);
+      // A guest may use it without a lease, or what it wrote may still arrive.
+      StatusVerdict here = HostVerdict.of(view.host());
+      return !json && here.level() == StatusVerdict.Level.CRITICAL
+          ? new Answer(answer.code(), answer.text() + here.lines())
+          : answer;
+    }
+  }
+
+  /** Each disk that it has. */
+  private static Answer guest(Subject subject, List<LeaseLine> leases, View view, boolean json) {
+    String name = subject.operand();
+    List<LeaseLine> held =
+        leases.stream()
+            .filter(lease -> view.holders(lease).stream().anyMatch(one -> one.isGuest(name)))
+            .toList();
+    ExitCode code = held.isEmpty() ? ExitCode.NO : ExitCode.OK;
+    if (json) {
+      List<Json> all = held.stream().map(lease -> ViewJson.lease(lease, view)).toList();
+      return new Answer(code, json(subject, all), all);
+    }
+    return new Answer(
+        code,
+        held.isEmpty()
+            ? idle(subject)
+            : held.stream()
+                .map(lease -> holders("disk " + Printable.line(lease.title()), lease, view))
+                .collect(Collectors.joining()));
+  }
+
+  private static String json(Subject guest, List<Json> leases) {
+    Json members =
+        new Json()
+            .put("lease_dir", guest.directory().path())
+            .put("guest", guest.operand())
+            .put("leases", leases);
+    return JsonWriter.render(members) + "\n";
+  }
+
+  private static String idle(Subject subject) {
+    String guest = Printable.line(subject.operand());
+    return "guest %s has no disk in use%s; \"leasehold why %s\" says why%n"
+        .formatted(guest, subject.home(HostPorts.clock().wallTime()), ShellWord.of(guest));
+  }
+
+  private static Answer disk(Subject subject, Optional<LeaseLine> lease, View view, boolean json) {
+    ExitCode code =
+        switch (lease.map(view::state).orElse(LeaseState.FREE)) {
+          case EXCLUSIVE, SHARED -> ExitCode.OK;
+          case FREE, KEPT, CLEARED -> ExitCode.NO;
+          case DAMAGED -> ExitCode.BAD_DATA;
+        };
+    return new Answer(code, json ? json(subject, lease, view) : text(subject, lease, view));
+  }
+
+  private static String json(Subject subject, Optional<LeaseLine> lease, View view) {
+    Json answer =
+        new Json()
+            .put("lease_dir", subject.directory().path())
+            .put("lease", subject.lease())
+            .put("disk", subject.disk().or(() -> lease.flatMap(LeaseLine::disk)));
+    lease.ifPresentOrElse(
+        known -> ViewJson.withState(answer, known, view),
+        () -> answer.put("state", LeaseState.FREE).put("holders", List.of()));
+    return JsonWriter.render(answer) + "\n";
+  }
+
+  private static String text(Subject subject, Optional<LeaseLine> lease, View view) {
+    String what = subject.words();
+    if (lease.isEmpty()) {
+      String name = Printable.line(subject.operand());
+      if (!subject.isMissing()) {
+        return what + " is free: " + subject.nobody() + "\n";
+      }
+      return subject.isPath()
+          ? what + " does not exist here, and " + subject.nobody() + "\n"
+          : subject.isDefinedGuest()
+              ? idle(subject)
+              : "no guest and no disk here is called " + name + ": " + subject.nobody() + "\n";
+    }
+    return switch (view.state(lease.get())) {
+      case FREE -> what + " is free\n";
+      case KEPT -> what + " is used by nobody, and not free yet\n";
+      case CLEARED -> what + " is free: its lease was taken away\n";
+      case DAMAGED ->
+          "%s has a lease file that cannot be used: %s%n"
+              .formatted(what, Printable.line(lease.get().fault().orElse("")));
+      case EXCLUSIVE, SHARED -> holders(what, lease.get(), view);
+    };
+  }
+
+  private static String holders(String subject, LeaseLine lease, View view) {
+    return view.holders(lease).stream()
+        .map(holding -> holding.use(subject, view) + "\n")
+        .collect(Collectors.joining());
+  }
+}

@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.daemon.verdict.HostStanding;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.daemon.verdict.StopOutcome;
+import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.ondisk.ShellWord;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** {@code leasehold why GUEST}. */
+public final class WhyCommand implements Command {
+
+  private static final String RUNS = " runs";
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("why", "say why a guest does not start, or was stopped, and what to do")
+        .described(
+            "Says what keeps GUEST from starting on this host: this host itself, or who has its"
+                + " disks; and whether it was stopped here because leases were lost. Its disks are"
+                + " those of its definition on this host, else those that it ever had. DISK is a"
+                + " path, as for \"leasehold who\".",
+            "Exits with 0 if nothing stands in its way, with 1 if something does, or is to be made"
+                + " sure of first. Only looks, takes part in nothing.")
+        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, Option.JSON)
+        .taking(Subject.OPERAND)
+        .example("leasehold why web1", "Says why guest web1 does not run, and what to do.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    StatusVerdict answer =
+        Subject.ask(
+            arguments, subject -> inAllPlaces(subject, arguments, terminal), one -> !one.isOk());
+    if (arguments.flag("json")) {
+      terminal.print(answer.json());
+    } else {
+      terminal.tell(answer.lines());
+    }
+    return (answer.isOk() ? ExitCode.OK : ExitCode.NO).number();
+  }
+
+  /** The worst that any place says; that the guest runs is said before that it could start. */
+  private static StatusVerdict inAllPlaces(Subject asked, Arguments arguments, Terminal terminal)
+      throws Failure {
+    LocalHost first = LocalHost.ask(asked.directory());
+    List<Failure> unread = new ArrayList<>();
+    List<StatusVerdict> all = new ArrayList<>();
+    for (Subject subject : asked.inStores(first, terminal, unread::add)) {
+      LocalHost host = subject.equals(asked) ? first : LocalHost.ask(subject.directory());
+      try {
+        all.add(looked(subject, host, arguments, terminal));
+      } catch (Failure e) {
+        if (unread.isEmpty()) {
+          throw e;
+        }
+        all.add(ofHost(subject, host)); // it may be known where nobody can look
+      }
+    }
+    Optional<StatusVerdict> runs =
+        all.stream().filter(one -> one.words().startsWith(asked.guest() + RUNS)).findFirst();
+    if (runs.isPresent() || (all.size() == 1 && unread.isEmpty())) {
+      return runs.orElse(all.getFirst());
+    }
+    for (Failure why : unread) {
+      all.add(StatusVerdict.unknown("NOT KNOWN: " + why.firstLine(), "look at that storage"));
+    }
+    List<StatusVerdict> reasons =
+        all.stream()
+            .filter(one -> !one.isOk())
+            .flatMap(one -> Stream.concat(Stream.of(one.with(List.of())), one.also().stream()))
+            .distinct()
+            .toList();
+    return reasons.isEmpty() ? all.getFirst() : StatusVerdict.worstFirst(reasons);
+  }
+
+  private static StatusVerdict looked(
+      Subject subject, LocalHost host, Arguments arguments, Terminal terminal) throws Failure {
+    if (host.storageHangs()) {
+      return ofHost(subject, host);
+    }
+    try (View view = View.open(host, terminal)) {
+      List<LeaseLine> guests = subject.ofGuest(view);
+      List<LeaseLine> leases =
+          guests.isEmpty() ? view.lease(subject.lease()).stream().toList() : guests;
+      if (!arguments.flag("no-wait")) {
+        view.observeHostsOf(leases.stream());
+      }
+      return of(subject, leases, !guests.isEmpty() || subject.isDefinedGuest(), view);
+    } catch (Failure e) {
+      StatusVerdict known = ofHost(subject, host);
+      if (known.isOk()) {
+        throw e;
+      }
+      List<StatusVerdict> all = new ArrayList<>(known.also());
+      all.add(StatusVerdict.warning(e.firstLine(), ""));
+      return known.with(all);
+    }
+  }
+
+  /** The most telling reason; others stand behind it. */
+  private static StatusVerdict of(
+      Subject subject, List<LeaseLine> leases, boolean isGuest, View view) throws Failure {
+    if (leases.isEmpty() && !isGuest && !subject.isPath() && subject.isMissing()) {
+      String where =
+          view.directory().isDefault()
+              ? "No run of this machine uses a disk of this name."
+              : "No lease in %s is, or was, that of a guest or disk of this name."
+                  .formatted(view.directory().shown());
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          subject.guest() + " is not known\n" + where + " Give the path of its disk.");
+    }
+    Instant now = HostPorts.clock().wallTime();
+    Optional<StatusVerdict> newer = isGuest ? subject.outdated(leases, now) : Optional.empty();
+    String start = isGuest && newer.isEmpty() ? start(subject) : "";
+    StatusVerdict here = HostVerdict.of(view.host());
+    List<StatusVerdict> reasons = new ArrayList<>();
+    if (here.isAlarming()) {
+      reasons.add(here);
+    }
+    for (LeaseLine lease : leases) {
+      String disk = "disk " + Printable.line(lease.title());
+      if (lease.fault().isPresent()) {
+        reasons.add(unreadable(lease, isGuest ? disk : subject.words(), view));
+      }
+      for (Holding holding : view.holders(lease)) {
+        boolean itself = isGuest && holding.isGuest(subject.operand());
+        if (itself && holding.host().filter(SeenHost::isSilent).isEmpty()) {
+          String where = holding.inWords().place(now, ZoneId.systemDefault());
+          return StatusVerdict.ok(subject.guest() + RUNS + where, "").with(reasons);
+        }
+        if (!isGuest || itself || subject.isKeptOut(lease, holding.holder())) {
+          reasons.add(holding.inTheWay(disk, start, view));
+        }
+      }
+    }
+    if (!view.directory().isDefault() && subject.needsNewLease(leases)) {
+      view.directory()
+          .store()
+          .full()
+          .ifPresent(full -> reasons.add(StatusVerdict.critical(full.words(), full.remedy())));
+      for (Holding guard : view.stuckGuard()) {
+        String index = guard.use("the index of " + view.directory().shown(), view);
+        reasons.add(
+            StatusVerdict.critical(
+                "a start waits, and is refused in the end, since no lease can be made: " + index,
+                "see whether a \"leasehold cleanup\" is stopped there"));
+      }
+    }
+    view.host().daemon().said().stream()
+        .flatMap(facts -> facts.troubles().stream())
+        .filter(words -> words.startsWith(Restarter.about(subject.operand())))
+        .forEach(words -> reasons.addFirst(StatusVerdict.critical(Printable.line(words), "")));
+    newer.ifPresent(reasons::addFirst);
+    Optional<StatusVerdict> stopped = stopped(subject, view.host(), leases, now);
+    if (!reasons.isEmpty()) {
+      stopped.map(past -> StatusVerdict.ok(past.words(), "")).ifPresent(reasons::add);
+      return StatusVerdict.worstFirst(reasons);
+    }
+    if (stopped.isPresent()) {
+      return StatusVerdict.ok(stopped.get().words(), stopped.get().remedy());
+    }
+    if (isGuest) {
+      return StatusVerdict.ok(
+              subject.guest() + " can start: nobody keeps it from its disks" + subject.home(now),
+              start)
+          .with(here.isOk() ? List.of() : List.of(here));
+    }
+    return StatusVerdict.ok(
+        subject.words() + (leases.isEmpty() ? " can be used: " + subject.nobody() : " is free"),
+        "");
+  }
+
+  /** Who holds it cannot be said. */
+  private static StatusVerdict unreadable(LeaseLine lease, String disk, View view) {
+    String fault = Printable.line(lease.fault().orElseThrow());
+    return StatusVerdict.unknown(
+        "NOT KNOWN: who has %s: its lease file cannot be used: %s".formatted(disk, fault),
+        "look at " + Printable.line(view.directory().leasePath(lease.name())) + " and its storage");
+  }
+
+  /** What can be said without the lease directory. */
+  private static StatusVerdict ofHost(Subject subject, LocalHost host) {
+    Instant now = HostPorts.clock().wallTime();
+    StatusVerdict here = HostVerdict.of(host);
+    Optional<StatusVerdict> stopped = stopped(subject, host, List.of(), now);
+    return here.isOk() && stopped.isPresent()
+        ? stopped.get()
+        : here.with(stopped.stream().map(past -> StatusVerdict.warning(past.words(), "")).toList());
+  }
+
+  /**
+   * Whether this host has stopped it, and why, unless it has ended and run elsewhere since.
+   *
+   * @param leases that it ever had, as far as they can be read
+   */
+  private static Optional<StatusVerdict> stopped(
+      Subject subject, LocalHost host, List<LeaseLine> leases, Instant now) {
+    if (host.runs(subject.operand())) {
+      return Optional.empty();
+    }
+    for (LossReport loss : host.losses().reversed()) {
+      for (LossReport.Stopped holder : loss.holders()) {
+        if (holder.label().guest() && holder.label().name().equals(subject.operand())) {
+          StopOutcome fate = host.outcome(holder);
+          // One that has not ended may write here, wherever else it runs.
+          boolean isOver =
+              fate == StopOutcome.ENDED
+                  && leases.stream()
+                      .flatMap(lease -> lease.lastNoteOf(subject.operand()).stream())
+                      .anyMatch(note -> note.acquiredAt() >= loss.at().getEpochSecond());
+          String since = ClockTime.of(loss.at(), now) + ": " + loss.why();
+          return isOver ? Optional.empty() : Optional.of(stopped(subject, fate, since));
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static StatusVerdict stopped(Subject subject, StopOutcome fate, String since) {
+    String guest = subject.guest();
+    return switch (fate) {
+      case RUNS ->
+          StatusVerdict.critical(
+              guest + " STILL RUNS, and its leases are lost since " + since,
+              "do not start it on another host before it has ended");
+      case PAUSED ->
+          StatusVerdict.warning(
+              guest + " is paused since " + since,
+              HostStanding.resume(true, Printable.line(subject.operand())));
+      case ENDED -> StatusVerdict.warning(guest + " was stopped at " + since, start(subject));
+    };
+  }
+
+  private static String start(Subject guest) {
+    return "start it: virsh start " + ShellWord.of(Printable.line(guest.operand()));
+  }
+}

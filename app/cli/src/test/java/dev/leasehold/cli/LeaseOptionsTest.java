@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.daemon.config.DaemonOption;
+import dev.leasehold.daemon.config.DaemonOptions;
+import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.Test;
+
+/** The keys of leasehold.conf that are about the daemon as a whole have their effect. */
+class LeaseOptionsTest {
+  private static DaemonOptions options(String leasehold) throws Exception {
+    return options(leasehold, new DaemonOptions());
+  }
+
+  private static DaemonOptions options(String leasehold, DaemonOptions sanlockConf)
+      throws Exception {
+    LeaseOptions.apply(files(leasehold), sanlockConf);
+    return sanlockConf;
+  }
+
+  private static ConfigFiles files(String text) throws ConfException {
+    return ConfigFiles.of(
+        ConfFile.parse("l.conf", text.getBytes(StandardCharsets.UTF_8)), ConfFile.empty("q.conf"));
+  }
+
+  private static DaemonOptions sanlockConf() {
+    DaemonOptions builder = new DaemonOptions();
+    builder.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, 30);
+    builder.put(DaemonOption.KILL_GRACE_SECONDS, 12);
+    builder.put(DaemonOption.OUR_HOST_NAME, "of-sanlock-conf");
+    return builder;
+  }
+
+  @Test
+  void aKeyThatIsNotSetLeavesWhatSanlockConfSays() throws Exception {
+    DaemonOptions options = options("", sanlockConf());
+    assertThat(options.watchdogFireTimeout()).isEqualTo(30);
+    assertThat(options.grace()).isEqualTo(12);
+    assertThat(options.text(DaemonOption.OUR_HOST_NAME)).hasValue("of-sanlock-conf");
+    assertThat(options.useWatchdog()).isTrue();
+  }
+
+  @Test
+  void timesAndNameThatAreSetCount() throws Exception {
+    DaemonOptions options =
+        options(
+            "watchdog_fire_timeout = 120\ngrace_period = 100\nhost_name = \"kvm3\"\n",
+            sanlockConf());
+    assertThat(options.watchdogFireTimeout()).isEqualTo(120);
+    assertThat(options.grace()).as("more than sanlock.conf could say").isEqualTo(100);
+    assertThat(options.text(DaemonOption.OUR_HOST_NAME)).hasValue("kvm3");
+  }
+
+  @Test
+  void watchdogs() throws Exception {
+    String device = "watchdog_device = \"/dev/w1\"\n";
+    DaemonOptions auto = options(device);
+    assertThat(auto.useWatchdog()).isTrue();
+    assertThat(auto.is(DaemonOption.AUTO_WATCHDOG)).isTrue();
+    assertThat(auto.text(DaemonOption.WATCHDOG_DEVICE)).hasValue("/dev/w1");
+    assertThat(options("watchdog = \"none\"\n").useWatchdog()).isFalse();
+    DaemonOptions named = new DaemonOptions();
+    named.put(DaemonOption.WATCHDOG_DEVICE, "/dev/other");
+    assertThat(options(device, named).is(DaemonOption.AUTO_WATCHDOG))
+        .as("sanlock.conf names one")
+        .isFalse();
+    DaemonOptions other = new DaemonOptions();
+    other.put(DaemonOption.WATCHDOG_OFF, "use_watchdog = 0");
+    other.put(DaemonOption.WATCHDOG_DEVICE, "/dev/other");
+    DaemonOptions wdmd = options("watchdog = \"wdmd\"\n", other);
+    assertThat(wdmd.useWatchdog()).isTrue();
+    assertThat(wdmd.text(DaemonOption.WATCHDOG_DEVICE)).isEmpty();
+    DaemonOptions without = new DaemonOptions();
+    without.put(DaemonOption.WATCHDOG_OFF, "use_watchdog = 0");
+    DaemonOptions own = options("watchdog = \"device\"\n" + device, without);
+    assertThat(own.useWatchdog()).isTrue();
+    assertThat(own.text(DaemonOption.WATCHDOG_DEVICE)).hasValue("/dev/w1");
+  }
+
+  @Test
+  void theSanlockSocketHasItsName() throws Exception {
+    assertThat(files("sanlock_socket = \"/srv/x/sanlock.sock\"\n").config().sanlockSocket())
+        .hasValue("/srv/x/sanlock.sock");
+    assertThat(files("sanlock_socket = \"\"\n").config().sanlockSocket()).isEmpty();
+    assertThatThrownBy(() -> files("sanlock_socket = \"/srv/x/mine.sock\"\n"))
+        .isInstanceOf(ConfException.class)
+        .hasMessageContaining("l.conf:1")
+        .hasMessageContaining("ends in /sanlock.sock");
+  }
+}

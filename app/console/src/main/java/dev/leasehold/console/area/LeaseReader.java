@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.console.area;
+
+import dev.leasehold.cluster.ForwardingRecord;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.disk.DiskLeaseNames;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.ondisk.BallotArea;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.HostSector;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.Storage;
+import java.lang.foreign.MemorySegment;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/**
+ * Reads lease files: who holds them according to themselves (docs/spec/algorithms.md 3.12).
+ *
+ * @param knownDisks disks by the names of their leases, as far as the journal knows them
+ */
+public record LeaseReader(
+    LeaseDirectory directory, Storage storage, Map<String, String> knownDisks) {
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+  private static final int PROBE = 4096;
+
+  /** The lease of that name; what is wrong with its file is part of the answer. */
+  public LeaseLine read(String name) {
+    try (AreaReader reader = AreaReader.open(storage, directory.leasePath(name), TIMEOUT)) {
+      Optional<MemorySegment> head = reader.read(0, PROBE);
+      if (head.isEmpty()) {
+        return damaged(name, "the file is empty or was cut off");
+      }
+      return read(name, reader, LeaderRecord.decode(head.get(), 0));
+    } catch (Failure e) {
+      return damaged(name, e.words());
+    } catch (LeaseException e) {
+      return damaged(name, e.detail() + " (" + e.code() + ")");
+    }
+  }
+
+  private LeaseLine damaged(String name, String fault) {
+    return unheld(name, false, Optional.of(fault));
+  }
+
+  private LeaseLine unheld(String name, boolean cleared, Optional<String> fault) {
+    Optional<String> disk = Optional.ofNullable(knownDisks.get(name));
+    return new LeaseLine(name, disk, List.of(), List.of(), cleared, fault, false);
+  }
+
+  private LeaseLine read(String name, AreaReader reader, LeaderRecord leader)
+      throws Failure, LeaseException {
+    if (leader.isCleared()) {
+      return unheld(name, true, Optional.empty());
+    }
+    if (ForwardingRecord.of(directory.address(), leader, name) instanceof ForwardingRecord.To) {
+      String words = "the lease lies in an additional store; \"leasehold places\" lists them";
+      return new LeaseLine(
+          name, Optional.empty(), List.of(), List.of(), false, Optional.of(words), true);
+    }
+    leader.verifyPaxos(Name.of(directory.lockspace()), Name.of(name), 0);
+    Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());
+    Optional<MemorySegment> sectors = reader.read(0, geometry.ballotReadLength(leader.numHosts()));
+    Optional<MemorySegment> notes = reader.read(geometry.noteOffset(), geometry.noteAreaLength());
+    if (sectors.isEmpty() || notes.isEmpty()) {
+      return damaged(name, "the file was cut off");
+    }
+    // Read again with the rest, so that all of it is of one moment.
+    LeaderRecord now = LeaderRecord.decode(sectors.get(), 0);
+    now.verifyPaxos(Name.of(directory.lockspace()), Name.of(name), 0);
+    BallotArea area =
+        new BallotArea(sectors.get(), geometry, Math.min(now.numHosts(), leader.numHosts()));
+    List<HolderNote> all = notes(geometry, notes.get());
+    // Also who has given it back: whoever asks why a guest does not run knows its name alone.
+    List<HolderNote> guests =
+        all.stream().filter(note -> note.guest() && !note.holderName().isEmpty()).toList();
+    List<HolderLine> holders = holders(now, area, geometry, notes.get());
+    return new LeaseLine(name, disk(name, all), guests, holders, false, Optional.empty(), false);
+  }
+
+  private static List<HolderLine> holders(
+      LeaderRecord leader, BallotArea area, Geometry geometry, MemorySegment notes) {
+    List<HolderLine> holders = new ArrayList<>();
+    if (!leader.isFree() && !area.isGivenBack()) {
+      Optional<HolderNote> note = HolderNote.decode(notes, 0).filter(it -> it.describes(leader));
+      holders.add(
+          new HolderLine(
+              leader.ownerId(), leader.ownerGeneration(), false, leader.timestamp(), note));
+    }
+    area.sharedHosts()
+        .hostIds()
+        .filter(id -> holders.isEmpty() || holders.getFirst().hostId() != id)
+        .forEach(id -> holders.add(sharer(id, area.hostSector(id), geometry, notes)));
+    return List.copyOf(holders);
+  }
+
+  private static HolderLine sharer(
+      long hostId, HostSector sector, Geometry geometry, MemorySegment notes) {
+    long at = geometry.sharedNoteOffset(hostId) - geometry.noteOffset();
+    Optional<HolderNote> note =
+        HolderNote.decode(notes, at).filter(it -> it.describes(hostId, sector));
+    return new HolderLine(hostId, sector.mode().generation(), true, 0, note);
+  }
+
+  private static List<HolderNote> notes(Geometry geometry, MemorySegment area) {
+    return IntStream.range(0, geometry.noteSlots())
+        .mapToObj(slot -> HolderNote.decode(area, (long) slot * geometry.sectorSize()))
+        .flatMap(Optional::stream)
+        .toList();
+  }
+
+  /** Any note's path will do, also that of an earlier holder: the lease's name proves it. */
+  private Optional<String> disk(String name, List<HolderNote> notes) {
+    return notes.stream()
+        .filter(note -> DiskLeaseNames.isNamedAfter(name, note))
+        .map(HolderNote::diskPath)
+        .findFirst()
+        .or(() -> Optional.ofNullable(knownDisks.get(name)));
+  }
+}

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.console.disk;
+
+import dev.leasehold.cluster.config.LastStart;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.ondisk.HolderNote;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Names the leases of disks as this host's daemon does, including {@code local_directories}. The
+ * configuration is read once and each name is remembered, so a long {@code leasehold run} keeps the
+ * lease that it has taken even if files or mounts change. Thread-safe.
+ */
+public final class DiskLeaseNames {
+  private static final LocalDisks LOCAL_DISKS = LastStart.localDisks();
+  private static final Map<String, String> BY_PATH = new ConcurrentHashMap<>();
+
+  private DiskLeaseNames() {}
+
+  static String of(String path) {
+    return BY_PATH.computeIfAbsent(path, LOCAL_DISKS::leaseName);
+  }
+
+  /**
+   * Tells whether a lease is named after the disk path in a holder's note, either as a shared disk
+   * or as a local disk of the holder's host. A note has the kernel's host name and not {@code
+   * host_name}, so this host's configured name is tried too. The disk is not touched.
+   */
+  public static boolean isNamedAfter(String lease, HolderNote note) {
+    String path = note.diskPath();
+    return lease.equals(LeaseName.ofPath(path))
+        || lease.equals(LocalDisks.leaseNameOn(note.hostName(), path))
+        || lease.equals(LocalDisks.leaseNameOn(LOCAL_DISKS.host(), path));
+  }
+}

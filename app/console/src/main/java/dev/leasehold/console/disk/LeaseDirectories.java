@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.console.disk;
+
+import dev.leasehold.cluster.StoreList;
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LastStart;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Faults;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.storage.Storage;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/** Finds the lease directory that a command line means. */
+public final class LeaseDirectories {
+  /** The option that every command with a lease directory has. */
+  public static final Option OPTION =
+      Option.value(
+          "lease-dir",
+          "DIR",
+          "The directory with the leases, the same for everybody who is to be kept off the disks:"
+              + " on storage that is mounted at the same place on all of them, other hosts."
+              + " Without this option only other starts on this machine are kept off.");
+
+  /** The same for commands that only look. */
+  public static final Option LOOK_OPTION =
+      Option.value(
+          OPTION.name(),
+          "DIR",
+          "The directory with the leases. Without this option: for root, on a host whose daemon is"
+              + " configured, disk_lease_dir of /etc/leasehold/leasehold.conf or"
+              + " /etc/libvirt/qemu-sanlock.conf (/var/lib/libvirt/sanlock if neither sets it);"
+              + " else the runs of this machine that have none.");
+
+  /** All users may make files there, which only root and their owners remove. */
+  private static final List<Path> OF_MACHINE = List.of(Path.of("/run/lock"), Path.of("/tmp"));
+
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+  private static final int ENOENT = 2;
+  private static final int ENOTDIR = 20;
+
+  private LeaseDirectories() {}
+
+  /**
+   * Where all users of this machine see each other's runs: new ones are in the first where this
+   * user may make a file.
+   */
+  public static List<Path> ofMachine() {
+    return StateDirectory.absolute("LEASEHOLD_LOCK_DIR").map(List::of).orElse(OF_MACHINE);
+  }
+
+  /** In place of one, for what has none. */
+  public static LeaseDirectory none() {
+    return new LeaseDirectory(ofMachine().getFirst().toString(), true);
+  }
+
+  /** The directory that the arguments name, or none; nothing is looked at or made. */
+  public static LeaseDirectory named(Arguments arguments) throws UsageException {
+    Optional<String> option = arguments.value(OPTION.name());
+    if (option.isEmpty()) {
+      return none();
+    }
+    String path = option.get();
+    if (path.isEmpty() || path.codePoints().anyMatch(Character::isISOControl)) {
+      throw new UsageException(
+          "--lease-dir \"" + Printable.line(path) + "\" is no path of a directory");
+    }
+    return new LeaseDirectory(Path.of(path).toAbsolutePath().toString(), false);
+  }
+
+  /**
+   * The directory to look at: the one that is named, or that of this host's daemon, or the user's
+   * own. A daemon counts as configured if one of its files sets anything, or a lockspace is where
+   * it would have one.
+   *
+   * @param daemon whether this host's daemon has its leases in a directory. It is asked before the
+   *     storage, which may hang
+   * @throws Failure if the daemon's configuration cannot be understood
+   */
+  public static LeaseDirectory lookedAt(Arguments arguments, Predicate<LeaseDirectory> daemon)
+      throws Failure {
+    LeaseDirectory named = named(arguments);
+    if (!named.isDefault() || !OwnDirectory.isRoot() || StateDirectory.isNamed()) {
+      return asStore(named);
+    }
+    return ofDaemon(daemon).orElse(named);
+  }
+
+  /** The directory with the name of its lockspace, if this host knows it as an additional store. */
+  public static LeaseDirectory asStore(LeaseDirectory directory) {
+    return StoreList.Copy.of(HostPorts.system()).stores().stream()
+        .filter(store -> store.path().equals(directory.path()))
+        .findFirst()
+        .map(directory::at)
+        .orElse(directory);
+  }
+
+  /**
+   * The additional stores of the cluster that has this primary store.
+   *
+   * @param answers whether the primary's storage may be asked; else this host's memory tells
+   */
+  public static List<LeaseDirectory> additional(LeaseDirectory primary, boolean answers) {
+    try {
+      StoreList list =
+          answers && !primary.isDefault() ? StoreList.read(primary.store()) : StoreList.EMPTY;
+      if (!list.entries().isEmpty()) {
+        return list.used().stream().map(primary::at).toList();
+      }
+    } catch (IOException e) {
+      // The daemon says what is wrong with the list, and so does a lease that lies elsewhere.
+    }
+    StoreList.Copy copy = StoreList.Copy.of(HostPorts.system());
+    return copy.primary().equals(primary.path())
+        ? copy.stores().stream().map(primary::at).toList()
+        : List.of();
+  }
+
+  /** The same for commands that look at hosts: runs of this machine alone are none. */
+  public static LeaseDirectory withHosts(Arguments arguments, Predicate<LeaseDirectory> daemon)
+      throws Failure {
+    LeaseDirectory directory = lookedAt(arguments, daemon);
+    if (directory.isDefault()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "no lease directory is named, and this host's daemon has none\nName one with --lease-dir;"
+              + " runs without one are shown by: leasehold status");
+    }
+    return directory;
+  }
+
+  private static Optional<LeaseDirectory> ofDaemon(Predicate<LeaseDirectory> daemon)
+      throws Failure {
+    try {
+      ConfigFiles files = ConfigFiles.readUsual();
+      LeaseDirectory found =
+          new LeaseDirectory(files.config().diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
+      return files.setAnything()
+              || daemon.test(found)
+              || Files.exists(Path.of(found.lockspacePath()))
+          ? Optional.of(found)
+          : Optional.empty();
+    } catch (ConfException e) {
+      Optional<LeaseDirectory> last =
+          LastStart.readUsual()
+              .map(files -> files.config().diskLeaseDir())
+              .map(path -> new LeaseDirectory(path, LeaseDirectory.Origin.DAEMON))
+              .filter(daemon);
+      if (last.isPresent()) {
+        return last; // it goes on without the mistake, and says so
+      }
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          e.words() + "\nMend that, or name the lease directory with --lease-dir.",
+          e);
+    }
+  }
+
+  /**
+   * The names of the files in it.
+   *
+   * @throws Failure if it does not exist, cannot be read, or the storage does not answer
+   */
+  public static List<String> list(LeaseDirectory directory, Storage storage) throws Failure {
+    try {
+      return storage.list(directory.path(), TIMEOUT);
+    } catch (StorageException e) {
+      if (e.errno() != ENOENT && e.errno() != ENOTDIR) {
+        throw Faults.of(e);
+      }
+      throw new Failure(ExitCode.NO_INPUT, missing(directory, e), e);
+    }
+  }
+
+  private static String missing(LeaseDirectory directory, StorageException e) {
+    LeaseStore store = directory.store();
+    if (!store.supports(LeaseStore.Use.WITHOUT_DAEMON)) {
+      return Printable.line(store.absence().orElse(String.valueOf(e.getMessage())));
+    }
+    if (e.errno() == ENOTDIR) {
+      return "lease directory " + directory.shown() + " is no directory\nCheck the path.";
+    }
+    String remedy =
+        directory.origin() == LeaseDirectory.Origin.DAEMON
+            ? "This host's daemon is configured to use it (disk_lease_dir): check that its file"
+                + " system is mounted, or name another one with --lease-dir."
+            : "Check the path and that its file system is mounted, or make the directory on storage"
+                + " that all hosts share.";
+    return "lease directory " + directory.shown() + " does not exist\n" + remedy;
+  }
+}

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.console.hostdaemon;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.engine.HostState;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.sanlock.client.ClientTimeouts;
+import dev.leasehold.sanlock.client.SanlockClient;
+import dev.leasehold.sanlock.client.SanlockException;
+import dev.leasehold.sanlock.wire.WireHost;
+import dev.leasehold.sanlock.wire.WireState;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+
+/** Asks a daemon for its facts, in the words of STATUS (docs/spec/wire.md 4.21 – 4.23). */
+public final class DaemonReader {
+  private static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
+
+  /** Of the flags of a host. */
+  private static final int STATE = 0xF;
+
+  private final Path socket;
+  private final Duration limit;
+  private final SanlockClient client;
+
+  /**
+   * Of the daemon that listens there.
+   *
+   * @param limit for each question: it answers at once, or it is not worth waiting for
+   */
+  public DaemonReader(Path socket, Duration limit) {
+    this.socket = socket;
+    this.limit = limit;
+    this.client = SanlockClient.at(socket).with(ClientTimeouts.all(limit));
+  }
+
+  /** What it says of itself, and of the lockspace in this directory. */
+  public DaemonReport read(LeaseDirectory directory) throws IOException, SanlockException {
+    DaemonSocket.requireDaemon(socket, limit);
+    List<WireState> status = client.status(0);
+    long bootNanos = HostPorts.clock().bootNanos();
+    DaemonWords words = new DaemonWords(status, Duration.ofNanos(bootNanos).toSeconds());
+    Optional<WireState> here = of(directory, words).filter(one -> !one.word("list").equals("add"));
+    Name name = Name.of(directory.lockspace());
+    boolean isKept = words.isKept(directory.lockspacePath());
+    return new DaemonReport(
+        words.hostName(),
+        words.watchdog(),
+        words.lockspaces().stream().map(words::space).toList(),
+        here.map(words::space),
+        here.isPresent() ? hosts(words, name) : Map.of(),
+        here.isPresent() ? words.held(name) : List.of(),
+        words.resumed(),
+        DaemonWords.obstacle(words.daemon()).filter(_ -> isKept),
+        DaemonWords.joinedBy(words.daemon()).filter(_ -> isKept),
+        DaemonWords.troubles(words.daemon()),
+        bootNanos);
+  }
+
+  /** The lockspace in this directory, in whatever state, and nothing else: quicker. */
+  public Optional<DaemonSpace> space(LeaseDirectory directory)
+      throws IOException, SanlockException {
+    DaemonSocket.requireDaemon(socket, limit);
+    DaemonWords words = withoutResources();
+    return of(directory, words).map(words::space);
+  }
+
+  /** The sizes of the lockspace in this directory, if the daemon has joined one. */
+  public Optional<Geometry> geometry(LeaseDirectory directory)
+      throws IOException, SanlockException {
+    return of(directory, withoutResources()).flatMap(DaemonWords::geometry);
+  }
+
+  /** Of which there may be many. */
+  private DaemonWords withoutResources() throws IOException, SanlockException {
+    List<WireState> status = client.status(WireState.LOCKSPACE);
+    return new DaemonWords(status, Duration.ofNanos(HostPorts.clock().bootNanos()).toSeconds());
+  }
+
+  private static Optional<WireState> of(LeaseDirectory directory, DaemonWords words) {
+    return words.lockspaces().stream()
+        .filter(one -> one.name().sameName(Name.of(directory.lockspace())))
+        .filter(one -> isSame(one, directory.lockspacePath()))
+        .findFirst();
+  }
+
+  /** The words about the last renewals of that lockspace, oldest first. */
+  public List<Map<String, String>> renewals() throws IOException, SanlockException {
+    return client.renewals(LOCKSPACE).stream().map(WireState::words).toList();
+  }
+
+  /** Nothing if it has not looked at them yet, or leaves in this moment. */
+  private Map<Long, DaemonSighting> hosts(DaemonWords words, Name name) throws IOException {
+    try {
+      List<Long> changing =
+          client.hosts(name).stream()
+              .filter(host -> (host.flags() & STATE) > HostState.UNKNOWN.number())
+              .map(WireHost::hostId)
+              .toList();
+      Map<Long, DaemonSighting> hosts = new HashMap<>();
+      for (Map.Entry<Integer, WireState> host : client.hostStatus(name).entrySet()) {
+        long id = host.getKey();
+        words
+            .sighting(host.getValue().words(), changing.contains(id))
+            .ifPresent(seen -> hosts.put(id, seen));
+      }
+      return Map.copyOf(hosts);
+    } catch (SanlockException e) {
+      return Map.of();
+    }
+  }
+
+  /** Of storage that hangs nothing is asked. */
+  private static boolean isSame(WireState lockspace, String ours) {
+    String path = lockspace.lockspace().orElseThrow().disk().path().toString();
+    try {
+      return path.equals(ours)
+          || (!DaemonWords.hangs(lockspace) && isSameFile(Path.of(path), Path.of(ours)));
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static boolean isSameFile(Path theirs, Path ours) throws IOException {
+    StoreAddress store = StoreAddress.primary(String.valueOf(ours.getParent()));
+    // The lockspace of a store need not be a file of its own.
+    return Files.exists(ours)
+        ? Files.isSameFile(theirs, ours)
+        : Objects.equals(theirs.getFileName(), ours.getFileName())
+            && LeaseStore.at(HostPorts.system(), store)
+                .isAlsoAt(String.valueOf(theirs.getParent()));
+  }
+}

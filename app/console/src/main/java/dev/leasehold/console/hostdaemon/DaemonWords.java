@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.console.hostdaemon;
+
+import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.sanlock.wire.WireLockspace;
+import dev.leasehold.sanlock.wire.WireState;
+import java.net.URLDecoder;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** The words of one STATUS (docs/spec/wire.md 4.21), understood. */
+public final class DaemonWords {
+  private static final String PROTECTS = "watchdog_protects";
+
+  private final List<WireState> status;
+  private final Map<String, String> daemon;
+  private final long monotonic;
+  private final long lookClock;
+
+  /**
+   * @param status all records, or those up to the lockspaces
+   * @param bootSeconds of the clock that counts suspended time, now
+   */
+  DaemonWords(List<WireState> status, long bootSeconds) {
+    this.status = status;
+    this.daemon =
+        records(WireState.DAEMON).stream().findFirst().map(WireState::words).orElse(Map.of());
+    this.monotonic = number(daemon, "monotime", 0);
+    // Leasehold's daemon notes when it looked at other hosts by another clock than sanlock's.
+    this.lookClock = isLeasehold() ? bootSeconds : monotonic;
+  }
+
+  private List<WireState> records(int type) {
+    return status.stream().filter(record -> record.type() == type).toList();
+  }
+
+  /** The words about the daemon itself. */
+  Map<String, String> daemon() {
+    return daemon;
+  }
+
+  /** With which it signs. */
+  String hostName() {
+    List<WireState> own = records(WireState.DAEMON);
+    return own.isEmpty() ? "" : own.getFirst().name().toString();
+  }
+
+  /** The records of lockspaces, whatever becomes of them. */
+  List<WireState> lockspaces() {
+    return records(WireState.LOCKSPACE);
+  }
+
+  private boolean isLeasehold() {
+    return daemon.containsKey(PROTECTS);
+  }
+
+  DaemonWatchdog watchdog() {
+    boolean configured = flag(daemon, "use_watchdog");
+    String off = daemon.getOrDefault("watchdog_off", "use_watchdog+%3D+0");
+    long resetAt = number(daemon, "watchdog_resets_at", 0);
+    return new DaemonWatchdog(
+        configured ? Optional.empty() : Optional.of(decoded(off)),
+        // sanlock's joins nothing unless wdmd takes part.
+        isLeasehold() ? flag(daemon, PROTECTS) : configured,
+        isLeasehold() ? Optional.of(number(daemon, "watchdog_armed", 0)) : Optional.empty(),
+        lockspaces().stream().map(this::space).filter(DaemonSpace::needsWatchdog).count(),
+        (int) number(daemon, "watchdog_fire_timeout", DaemonWatchdog.USUAL),
+        resetAt == 0 ? Optional.empty() : Optional.of(between(monotonic, resetAt)));
+  }
+
+  /** Whether the daemon was restarted, and its guests ran on. */
+  String resumed() {
+    long at = number(daemon, "resumed_at", 0);
+    if (at == 0) {
+      return "";
+    }
+    return "restarted at %s, %s s after a renewal; all leases went on"
+        .formatted(
+            ClockTime.withDate(Instant.ofEpochSecond(at)), number(daemon, "resumed_after", 0));
+  }
+
+  /** Whether the daemon keeps this lockspace joined by itself; an older one does not say which. */
+  boolean isKept(String lockspacePath) {
+    String kept = daemon.get("keeps_joined");
+    return kept == null || decoded(kept).equals(lockspacePath);
+  }
+
+  /**
+   * What keeps a daemon out of its lease directory.
+   *
+   * @param words that it has for its state
+   */
+  public static Optional<Obstacle> obstacle(Map<String, String> words) {
+    return Optional.ofNullable(words.get("obstacle"))
+        .map(text -> new Obstacle(decoded(text), flag(words, "storage_hangs")));
+  }
+
+  /**
+   * What is wrong with a daemon although it protects its guests, a sentence each.
+   *
+   * @param words that it has for its state
+   */
+  public static List<String> troubles(Map<String, String> words) {
+    return decoded(words.getOrDefault("troubles", "")).lines().map(Printable::line).toList();
+  }
+
+  private static String decoded(String word) {
+    return URLDecoder.decode(word, StandardCharsets.UTF_8);
+  }
+
+  /**
+   * When it will have joined that at the latest, if it is joining.
+   *
+   * @param words that it has for its state
+   */
+  public static Optional<Instant> joinedBy(Map<String, String> words) {
+    long at = number(words, "joined_by", 0);
+    return at == 0 ? Optional.empty() : Optional.of(Instant.ofEpochSecond(at));
+  }
+
+  DaemonSpace space(WireState space) {
+    Map<String, String> words = space.words();
+    int ioTimeout = (int) number(words, "io_timeout", 1);
+    Duration unrenewed = between(number(words, "renewal_last_success", monotonic), monotonic);
+    boolean dead = flag(words, "space_dead") || number(words, "corrupt_result", 0) != 0;
+    Health health =
+        switch (space.word("list")) {
+          case "add" -> Health.JOINING;
+          case "rem" -> Health.LEAVING;
+          default ->
+              DaemonSpace.health(
+                  unrenewed,
+                  ioTimeout,
+                  flag(words, "file_missing"),
+                  flag(words, "renew_fail"),
+                  dead);
+        };
+    WireLockspace lockspace = space.lockspace().orElseThrow();
+    return new DaemonSpace(
+        lockspace.name().toString(),
+        lockspace.disk().path().toString(),
+        lockspace.hostId(),
+        number(words, "host_generation", 0),
+        ioTimeout,
+        health,
+        hangs(space),
+        unrenewed);
+  }
+
+  /** Whether the storage gave no answer to the last renewal. */
+  static boolean hangs(WireState space) {
+    return ErrorCode.AIO_TIMEOUT.number() == number(space.words(), "renewal_last_result", 0);
+  }
+
+  static Optional<Geometry> geometry(WireState space) {
+    return Geometry.of(
+        (int) number(space.words(), "sector_size", 0),
+        (int) number(space.words(), "align_size", 0));
+  }
+
+  /** Empty if the daemon has not looked yet. */
+  Optional<DaemonSighting> sighting(Map<String, String> words, boolean changing) {
+    long looked = number(words, "last_check", 0);
+    long changed = number(words, "last_live", 0);
+    if (looked == 0 || changed == 0) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        new DaemonSighting(
+            number(words, "owner_generation", 0),
+            number(words, "timestamp", 0),
+            changing,
+            between(looked, lookClock),
+            between(changed, lookClock)));
+  }
+
+  List<DaemonHeld> held(Name lockspace) {
+    return records(WireState.RESOURCE).stream()
+        .filter(one -> one.resource().orElseThrow().lockspace().sameName(lockspace))
+        .filter(one -> List.of("held", "orphan").contains(one.word("list")))
+        .map(this::held)
+        .toList();
+  }
+
+  private DaemonHeld held(WireState resource) {
+    boolean shared = (hex(resource.word("flags")) & 1) != 0;
+    int pid = Math.max(0, resource.data32());
+    String name = resource.resource().orElseThrow().name().toString();
+    return new DaemonHeld(name, shared, pid, process(pid));
+  }
+
+  /** As it registered, else its program: it runs on this host. */
+  private String process(int pid) {
+    return records(WireState.CLIENT).stream()
+        .filter(client -> client.data32() == pid)
+        .map(WireState::name)
+        .map(Name::toString)
+        .filter(name -> !name.isEmpty())
+        .findFirst()
+        .map(name -> name.substring(name.lastIndexOf('/') + 1))
+        .orElseGet(() -> HolderNames.program(pid));
+  }
+
+  private static Duration between(long from, long to) {
+    return Duration.ofSeconds(Math.max(0, to - from));
+  }
+
+  private static boolean flag(Map<String, String> words, String name) {
+    return number(words, name, 0) != 0;
+  }
+
+  private static long hex(String text) {
+    try {
+      return Long.decode(text);
+    } catch (NumberFormatException e) {
+      return 0;
+    }
+  }
+
+  /** The number that a word has, if it has one. */
+  public static long number(Map<String, String> words, String name, long otherwise) {
+    try {
+      String text = words.getOrDefault(name, "");
+      return text.startsWith("-") ? Long.parseLong(text) : Long.parseUnsignedLong(text);
+    } catch (NumberFormatException e) {
+      return otherwise;
+    }
+  }
+}

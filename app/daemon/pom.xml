@@ -1,0 +1,63 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>dev.leasehold</groupId>
+    <artifactId>leasehold-parent</artifactId>
+    <version>0.1.0</version>
+    <relativePath>../../pom.xml</relativePath>
+  </parent>
+  <artifactId>leasehold-daemon</artifactId>
+  <name>Leasehold: daemon</name>
+  <description>The daemon: configuration, start-up, doors.</description>
+
+  <properties>
+    <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>
+    <test.parallel>true</test.parallel>
+    <test.classes>same_thread</test.classes>
+    <test.parallelism>6</test.parallelism>
+  </properties>
+
+  <dependencies>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-engine</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-linux</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-sanlock</artifactId>
+    </dependency>
+    <dependency>
+      <!-- Metrics and their text format. -->
+      <groupId>io.prometheus</groupId>
+      <artifactId>prometheus-metrics-core</artifactId>
+      <version>${prometheus.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>io.prometheus</groupId>
+      <artifactId>prometheus-metrics-exposition-textformats</artifactId>
+      <version>${prometheus.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-guests</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-virtlockd</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-console</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
+  </dependencies>
+</project>

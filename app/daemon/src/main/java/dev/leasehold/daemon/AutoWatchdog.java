@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.linux.NoWatchdog;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Test;
+
+/**
+ * {@code watchdog = "auto"}: wdmd if it answers, else the device if there is one, else nothing.
+ * That is decided with each lockspace that is joined, and as long as there is nothing with each
+ * renewal: wdmd may be started, and a driver loaded, while the daemon runs. Thread-safe.
+ */
+final class AutoWatchdog implements Watchdog {
+  private final Watchdog wdmd;
+  private final BooleanSupplier wdmdAnswers;
+  private final Watchdog device;
+  private final BooleanSupplier deviceExists;
+  private final Watchdog none = new NoWatchdog();
+  private final BiConsumer<Boolean, String> told;
+  private volatile Watchdog chosen;
+
+  /**
+   * @param wdmdAnswers whether somebody listens at its socket; the file alone is left behind by one
+   *     that has ended
+   * @param told whether it protects, and that in words: at first, and when it changes
+   */
+  AutoWatchdog(
+      Watchdog wdmd,
+      BooleanSupplier wdmdAnswers,
+      Watchdog device,
+      BooleanSupplier deviceExists,
+      BiConsumer<Boolean, String> told) {
+    this.wdmd = wdmd;
+    this.wdmdAnswers = wdmdAnswers;
+    this.device = device;
+    this.deviceExists = deviceExists;
+    this.told = told;
+    this.chosen = look();
+    tell(chosen);
+  }
+
+  private void tell(Watchdog now) {
+    told.accept(
+        now.protects(),
+        now.protects()
+            ? "this host has a watchdog: " + now.description()
+            : "NO WATCHDOG: wdmd does not answer and there is no watchdog device, so this host is"
+                + " not reset when it loses its leases and their holders cannot be killed; then two"
+                + " hosts may write to one disk");
+  }
+
+  private Watchdog look() {
+    return wdmdAnswers.getAsBoolean() ? wdmd : deviceExists.getAsBoolean() ? device : none;
+  }
+
+  /** The one that was there when it was looked last. */
+  Watchdog current() {
+    return chosen;
+  }
+
+  private synchronized Watchdog choose() {
+    Watchdog now = look();
+    if (!now.equals(chosen)) {
+      tell(now);
+      chosen = now;
+    }
+    return now;
+  }
+
+  @Override
+  public boolean protects() {
+    return chosen.protects();
+  }
+
+  @Override
+  public String description() {
+    return chosen.description();
+  }
+
+  @Override
+  public int armed() {
+    return wdmd.armed() + device.armed();
+  }
+
+  @Override
+  public Optional<String> end() {
+    return device.end();
+  }
+
+  @Override
+  public Test open(String name) throws WatchdogException {
+    Watchdog now = choose();
+    return now.equals(none) ? new LateTest(() -> openIfAny(name)) : now.open(name);
+  }
+
+  /** Of a lockspace that was joined when there was nothing. */
+  private Optional<Test> openIfAny(String name) throws WatchdogException {
+    Watchdog now = choose();
+    return now.equals(none) ? Optional.empty() : Optional.of(now.open(name));
+  }
+}

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import dev.leasehold.cluster.config.LastStart;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.disk.OwnDirectory;
+import dev.leasehold.daemon.config.BadOption;
+import dev.leasehold.daemon.journal.NotedHolders;
+import dev.leasehold.engine.port.Processes;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.UnaryOperator;
+
+/**
+ * The configuration files of a daemon, and copies of them as they were when one started last. While
+ * guests of an earlier daemon need another one, a mistake in a file does not keep that from
+ * starting: it goes on with the copies. Not thread-safe.
+ */
+final class ConfigurationFiles {
+  private final Settings.Source source;
+  private final List<Path> files;
+  private final Settings settings;
+  private final Optional<String> mistake;
+  private int seen;
+
+  private ConfigurationFiles(
+      Settings.Source source, List<Path> files, Settings settings, Optional<String> mistake) {
+    this.source = source;
+    this.files = files;
+    this.settings = settings;
+    this.mistake = mistake;
+    this.seen = content(files);
+  }
+
+  /**
+   * Reads them.
+   *
+   * @param files that the source reads; some may be missing
+   * @throws BadOption if there is a mistake in them, and no guest needs the daemon
+   */
+  static ConfigurationFiles read(Settings.Source source, List<Path> files) throws BadOption {
+    Optional<Settings> now = Optional.empty();
+    BadOption mistake;
+    try {
+      now = Optional.of(source.read(UnaryOperator.identity()));
+      Settings right = checked(now.get());
+      requirePlace(right.environment().runDirectory(), source);
+      return new ConfigurationFiles(source, files, right, Optional.empty());
+    } catch (BadOption e) {
+      mistake = e;
+    }
+    Optional<Settings> last = copied(source).filter(good -> isNeeded(good.environment()));
+    if (last.isPresent()) {
+      return new ConfigurationFiles(source, files, last.get(), Optional.of(mistake.words()));
+    }
+    // What can be read fails at the start, in its own words.
+    return new ConfigurationFiles(source, files, now.orElseThrow(() -> mistake), Optional.empty());
+  }
+
+  /**
+   * In another run directory nobody finds the journal, and the guard of the last daemon starts a
+   * second one: two with one host lease.
+   */
+  private static void requirePlace(Path now, Settings.Source source) throws BadOption {
+    Optional<Environment> last = copied(source).map(Settings::environment);
+    if (last.isPresent() && !last.get().runDirectory().equals(now) && isNeeded(last.get())) {
+      throw new BadOption(
+          "sanlock_socket is in %s, and guests have leases of the daemon in %s:"
+                  .formatted(now, last.get().runDirectory())
+              + " end them, then restart the daemon");
+    }
+  }
+
+  /** What can be known before a start to be in its way. */
+  private static Settings checked(Settings settings) throws BadOption {
+    try {
+      var _ = DaemonAccount.of(settings.options());
+      return settings;
+    } catch (IOException e) {
+      throw new BadOption(WhyNot.words(e));
+    }
+  }
+
+  private static Optional<Settings> copied(Settings.Source source) {
+    try {
+      OwnDirectory.check(LastStart.directory()); // else anybody could have written them
+      return Optional.of(checked(source.read(LastStart::copyOf)));
+    } catch (IOException | Failure | BadOption e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Whether guests have leases of its last daemon. */
+  static boolean isNeeded(Environment environment) {
+    Processes processes = HostPorts.processes();
+    return NotedHolders.read(environment.runDirectory().resolve("sanlock.sock"), processes)
+        .filter(noted -> noted.anyLives(processes))
+        .isPresent();
+  }
+
+  /** What they say, or said before there was a mistake in them. */
+  Settings settings() {
+    return settings;
+  }
+
+  /** The mistake for which they are ignored, with file and line. */
+  Optional<String> mistake() {
+    return mistake;
+  }
+
+  /** Copies them for the next daemon, unless they are ignored. */
+  void keep() throws IOException {
+    if (mistake.isPresent()) {
+      return;
+    }
+    for (Path file : files) {
+      Path copy = LastStart.copyOf(file);
+      if (Files.isRegularFile(file)) {
+        try {
+          OwnDirectory.make(LastStart.directory());
+        } catch (Failure e) {
+          throw new IOException(e.getMessage(), e);
+        }
+        Path next = copy.resolveSibling(copy.getFileName() + ".new");
+        Files.copy(file, next, StandardCopyOption.REPLACE_EXISTING);
+        Files.move(next, copy, StandardCopyOption.ATOMIC_MOVE);
+      } else {
+        Files.deleteIfExists(copy);
+      }
+    }
+  }
+
+  /** Whether they were changed since the last look, and there is no mistake in them any more. */
+  boolean areMended() {
+    int now = content(files);
+    if (now == seen) {
+      return false;
+    }
+    seen = now;
+    try {
+      Settings _ = checked(source.read(UnaryOperator.identity()));
+      return true;
+    } catch (BadOption e) {
+      return false;
+    }
+  }
+
+  /** A number that changes with them. */
+  static int content(List<Path> files) {
+    int all = 0;
+    for (Path file : files) {
+      try {
+        all = 31 * all + Arrays.hashCode(Files.readAllBytes(file));
+      } catch (IOException e) {
+        all = 31 * all;
+      }
+    }
+    return all;
+  }
+}

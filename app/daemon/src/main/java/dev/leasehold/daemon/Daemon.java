@@ -1,0 +1,464 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.daemon.config.DaemonOption;
+import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.Notifier;
+import dev.leasehold.daemon.journal.EventBook;
+import dev.leasehold.daemon.journal.LostJournal;
+import dev.leasehold.daemon.journal.Restart;
+import dev.leasehold.daemon.log.DaemonLog;
+import dev.leasehold.daemon.log.SlowQueue;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.EngineConfig.Setting;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.guests.leases.DiskLeases;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.Account;
+import dev.leasehold.linux.FileRights;
+import dev.leasehold.linux.HostLimits;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.linux.LinuxPorts;
+import dev.leasehold.linux.ServiceManager;
+import dev.leasehold.linux.Signals;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.linux.socket.HandedOver;
+import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.ondisk.LeaseFormat;
+import dev.leasehold.ondisk.Name;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * One daemon, from its start to its end, in the original's order (docs/spec/algorithms.md 7.4): run
+ * directory and lock, own name, user, memory, engine, doors.
+ *
+ * <p>It ends by SIGTERM, SIGINT or SIGHUP, but not while anybody has leases ({@link OrderlyEnd}),
+ * or by a command of a door, which is refused while lockspaces are joined (7.5). However it ends,
+ * the next one goes on with the leases that are in use ({@link Restart}).
+ */
+final class Daemon {
+  private static final int REALTIME_PRIORITY = 1;
+  private static final String SANLOCK_VERSION = "3.8.5";
+  private static final Duration LOOK = Duration.ofMillis(20);
+  private static final int LAST_LOOKS = 150;
+
+  private static final Duration OWN_DISK = Duration.ofSeconds(2);
+
+  /** Renewals go on meanwhile. */
+  private static final Duration LAST_EVENTS = Duration.ofSeconds(5);
+
+  /** That wait for a disk, or for people to be told. */
+  private static final int MOST_EVENTS = 1000;
+
+  private static final String CONFIGURATION = "files";
+  private static final String SPACE = "space";
+  private static final Duration NEXT_TRY = Duration.ofSeconds(5);
+
+  private final ConfigurationFiles configuration;
+  private final DaemonOptions options;
+  private final Environment environment;
+
+  private final HandedOver handedOver;
+  private final DaemonLog log;
+  private final Runnable whenReady;
+  private final ServiceManager service;
+  private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private final Deque<Service> open = new ConcurrentLinkedDeque<>();
+
+  /**
+   * @param configuration with its doors, in the order in which they are opened
+   * @param handedOver by systemd
+   * @param whenReady called once when clients can connect
+   */
+  Daemon(
+      ConfigurationFiles configuration, HandedOver handedOver, DaemonLog log, Runnable whenReady) {
+    this.handedOver = handedOver;
+    this.configuration = configuration;
+    this.options = configuration.settings().options();
+    this.environment = configuration.settings().environment();
+
+    this.log = log;
+    this.whenReady = whenReady;
+    this.service = new ServiceManager(environment.variables(), log::warn);
+  }
+
+  /**
+   * Runs until it is ended.
+   *
+   * @throws IOException if it cannot start, with words for an administrator
+   */
+  void run() throws IOException {
+    Account account = DaemonAccount.of(options);
+    if (environment.privileged()) {
+      HostLimits.raise().forEach(log::warn);
+    }
+    try (RunDirectory directory = RunDirectory.lock(environment.runDirectory())) {
+      if (environment.isSubstitute()) {
+        var _ = directory.offer(); // whoever starts the real one meanwhile is not refused
+      }
+      soon(Threads.supply("leasehold-own-disk", this::provideForEvents))
+          .filter(why -> !why.isEmpty())
+          .ifPresent(log::warn);
+      keepConfiguration();
+      DaemonGuard guard = new DaemonGuard(environment, options.grace(), log::warn);
+      if (environment.privileged() && isRoot(Account.current())) {
+        act(account);
+      }
+      if (options.is(DaemonOption.MLOCK_LEVEL)) {
+        HostLimits.lockMemory().forEach(log::warn);
+      }
+      if (options.is(DaemonOption.HIGH_PRIORITY)) {
+        HostLimits.highPriority(REALTIME_PRIORITY).forEach(log::warn);
+      }
+      serve(account, directory, guard);
+    }
+  }
+
+  /** VDSM looks whether the groups of the user sanlock count for this process, whoever it is. */
+  private void act(Account account) throws IOException {
+    if (isRoot(account)) {
+      try {
+        FileRights.joinGroups(DaemonAccount.DEFAULT, account.gid());
+      } catch (IOException e) {
+        log.warn(WhyNot.words(e));
+      }
+    } else {
+      FileRights.reachFilesAs(account);
+    }
+  }
+
+  private static boolean isRoot(Account account) {
+    return account.uid() == Account.ROOT.uid();
+  }
+
+  /** Says why events are not kept; told they are all the same. */
+  private String provideForEvents() {
+    Path directory = environment.events().getParent();
+    if (directory != null && !directory.equals(environment.runDirectory())) {
+      try {
+        Files.createDirectories(directory.resolveSibling("."));
+        return RunDirectory.provide(directory).orElse("");
+      } catch (IOException e) {
+        return "events are not kept: " + WhyNot.words(e);
+      }
+    }
+    return "";
+  }
+
+  private void keepConfiguration() {
+    try {
+      configuration.keep();
+    } catch (IOException e) {
+      log.warn(
+          "if somebody makes a mistake in the configuration, the next daemon does not start, though"
+              + " guests need it: "
+              + WhyNot.words(e));
+    }
+  }
+
+  private void serve(Account account, RunDirectory directory, DaemonGuard guard)
+      throws IOException {
+    Set<Integer> operators = DaemonAccount.operators(options, log::warn);
+    LinuxPorts ports = new LinuxPorts(this::taskFailed);
+    ports.processes().tellCuts(log::warn);
+    EventLog events = events(ports.clock());
+    try (UnixSockets sockets = new UnixSockets()) {
+      KeptSockets kept = new KeptSockets(service, handedOver, sockets, log::warn);
+      Path journal = environment.runDirectory().resolve(Restart.JOURNAL);
+      Optional<String> lost = restore(journal, ports);
+      Restart restart = new Restart(journal, ports, events, log::error);
+      Watchdogs watchdogs = new Watchdogs(options, kept, ports.clock(), log, events);
+      Watchdog watchdog =
+          restart.gate(watchdogs.chosen(), watchdogs, options.watchdogFireTimeout());
+      watchdogs.takeOver(watchdog, ports.tasks());
+      LeaseManager manager =
+          ports.engine(engineConfig(restart.hostName()), watchdog, guard.beside(restart.journal()));
+      manager.addListener(new LogListener(log));
+      events.follow(manager);
+      restart.goOn(manager);
+      guard.follow(manager, restart, ports.tasks());
+      Troubles known = new Troubles(events);
+      DaemonContext context =
+          new DaemonContext(
+              options,
+              environment,
+              account,
+              operators,
+              manager,
+              ports,
+              watchdog,
+              kept,
+              restart,
+              log,
+              events,
+              () -> facts(known),
+              () -> ended.complete(null));
+      try {
+
+        manager.addListener(known);
+        directory.strange().ifPresent(words -> known.begin("run directory", words));
+        lost.ifPresent(words -> known.begin("journal", words));
+        openDoors(context, known);
+        kept.closeRest();
+        OrderlyEnd end = new OrderlyEnd(context, directory, known, this::retireDoors);
+        configuration
+            .mistake()
+            .ifPresent(mistake -> watchConfiguration(context, known, mistake, end));
+        Signals.handle(end::signalled, log::error);
+        UnprotectedGuests guests =
+            new UnprotectedGuests(
+                DiskLeases.World.GUESTS, () -> manager.leases().snapshot(), known, events);
+        ports.tasks().start("looks", () -> watch(restart, known, guests, ports.tasks()));
+        ready(manager);
+        if (environment.isSubstitute()) {
+          end.begin("was killed and not started again, so this process took its place");
+        }
+        ended.join();
+        awaitCommands(manager, ports.tasks());
+      } finally {
+        service.stopping();
+        while (!open.isEmpty()) {
+          open.pop().close();
+        }
+        guard.end();
+        events.flush(LAST_EVENTS);
+        watchdog.end().ifPresent(log::error);
+      }
+    }
+    log.info("ended");
+  }
+
+  /** What was wrong with the journal of the daemon before this one, if it had one. */
+  private Optional<String> restore(Path journal, LinuxPorts ports) throws IOException {
+    Optional<String> directory =
+        options.text(DaemonOption.LEASE_DIRECTORY).filter(_ -> environment.ownsState());
+    return LostJournal.restore(
+        journal,
+        directory.map(path -> new LostJournal(path, environment.stateDirectory(), ports)),
+        ports.processes().bootId(),
+        () -> DaemonGuard.isAlive(environment.runDirectory()));
+  }
+
+  /**
+   * What comes from the host's own disk, unless that hangs: until this daemon renews, nobody does.
+   */
+  private <T> Optional<T> soon(CompletableFuture<T> result) {
+    try {
+      return Optional.of(result.get(OWN_DISK.toMillis(), TimeUnit.MILLISECONDS));
+    } catch (TimeoutException e) {
+      log.warn("the disk of " + environment.events() + " hangs: events are kept when it answers");
+    } catch (ExecutionException | InterruptedException e) {
+      log.warn("events are not kept: " + e.getMessage());
+    }
+    return Optional.empty();
+  }
+
+  private EventLog events(Clock clock) {
+    EventLog events = new EventLog(clock, log::say);
+    CompletableFuture<EventBook> book =
+        Threads.supply("leasehold-own-disk", () -> new EventBook(environment.events(), log::warn));
+    soon(book).ifPresent(found -> events.goOn(found.events()));
+    events.handTo(
+        new SlowQueue<>(
+            "leasehold-events",
+            MOST_EVENTS,
+            _ -> true,
+            (event, leftOut) -> book.join().keep(event, leftOut)));
+    Optional<String> command = options.text(DaemonOption.NOTIFY_COMMAND);
+    if (command.isPresent()) {
+      String host = options.text(DaemonOption.OUR_HOST_NAME).orElseGet(HostName::current);
+      Notifier notifier = new Notifier(command.get(), host, clock, log::warn);
+      events.handTo(
+          new SlowQueue<>(
+              "leasehold-notify", MOST_EVENTS, event -> event.name().wakes(), notifier));
+    }
+    return events;
+  }
+
+  /**
+   * @param former the name of the daemon before this one, if there is something to go on with: its
+   *     records are signed with it
+   */
+  private EngineConfig engineConfig(Optional<Name> former) {
+    return EngineConfig.of(
+            former.orElseGet(() -> OwnName.of(options.text(DaemonOption.OUR_HOST_NAME))))
+        .withNodeName(HostName.current())
+        .withIoTimeout(options.number(DaemonOption.IO_TIMEOUT))
+        .withWatchdog(options.watchdogFireTimeout(), options.grace())
+        .with(Setting.SET_BITMAP, options.number(DaemonOption.SET_BITMAP_SECONDS))
+        .with(Setting.RENEWAL_HISTORY_SIZE, options.number(DaemonOption.RENEWAL_HISTORY_SIZE))
+        .with(Setting.FORMAT_IO_TIMEOUT, options.number(DaemonOption.WRITE_INIT_IO_TIMEOUT))
+        .with(Setting.SHARED_RETRIES, options.number(DaemonOption.SH_RETRIES))
+        .withFormat(
+            options.is(DaemonOption.CREATE_NEW_DISK_VERSION)
+                ? LeaseFormat.SANLOCK_5
+                : LeaseFormat.SANLOCK_3)
+        .with(
+            Setting.RENEWAL_READ_EXTEND,
+            Math.max(-1, options.number(DaemonOption.RENEWAL_READ_EXTEND_SEC)))
+        .withZone(ZoneId.systemDefault());
+  }
+
+  private void openDoors(DaemonContext context, Troubles troubles) throws IOException {
+    boolean needed =
+        !context.restart().isDecided() // the storage hangs: nobody knows yet
+            || !context.manager().leases().snapshot().holdersOf(_ -> true).isEmpty();
+    for (Service.Maker maker : configuration.settings().makers()) {
+      Service door = maker.make(context);
+      try {
+        start(door);
+      } catch (IOException e) {
+        if (!needed && door.isNeeded()) {
+          throw e;
+        }
+        // Whoever has leases needs renewals, and not this door.
+        String name = door.name();
+        troubles.begin(
+            name, "the daemon runs without " + name + ", and tries again: " + WhyNot.words(e));
+        context.tasks().start("door " + name, () -> startLater(context, maker, troubles));
+      }
+    }
+  }
+
+  private void start(Service door) throws IOException {
+    open.push(door);
+    try {
+      door.start();
+    } catch (IOException e) {
+      open.remove(door);
+      door.close();
+      throw e;
+    }
+    log.debug("the door " + door.name() + " is open");
+  }
+
+  private void startLater(DaemonContext context, Service.Maker maker, Troubles troubles) {
+    while (!ended.isDone()) {
+      context.tasks().sleep(NEXT_TRY);
+      Service door = maker.make(context);
+      try {
+        start(door);
+        troubles.over(door.name(), "the daemon serves " + door.name() + " again");
+        return;
+      } catch (IOException e) {
+        // That is known.
+      }
+    }
+  }
+
+  /** Until the mistake for which the files are ignored is mended. */
+  private void watchConfiguration(
+      DaemonContext context, Troubles troubles, String mistake, OrderlyEnd end) {
+    Instant now = context.clock().wallTime();
+    troubles.begin(
+        CONFIGURATION,
+        "the configuration is ignored since "
+            + ClockTime.of(now, now)
+            + ", and the daemon goes on with the last one that was right: "
+            + mistake);
+    context.tasks().start("configuration", () -> awaitMend(context.tasks(), troubles, end));
+  }
+
+  private void awaitMend(Tasks tasks, Troubles troubles, OrderlyEnd end) {
+    while (!configuration.areMended() || end.isMissing()) {
+      tasks.sleep(NEXT_TRY);
+    }
+    if (service.exists() && !end.hasBegun()) {
+      troubles.over(CONFIGURATION, "the configuration is right again, and is used");
+      ended.complete(null); // systemd starts the next one
+    } else {
+      troubles.begin(
+          CONFIGURATION,
+          "the configuration is right again: restart the daemon, which uses the old one");
+    }
+  }
+
+  /** What nobody tells. */
+  private void watch(Restart restart, Troubles known, UnprotectedGuests guests, Tasks tasks) {
+    Optional<String> told = Optional.empty();
+    while (!ended.isDone()) {
+      if (environment.ownsState() && restart.isDecided()) {
+        guests.look();
+      }
+      Optional<String> fault = restart.fault();
+      if (!fault.equals(told)) {
+        told = fault;
+        fault.ifPresentOrElse(
+            words -> known.begin(SPACE, "no other guest can be started: " + words),
+            () -> known.over(SPACE, "guests can be started again"));
+      }
+      tasks.sleep(NEXT_TRY);
+    }
+  }
+
+  private Map<String, String> facts(Troubles troubles) {
+    Map<String, String> facts = new LinkedHashMap<>();
+    open.forEach(door -> facts.putAll(door.facts()));
+    List<String> lines = new ArrayList<>(troubles.lines());
+    open.forEach(door -> lines.addAll(door.troubles()));
+    if (!lines.isEmpty()) {
+      // What does not fit is what is less urgent.
+      lines.sort(Comparator.comparing(line -> !line.startsWith(StatusVerdict.NOT_PROTECTED)));
+      facts.put("troubles", LibvirtService.cut(String.join("\n", lines)));
+    }
+    return facts;
+  }
+
+  private void ready(LeaseManager manager) {
+    String doors =
+        String.join(", ", List.copyOf(open).reversed().stream().map(Service::name).toList());
+    Name name = manager.config().hostName();
+    log.info("ready as " + name + " at " + environment.runDirectory() + ", doors: " + doors);
+    // In the original's words, and as urgent: scripts look for them in the log.
+    log.warn(
+        "sanlock daemon started %s host %s (%s)"
+            .formatted(SANLOCK_VERSION, name, HostName.current()));
+    service.ready("serving " + doors);
+    whenReady.run();
+  }
+
+  /** Whoever waits for an answer gets it, if it does not take long. */
+  private static void awaitCommands(LeaseManager manager, Tasks tasks) {
+    for (int i = 0; i < LAST_LOOKS; i++) {
+      if (manager.leases().snapshot().holders().stream().noneMatch(one -> one.commandActive())) {
+        return;
+      }
+      tasks.sleep(LOOK);
+    }
+  }
+
+  private void retireDoors() {
+    List.copyOf(open).forEach(Service::retire);
+  }
+
+  /** A task that ends by an exception is a fault of leasehold: nobody may miss it. */
+  private void taskFailed(String task, Throwable failure) {
+    log.error("internal error in the task " + task + ": " + failure);
+    for (StackTraceElement frame : failure.getStackTrace()) {
+      log.debug("  at " + frame);
+    }
+  }
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.journal.Restart;
+import dev.leasehold.daemon.log.DaemonLog;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.Account;
+import dev.leasehold.linux.LinuxPorts;
+import dev.leasehold.linux.socket.SocketFile;
+import dev.leasehold.linux.socket.UnixSockets;
+import java.io.IOException;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Supplier;
+
+/**
+ * What a door finds in the daemon.
+ *
+ * @param options what the daemon was told
+ * @param environment where it runs
+ * @param account as whom it acts: owner and group of sockets
+ * @param operators users who may do everything at the sanlock socket
+ * @param manager the engine
+ * @param ports the outside world
+ * @param watchdog what resets this host
+ * @param kept its sockets, those that systemd has handed over, and those that outlive it
+ * @param restart what the daemon before this one has left
+ * @param log the daemon's log
+ * @param events what has happened
+ * @param facts of all doors, see {@link Service#facts}
+ * @param end ends the daemon: to be called when the engine has been shut down
+ */
+public record DaemonContext(
+    DaemonOptions options,
+    Environment environment,
+    Account account,
+    Set<Integer> operators,
+    LeaseManager manager,
+    LinuxPorts ports,
+    Watchdog watchdog,
+    KeptSockets kept,
+    Restart restart,
+    DaemonLog log,
+    EventLog events,
+    Supplier<Map<String, String>> facts,
+    Runnable end) {
+
+  /** Of the ports. */
+  public Clock clock() {
+    return ports.clock();
+  }
+
+  /** Of the ports. */
+  public Tasks tasks() {
+    return ports.tasks();
+  }
+
+  /** A listener that outlives the removal of its file. */
+  LastingListener listener(SocketFile file) throws IOException {
+    UnixSockets sockets = kept.sockets();
+    return new LastingListener(sockets.listen(file), file, sockets, tasks(), log::warn);
+  }
+
+  /** The same, of one that systemd has handed over. */
+  LastingListener inherited(int descriptor, SocketFile file) throws IOException {
+    return LastingListener.inherited(descriptor, file, kept.sockets(), tasks(), log::warn);
+  }
+}

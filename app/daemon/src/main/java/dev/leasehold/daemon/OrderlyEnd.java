@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.engine.LockspaceState;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.linux.ServiceManager;
+import dev.leasehold.ondisk.LeaseException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The end of a daemon that was told to end. While anybody has leases it goes on: nobody else would
+ * renew them, and other hosts would take disks that are in use. Only a daemon that takes its place
+ * may have it end before, and a host that is shut down: that ends guests, too. Thread-safe.
+ */
+final class OrderlyEnd {
+  private static final Duration LOOK = Duration.ofSeconds(1);
+
+  /** For systemd, which kills a service that does not end: as the unit has it. */
+  private static final Duration MORE_TIME = Duration.ofSeconds(45);
+
+  /** Whoever still runs so long after a shutdown of the host has begun is killed at its end. */
+  private static final Duration SHUTDOWN = Duration.ofSeconds(150);
+
+  private static final int SIGINT = 2;
+
+  private final DaemonContext context;
+  private final RunDirectory directory;
+  private final ServiceManager service;
+  private final Troubles troubles;
+  private final Runnable retireDoors;
+  private boolean begun;
+
+  /**
+   * @param directory that another daemon may want
+   * @param retireDoors see {@link Service#retire}
+   */
+  OrderlyEnd(
+      DaemonContext context, RunDirectory directory, Troubles troubles, Runnable retireDoors) {
+    this.context = context;
+    this.directory = directory;
+    this.service = context.kept().service();
+    this.troubles = troubles;
+    this.retireDoors = retireDoors;
+  }
+
+  /** Somebody wants it to end. */
+  synchronized void signalled(int number) {
+    String signal = "signal " + number + ": ";
+    if (ServiceJob.now(context.environment().variables()) == ServiceJob.RESTART && !isMissing()) {
+      context.log().info(signal + "ending, to be started again; all leases stay");
+      context.end().run();
+    } else if (!begun) {
+      begin("was told to end (signal " + number + ")");
+    } else if (number == SIGINT) {
+      context.log().warn(signal + "ending at once, as it was told twice; leases in use stay");
+      context.end().run();
+    }
+  }
+
+  /**
+   * Ends as soon as nobody has leases.
+   *
+   * @param why as the end of a sentence about the daemon
+   */
+  synchronized void begin(String why) {
+    begun = true;
+    context.tasks().start("end", () -> finish(why));
+  }
+
+  /** Whether it was told to end: systemd does not start another one by itself then. */
+  synchronized boolean hasBegun() {
+    return begun;
+  }
+
+  private void finish(String why) {
+    Instant now = context.clock().wallTime();
+    String at = ClockTime.of(now, now);
+    long start = context.clock().bootNanos();
+    String told = "";
+    directory.offer().ifPresent(context.log()::warn);
+    while (true) {
+      Optional<String> users = users();
+      if (users.isEmpty()) {
+        leaveUnused();
+        users = users().or(this::used);
+      }
+      if (users.isEmpty()) {
+        context.log().info("ending: the daemon " + why + ", and nobody has leases");
+        break;
+      }
+      if (!users.get().equals(told)) {
+        told = users.get();
+        String words = "the daemon " + why + " at " + at + ", and goes on for " + waitsFor(told);
+        context.log().warn(words);
+        troubles.note("end", words);
+        service.status("goes on for " + waitsFor(told));
+      }
+      if (isReplaced(Duration.ofNanos(context.clock().bootNanos() - start))) {
+        context.log().info("ending; all leases stay");
+        break;
+      }
+      service.extend(MORE_TIME);
+      context.tasks().sleep(LOOK);
+    }
+    context.end().run();
+  }
+
+  /** Gives back what this host has joined and nobody uses. */
+  private void leaveUnused() {
+    retireDoors.run();
+    Stream<LockspaceView> idle =
+        context.manager().lockspaces().all().stream().filter(space -> !space.used());
+    context.tasks().runAll("leave", idle.<Runnable>map(space -> () -> leave(space)).toList());
+  }
+
+  private void leave(LockspaceView space) {
+    try {
+      context.manager().lockspaces().removeLockspace(space.spec(), true);
+    } catch (LeaseException e) {
+      // In use, or left already.
+    }
+  }
+
+  private boolean isReplaced(Duration waited) {
+    return directory.isWanted()
+        || switch (ServiceJob.now(context.environment().variables())) {
+          case RESTART -> !isMissing();
+          case SHUTDOWN -> waited.compareTo(SHUTDOWN) > 0;
+          case STOP -> false;
+        };
+  }
+
+  /**
+   * The next daemon could not open a lease directory that is not there, and would end its guests.
+   */
+  boolean isMissing() {
+    return context.manager().lockspaces().all().stream().anyMatch(LockspaceView::missing);
+  }
+
+  private String waitsFor(String users) {
+    return users
+        + ", whose leases nobody else would renew; it ends by itself when they are given back. "
+        + (service.exists()
+            ? "To let it run on: systemctl restart leasehold"
+            : "To let it run on, start another daemon, which takes over")
+        + "; else shut these guests down, or move them to another host";
+  }
+
+  /** Who has leases, or had some that are lost and has not ended. */
+  private Optional<String> users() {
+    HolderNames holders =
+        HolderNames.of(context.manager().leases().snapshot().holdersOf(_ -> true));
+    if (!holders.isEmpty()) {
+      return Optional.of(holders.words());
+    }
+    return context.restart().isDecided()
+        ? Optional.empty()
+        : Optional.of("guests of the daemon before it");
+  }
+
+  /** What could not be left: its clients say that it is used, or leases of it are left over. */
+  private Optional<String> used() {
+    return context.manager().lockspaces().all().stream()
+        .filter(space -> space.state() == LockspaceState.JOINED)
+        .map(space -> "lockspace " + space.spec().name())
+        .reduce((some, next) -> some + ", " + next);
+  }
+}

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.daemon.log.DaemonLog;
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.linux.Account;
+import dev.leasehold.linux.LinuxPorts;
+import dev.leasehold.linux.NoWatchdog;
+import dev.leasehold.linux.ServiceManager;
+import dev.leasehold.linux.socket.HandedOver;
+import dev.leasehold.linux.socket.SocketFile;
+import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.sanlock.server.DaemonSide;
+import dev.leasehold.sanlock.server.SanlockServer;
+import dev.leasehold.sanlock.server.ServerLimits;
+import dev.leasehold.virtlockd.server.VirtlockdServer;
+import java.io.IOException;
+import java.lang.System.Logger.Level;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+
+/**
+ * In the place of a daemon that cannot start: systemd keeps its sockets open, and whoever connects
+ * would wait for ever. Here he is refused, and told why.
+ */
+record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
+  /** Then it is tried again to start the daemon: what was in the way may be gone. */
+  private static final Duration STAYS = Duration.ofSeconds(30);
+
+  private static final Duration LOOK = Duration.ofMillis(500);
+  private static final int MOST_CONNECTIONS = 1000;
+
+  /**
+   * Refuses for a while, if systemd has handed over a socket. Only when it has started the daemon
+   * again by itself: who starts it is told at once that it does not start.
+   *
+   * @param over whether there is reason to try again before
+   */
+  static void serve(String why, HandedOver sockets, DaemonLog log, BooleanSupplier over) {
+    Map<String, String> variables = System.getenv();
+    Optional<Integer> libvirt = sockets.take(LibvirtService.SYSTEMD_NAME);
+    Optional<Integer> sanlock = sockets.take(SanlockService.SYSTEMD_NAME);
+    if (libvirt.or(() -> sanlock).isPresent() && ServiceJob.isAgain(variables)) {
+      new RefusingDaemon(why, log, new LinuxPorts((task, fault) -> log.error(task + ": " + fault)))
+          .serve(libvirt, sanlock, new ServiceManager(variables, log::warn), over);
+    }
+  }
+
+  private void serve(
+      Optional<Integer> libvirt,
+      Optional<Integer> sanlock,
+      ServiceManager service,
+      BooleanSupplier over) {
+    try (UnixSockets all = new UnixSockets()) {
+      if (libvirt.isPresent()) {
+
+        VirtlockdServer.refusing(
+                listener(libvirt.get(), all),
+                "the daemon of Leasehold cannot start: " + why,
+                Account.current().uid(),
+                MOST_CONNECTIONS,
+                log::say)
+            .start();
+      }
+      if (sanlock.isPresent()) {
+        LeaseManager ended =
+            ports.engine(EngineConfig.of(OwnName.of(Optional.empty())), new NoWatchdog());
+        ended.shutdown(false);
+        new SanlockServer(listener(sanlock.get(), all), ended, new Side(), ServerLimits.DEFAULT)
+            .start();
+      }
+      service.ready("CANNOT START, refuses everything: " + why);
+      long end = ports.clock().bootNanos() + STAYS.toNanos();
+      while (ports.clock().bootNanos() < end && !over.getAsBoolean()) {
+        ports.tasks().sleep(LOOK);
+      }
+    } catch (IOException | LeaseException e) {
+      log.warn("nobody can be told that the daemon cannot start: " + WhyNot.words(e));
+    }
+  }
+
+  private LastingListener listener(int descriptor, UnixSockets sockets) throws IOException {
+    SocketFile file = SocketFile.ownedByUs(Path.of("no name"));
+    return LastingListener.inherited(descriptor, file, sockets, ports.tasks(), log::warn);
+  }
+
+  /** Of a daemon that has nothing but its reason. */
+  private final class Side implements DaemonSide {
+    @Override
+    public Map<String, String> options() {
+      Account account = Account.current();
+      return new DaemonOptions().shown(account.uid(), account.gid());
+    }
+
+    @Override
+    public Map<String, String> more() {
+      return Map.of(
+          "obstacle",
+          LibvirtService.cut("the daemon cannot start: " + why),
+          "watchdog_protects",
+          "1");
+    }
+
+    @Override
+    public byte[] log() {
+      return log.dump();
+    }
+
+    @Override
+    public void say(Level level, String line) {
+      log.say(level, line);
+    }
+
+    @Override
+    public long monotonicSeconds() {
+      return ports.clock().monotonicSeconds();
+    }
+
+    @Override
+    public void engineEnded() {
+      // It has ended before.
+    }
+  }
+}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import dev.leasehold.daemon.config.BadOption;
+import dev.leasehold.daemon.config.DaemonOptions;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.UnaryOperator;
+
+/**
+ * What a daemon is to be.
+ *
+ * @param environment of this process
+ * @param leastUrgent the highest priority number that is written to standard error
+ * @param makers of the doors, in order
+ */
+public record Settings(
+    DaemonOptions options, Environment environment, int leastUrgent, List<Service.Maker> makers) {
+
+  /** Copies the list. */
+  public Settings {
+    makers = List.copyOf(makers);
+  }
+
+  /** Reads them from files. */
+  @FunctionalInterface
+  public interface Source {
+    /**
+     * Reads all files.
+     *
+     * @param place where a file of that name is read: there, or a copy elsewhere
+     * @throws BadOption naming file, line and what is expected
+     */
+    Settings read(UnaryOperator<Path> place) throws BadOption;
+  }
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.engine.resource.ResourceSnapshot;
+import dev.leasehold.guests.RunningGuest;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+
+/**
+ * Guests of libvirt that run on this host and write to disks without a lease, because they were
+ * started before libvirt asked for leases, or while it did not. Every other host can start them,
+ * too. With {@code lock_manager = "lockd"} such a guest gets its leases by itself, so this class
+ * finds those for which that is not set up or has failed. Not thread-safe.
+ */
+final class UnprotectedGuests {
+  private static final String ABOUT = "guests";
+
+  private final Path directory;
+  private final Supplier<ResourceSnapshot> leases;
+  private final Troubles troubles;
+  private final EventLog events;
+  private Set<Integer> before = Set.of();
+  private Map<Integer, String> told = Map.of();
+
+  /**
+   * @param directory where libvirt notes which guests run
+   */
+  UnprotectedGuests(
+      Path directory, Supplier<ResourceSnapshot> leases, Troubles troubles, EventLog events) {
+    this.events = events;
+    this.directory = directory;
+    this.leases = leases;
+    this.troubles = troubles;
+  }
+
+  /** Says what has changed. One that is seen but once may just be stopping, or starting. */
+  void look() {
+    Map<Integer, String> now = withoutLeases();
+    SortedMap<Integer, String> sure = new TreeMap<>(now);
+    sure.keySet().retainAll(before);
+    before = now.keySet();
+    if (sure.equals(told)) {
+      return;
+    }
+    told.forEach(
+        (pid, name) -> {
+          if (!sure.containsKey(pid)) {
+            String words = "guest " + name + " does not run without leases any more";
+            events.guestLeases(EventName.GUEST_PROTECTED, name, words);
+          }
+        });
+    sure.forEach(
+        (pid, name) -> {
+          if (!told.containsKey(pid)) {
+            events.guestLeases(EventName.GUEST_UNPROTECTED, name, words(List.of(name)));
+          }
+        });
+    told = sure;
+    if (sure.isEmpty()) {
+      troubles.forget(ABOUT);
+    } else {
+      troubles.note(ABOUT, StatusVerdict.NOT_PROTECTED + words(sure.values()));
+    }
+  }
+
+  private static String words(Collection<String> names) {
+    HolderNames guests = new HolderNames();
+    names.forEach(guests::addGuest);
+    return ("%s %s here without leases, and can be started on other hosts at the same time; mend"
+            + " what \"leasehold check\" finds. With lock_manager = \"lockd\" a guest then gets"
+            + " its leases by itself; with libvirt's sanlock plugin it has to be started anew")
+        .formatted(guests.words(), guests.isOne() ? "runs" : "run");
+  }
+
+  /** Their names, by process. */
+  private Map<Integer, String> withoutLeases() {
+    Map<Integer, String> found = new TreeMap<>();
+    List<RunningGuest> guests = RunningGuest.writers(directory);
+    if (!guests.isEmpty()) {
+      List<LeaseSnapshot> held = leases.get().leases();
+      guests.stream()
+          .filter(guest -> !guest.hasLeases(held))
+          .forEach(guest -> found.put(guest.pid(), guest.name()));
+    }
+    return found;
+  }
+}

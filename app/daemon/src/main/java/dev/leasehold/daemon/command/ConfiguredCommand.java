@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.command;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.resource.AcquireOptions;
+import dev.leasehold.engine.resource.AcquireRequest;
+import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.ondisk.LeaseException;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
+
+/**
+ * The process that runs a command of the configuration. It is started before, and waits for its
+ * word: so it can hold a lease that says that this host runs the command, until it is closed. Used
+ * by one task.
+ */
+public record ConfiguredCommand(Process process) implements AutoCloseable {
+  /**
+   * Reads how many seconds the command may take, and prints its exit code and the last line of what
+   * it said. A service that is stopped ends with success, so only the exit code counts that the
+   * command's own shell tells. Under systemd the command runs in a unit of its own, since the
+   * daemon's may not reach the network. It ends after its time, and with the daemon.
+   *
+   * <p>The command comes by the environment, never in an argument: systemd would replace variables
+   * in it by their values, which a shell then took for commands.
+   */
+  private static final String SCRIPT =
+      """
+      unit=$1.service
+      shift
+      exec 3<&0
+      read -r most || exit 0
+      said=$(mktemp) || exit 0
+      end() { systemctl stop "$unit" 2>/dev/null; kill "$child" "$watch"; rm -f "$said"; exit 0; }
+      trap end TERM
+      shell='/bin/sh -c "$LEASEHOLD_COMMAND"; code=$?; echo; echo "leasehold-code $code"'
+      if [ -d /run/systemd/system ] && command -v systemd-run >/dev/null; then
+        systemd-run --quiet --collect --pipe --wait --unit="$unit" --property=RuntimeMaxSec="$most" \
+          "$@" /bin/sh -c "$shell" >"$said" 2>&1 </dev/null 3<&- &
+      else
+        timeout -k 5 "$most" /bin/sh -c "$shell" >"$said" 2>&1 </dev/null 3<&- &
+      fi
+      child=$!
+      { while read -r line <&3; do :; done; kill $$; } >/dev/null 2>&1 &
+      watch=$!
+      wait "$child"
+      code=$(sed -n 's/^leasehold-code \\([0-9]*\\)$/\\1/p' "$said" | tail -n 1)
+      echo "$code"
+      { grep -v '^leasehold-code [0-9]*$' "$said"; echo; } | grep . | tail -n 1 | tail -c 300
+      echo
+      rm -f "$said"
+      wait "$watch"
+      """;
+
+  private static final int STOP_SECONDS = 5;
+
+  /**
+   * What became of the command.
+   *
+   * @param code its exit code; empty if it took too long, or was called off
+   * @param said its last line
+   * @param calledOff whether it was not wanted any more
+   */
+  public record Result(Optional<Integer> code, String said, boolean calledOff) {
+    /** Whether it ended by itself, and says that it did what it was to do. */
+    public boolean succeeded() {
+      return code.equals(Optional.of(0));
+    }
+
+    /** Why it did not, for the log. */
+    public String failure() {
+      return code.map(number -> "exit code " + number + ", ").orElse("") + said;
+    }
+  }
+
+  /**
+   * Starts the process, which does nothing yet.
+   *
+   * @param unit name of the unit in which systemd runs it; no other may have it at that time
+   * @param command for /bin/sh
+   * @param variables that it has in its environment
+   */
+  public ConfiguredCommand(String unit, String command, Map<String, String> variables)
+      throws IOException {
+    this(start(unit, command, variables));
+  }
+
+  static Process start(String unit, String command, Map<String, String> variables)
+      throws IOException {
+    Map<String, String> all = new TreeMap<>(variables);
+    all.put("LEASEHOLD_COMMAND", command);
+    List<String> line = new ArrayList<>(List.of("/bin/sh", "-c", SCRIPT, "leasehold", unit));
+    all.forEach((name, value) -> line.add("--setenv=" + name + "=" + value));
+    ProcessBuilder builder =
+        new ProcessBuilder(line).redirectError(ProcessBuilder.Redirect.DISCARD);
+    builder.environment().putAll(all);
+    return builder.start();
+  }
+
+  /**
+   * Takes a lease of the lease directory for this process, so that one host at a time runs the
+   * command. It is given back with the end of the process.
+   *
+   * @param label who has it, for people
+   * @return false if somebody else has it
+   */
+  public boolean claims(LeaseManager manager, LeaseholdConfig config, String lease, String label)
+      throws LeaseException {
+    int pid = Math.toIntExact(process.pid());
+    HolderId holder = manager.leases().register(pid, Lifetime.PROCESS, HolderLabel.command(label));
+    LeaseRequest request =
+        LeaseRequest.of(config.primary().lease(lease), HoldMode.EXCLUSIVE)
+            .creating(config.creation());
+    AcquireRequest alone =
+        new AcquireRequest(List.of(request), AcquireOptions.DEFAULT.withoutWaiting());
+    if (manager.leases().acquire(holder, alone) instanceof AcquireResult.Refused(Refusal refusal)) {
+      if (!refusal.code().isInUse()) {
+        throw new LeaseException(refusal.code(), refusal.message());
+      }
+      return false;
+    }
+    return true;
+  }
+
+  /**
+   * Runs the command.
+   *
+   * @param seconds that it may take
+   * @param calledOff asked every second; if it is, the command is ended
+   */
+  public Result run(long seconds, BooleanSupplier calledOff) throws IOException {
+    process.getOutputStream().write((seconds + "\n").getBytes(StandardCharsets.US_ASCII));
+    process.getOutputStream().flush();
+    CompletableFuture<Result> result =
+        Threads.supply("leasehold-command", () -> read(process.inputReader()));
+    for (long second = 0; second < seconds + 2L * STOP_SECONDS; second++) {
+      try {
+        return result.get(1, TimeUnit.SECONDS);
+      } catch (TimeoutException e) {
+        if (calledOff.getAsBoolean()) {
+          process.destroy();
+          return new Result(Optional.empty(), "it was called off", true);
+        }
+      } catch (ExecutionException | InterruptedException e) {
+        throw new IOException("the command was not waited for", e);
+      }
+    }
+    return new Result(Optional.empty(), "it did not end", false);
+  }
+
+  private static Result read(BufferedReader from) {
+    try {
+      Optional<String> code = Optional.ofNullable(from.readLine());
+      Optional<String> said = Optional.ofNullable(from.readLine());
+      return new Result(
+          code.filter(number -> !number.isEmpty()).map(Integer::valueOf),
+          said.filter(words -> !words.isEmpty()).orElse("it was stopped"),
+          false);
+    } catch (IOException | NumberFormatException e) {
+      return new Result(Optional.empty(), "it was killed", false);
+    }
+  }
+
+  /** Ends it, with the command if that still runs. */
+  @Override
+  public void close() {
+    process.destroy();
+    try {
+      if (!process.waitFor(STOP_SECONDS, TimeUnit.SECONDS)) {
+        process.descendants().forEach(ProcessHandle::destroyForcibly);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    process.destroyForcibly();
+  }
+}

@@ -1,0 +1,506 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.events;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.daemon.log.SlowQueue;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.LossReason;
+import dev.leasehold.engine.TakeOver;
+import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.resource.AcquireRequest;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.engine.spi.LateWriter;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SequencedMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BiConsumer;
+import java.util.stream.Stream;
+
+/**
+ * Makes events of what the engine and others tell: logs, counts and remembers them, and hands them
+ * on. What goes on is told once, and once when it is over. Thread-safe; never blocks.
+ */
+public final class EventLog implements LeaseListener {
+  private static final int REMEMBERED = 30;
+  private static final int MOST_OPEN = 1000;
+
+  /** So many events of other hosts are told within {@link #HOSTS_WITHIN}. */
+  static final int MOST_OF_HOSTS = 10;
+
+  /** Shorter than the time from a host's silence to its death. */
+  private static final Duration HOSTS_WITHIN = Duration.ofSeconds(30);
+
+  private static final Name NO_LOCKSPACE = Name.of("-");
+  private static final String HOST = "host";
+
+  private final Clock clock;
+  private final BiConsumer<System.Logger.Level, String> log;
+  private final Map<EventName, Long> counts = new EnumMap<>(EventName.class);
+  private final Deque<DaemonEvent> last = new ArrayDeque<>();
+
+  /** What is not well, and the last event of it, by {@link DaemonEvent#about}. */
+  private final SequencedMap<String, DaemonEvent> open = new LinkedHashMap<>();
+
+  private final List<SlowQueue<DaemonEvent>> queues = new CopyOnWriteArrayList<>();
+  private volatile Optional<LeaseManager> engine = Optional.empty();
+  private int ofHosts;
+  private long ofHostsSince;
+
+  /**
+   * @param log takes one line for each event
+   */
+  public EventLog(Clock clock, BiConsumer<System.Logger.Level, String> log) {
+    this.clock = clock;
+    this.log = log;
+  }
+
+  /** Goes on where the daemon before this one has ended: with its events, oldest first. */
+  public synchronized void goOn(List<DaemonEvent> before) {
+    before.forEach(this::remember);
+  }
+
+  /** Events from now on are handed on there, too. */
+  public void handTo(SlowQueue<DaemonEvent> queue) {
+    queues.add(queue);
+  }
+
+  /** Waits until all were handed on, but not longer than {@code limit} for each who takes them. */
+  public void flush(Duration limit) {
+    queues.forEach(queue -> queue.flush(limit));
+  }
+
+  /** From now on it can be told who has leases. */
+  public void follow(LeaseManager manager) {
+    engine = Optional.of(manager);
+    manager.addListener(this);
+  }
+
+  /** One without facts. */
+  public void add(EventName name, Name lockspace, String words) {
+    add(name, lockspace, Map.of(), words);
+  }
+
+  /** Tells that something has happened now. */
+  public void add(EventName name, Name lockspace, Map<String, Object> facts, String words) {
+    add(event(name, lockspace, facts, words));
+  }
+
+  /** Tells how it stands with the leases of a guest that runs on this host. */
+  public void guestLeases(EventName name, String guest, String words) {
+    add(name, Name.of(LeaseholdConfig.LOCKSPACE), Map.of("guest", guest), words);
+  }
+
+  private synchronized void add(DaemonEvent event) {
+    counts.merge(event.name(), 1L, Long::sum);
+    log.accept(event.name().level(), event.line());
+    remember(event);
+    queues.forEach(queue -> queue.put(event));
+  }
+
+  private DaemonEvent event(EventName name, Name space, Map<String, Object> facts, String words) {
+    Instant now = clock.wallTime().truncatedTo(ChronoUnit.MILLIS);
+    return new DaemonEvent(now, name, space.toString(), facts, words);
+  }
+
+  /** Adds it unless it is what was said last of the same. */
+  private synchronized void addNews(
+      EventName name, Name lockspace, Map<String, Object> facts, String words) {
+    DaemonEvent event = event(name, lockspace, facts, words);
+    if (open(event.about()).filter(before -> before.line().equals(event.line())).isEmpty()) {
+      add(event);
+    }
+  }
+
+  private void remember(DaemonEvent event) {
+    if (last.size() == REMEMBERED) {
+      last.removeLast();
+    }
+    last.addFirst(event);
+    open.remove(event.about());
+    if (!event.name().isOver()) {
+      if (open.size() == MOST_OPEN) {
+        open.pollFirstEntry();
+      }
+      open.put(event.about(), event);
+    }
+  }
+
+  private synchronized Optional<DaemonEvent> open(String about) {
+    return Optional.ofNullable(open.get(about));
+  }
+
+  /** Whether somebody was told that something is wrong with it, and not that it is over. */
+  private boolean isKnownBad(String about) {
+    return open(about).filter(before -> before.name().wakes()).isPresent();
+  }
+
+  private synchronized void forget(String about) {
+    open.remove(about);
+  }
+
+  /** The last ones, newest first, also those of the daemon before this one. */
+  public synchronized List<DaemonEvent> last() {
+    return new ArrayList<>(last);
+  }
+
+  /** How many there were of that name since this daemon was started. */
+  public synchronized long count(EventName name) {
+    return counts.getOrDefault(name, 0L);
+  }
+
+  // ---- this host's lease ----
+
+  @Override
+  public void joined(LockspaceView lockspace) {
+    LockspaceSpec spec = lockspace.spec();
+    boolean again = isKnownBad(spec.name().toString());
+    // A guest may be stopped at the next loss, too.
+    synchronized (this) {
+      open.keySet().removeIf(about -> about.startsWith(DaemonEvent.process(spec.name() + "", "")));
+    }
+    add(
+        again ? EventName.LOCKSPACE_JOINED_AGAIN : EventName.LOCKSPACE_JOINED,
+        spec.name(),
+        Facts.host(spec.hostId(), lockspace.generation(), ""),
+        (again
+                ? "this host has joined %s again, as host id %d: guests can be started"
+                : "this host has joined %s as host id %d")
+            .formatted(Facts.place(spec.path(), spec.offset()), spec.hostId()));
+  }
+
+  @Override
+  public void resumed(LockspaceView lockspace, Duration away) {
+    LockspaceSpec spec = lockspace.spec();
+    add(
+        EventName.LOCKSPACE_RESUMED,
+        spec.name(),
+        Facts.host(spec.hostId(), lockspace.generation(), ""),
+        "the daemon was restarted and goes on with the leases of this host, "
+            + away.toSeconds()
+            + " s after the last renewal");
+    // Older than that, the lease is still at risk: the engine says so, and when it is over.
+    if (isKnownBad(spec.name().toString()) && away.toSeconds() <= 4L * lockspace.ioTimeout()) {
+      outOfRisk(spec.name());
+    }
+  }
+
+  @Override
+  public void joinFailed(LockspaceSpec lockspace, LeaseException why) {
+    if (why.code() == ErrorCode.LEADER_VERSION) {
+      addNews(
+          EventName.UNKNOWN_LEASE_FORMAT,
+          lockspace.name(),
+          Map.of("file", Facts.place(lockspace.path(), lockspace.offset())),
+          "this host cannot join lockspace " + lockspace.name() + ": " + why.getMessage());
+    }
+  }
+
+  /**
+   * This host cannot join its lease directory, and tries again and again. Once it is known that its
+   * leases are lost, or that it cannot join, the reason is only logged.
+   */
+  public void cannotJoin(Name lockspace, String why) {
+    if (isKnownBad(lockspace.toString())) {
+      log.accept(System.Logger.Level.WARNING, why + "; it is tried again and again");
+    } else {
+      String which =
+          StoreAddress.isAdditional(lockspace.toString()) ? " with a lease in that place" : "";
+      add(EventName.JOIN_FAILED, lockspace, "no guest" + which + " can be started here: " + why);
+    }
+  }
+
+  @Override
+  public void renewed(Name lockspace, long timestamp) {
+    if (isOpen(EventName.RENEWAL_FAILED, lockspace)) {
+      forget(lockspace.toString());
+    }
+  }
+
+  private boolean isOpen(EventName name, Name lockspace) {
+    return open(lockspace.toString()).filter(before -> before.name() == name).isPresent();
+  }
+
+  /** It is tried again at once, and fails again: only the first one is news. */
+  @Override
+  public void renewalFailed(Name lockspace, LeaseException why, Duration remaining) {
+    if (open(lockspace.toString()).isEmpty()) {
+      add(
+          EventName.RENEWAL_FAILED,
+          lockspace,
+          Map.of("remaining_seconds", remaining.toSeconds()),
+          "a renewal failed, and is repeated; the leases of this host are good until %s: %s"
+              .formatted(time(remaining), why.getMessage()));
+    }
+  }
+
+  /** A time of day, without a date. */
+  private String time(Duration left) {
+    Instant at = clock.wallTime().plus(left);
+    return ClockTime.of(at, at);
+  }
+
+  @Override
+  public void atRisk(Name lockspace, Duration remaining) {
+    if (!isOpen(EventName.LEASE_AT_RISK, lockspace)) {
+      add(
+          EventName.LEASE_AT_RISK,
+          lockspace,
+          Map.of("remaining_seconds", remaining.toSeconds()),
+          "this host cannot renew its leases%s; %s at %s unless it can by then"
+              .formatted(place(lockspace), whoIsStopped(lockspace), time(remaining)));
+    }
+  }
+
+  /** Which storage to look at. */
+  private String place(Name lockspace) {
+    return engine
+        .flatMap(manager -> manager.lockspaces().find(lockspace))
+        .map(view -> " in " + Facts.place(view.spec().path(), view.spec().offset()))
+        .orElse("");
+  }
+
+  private String whoIsStopped(Name lockspace) {
+    return engine
+        .map(manager -> HolderNames.of(manager.leases().snapshot().holdersIn(lockspace)))
+        .filter(holders -> !holders.isEmpty())
+        .map(holders -> holders.words() + (holders.isOne() ? " is stopped" : " are stopped"))
+        .orElse("they are lost");
+  }
+
+  @Override
+  public void outOfRisk(Name lockspace) {
+    String words = "this host renews its leases" + place(lockspace) + " again; none was lost";
+    add(EventName.LEASE_SAFE_AGAIN, lockspace, words);
+  }
+
+  @Override
+  public void lost(Name lockspace, LossReason reason, String words) {
+    if (isOpen(EventName.LEASE_LOST, lockspace)) {
+      return; // the daemon before this one has told it
+    }
+    String lost =
+        "the leases of this host"
+            + place(lockspace)
+            + " are lost, and guests that have them are stopped: ";
+    switch (reason) {
+      case EXPIRED, REPLACED -> add(EventName.LEASE_LOST, lockspace, lost + words);
+      case CORRUPT -> add(EventName.HOST_ID_CONFLICT, lockspace, lost + words);
+      case REMOVED, SHUTDOWN ->
+          add(
+              EventName.LOCKSPACE_LEFT,
+              lockspace,
+              "this host leaves lockspace " + lockspace + ", as it was asked to");
+    }
+  }
+
+  // ---- its guests ----
+
+  @Override
+  public void holderStopped(Name lockspace, HolderSnapshot holder, String action) {
+    Map<String, Object> who = Facts.holder(holder.process().pid(), holder.label());
+    addNews(EventName.HOLDER_KILLED, lockspace, who, Facts.words(holder, action));
+  }
+
+  @Override
+  public void holderStuck(Name lockspace, int pid) {
+    // It was told to stop before, and that event says who it is.
+    Map<String, Object> who =
+        open(DaemonEvent.process(lockspace.toString(), Integer.toString(pid)))
+            .map(DaemonEvent::facts)
+            .orElse(Map.of("pid", pid));
+    add(
+        EventName.HOLDER_STUCK,
+        lockspace,
+        who,
+        "process %d%s does not end; only its end or a reset of this host frees its leases"
+            .formatted(pid, who.containsKey("holder") ? " (" + who.get("holder") + ")" : ""));
+  }
+
+  @Override
+  public void writesMayLand(Name lockspace, LateWriter writer, Optional<Duration> untilReset) {
+    String words = Facts.words(writer, untilReset.map(this::time));
+    add(EventName.WRITES_MAY_LAND, lockspace, Facts.lateWriter(writer), words);
+  }
+
+  @Override
+  public void leaseTakenOver(TakeOver takeOver) {
+    Name lockspace = takeOver.lease().where().id().lockspace();
+    add(EventName.LEASE_TAKEN_OVER, lockspace, Facts.takeOver(takeOver), Facts.words(takeOver));
+  }
+
+  @Override
+  public void acquireEnded(AcquireRequest request, Optional<Refusal> refusal, Duration took) {
+    Optional<LeaseRequest> lease =
+        refusal.filter(why -> why.code() == ErrorCode.LEADER_VERSION).flatMap(Refusal::lease);
+    if (lease.isPresent()) {
+      Name lockspace = lease.get().where().id().lockspace();
+      String words = "a lease was refused: " + refusal.orElseThrow().message();
+      addNews(EventName.UNKNOWN_LEASE_FORMAT, lockspace, Facts.lease(lease.get()), words);
+    }
+  }
+
+  // ---- its watchdog ----
+
+  /**
+   * Whether something resets this host when it must be reset, where nobody has said that nothing is
+   * to do so.
+   */
+  public void watchdog(boolean protects, String words) {
+    if (!protects) {
+      add(EventName.NO_WATCHDOG, NO_LOCKSPACE, words);
+    } else if (isKnownBad(DaemonEvent.WATCHDOG)) {
+      add(EventName.WATCHDOG_FOUND, NO_LOCKSPACE, words);
+    } else {
+      log.accept(System.Logger.Level.INFO, words);
+    }
+  }
+
+  // ---- its configuration ----
+
+  /**
+   * The daemon goes on without something that its configuration says, or with it again.
+   *
+   * @param part of the configuration
+   */
+  public void configuration(String part, boolean ignored, String words) {
+    EventName name = ignored ? EventName.CONFIGURATION_IGNORED : EventName.CONFIGURATION_USED;
+    add(name, NO_LOCKSPACE, Map.of("part", part), words);
+  }
+
+  // ---- other hosts ----
+
+  /** A dead host is told once, also if this one is restarted: its record may stay for years. */
+  @Override
+  public void hostChanged(Name lockspace, HostView host) {
+    String about = DaemonEvent.host(lockspace.toString(), Long.toString(host.hostId()));
+    switch (host.state()) {
+      case FAIL, DEAD -> gone(lockspace, host);
+      case FREE -> {
+        if (HostNames.fencer(host.ownerName()).isPresent()) { // dead in the words of the old format
+          gone(lockspace, host);
+        } else {
+          forget(about);
+        }
+      }
+      case LIVE -> {
+        if (isKnownBad(about)) {
+          addOfHost(
+              EventName.HOST_BACK, lockspace, Facts.host(host), Facts.name(host) + " is back");
+        }
+        forget(about);
+      }
+      case UNKNOWN -> {
+        // Nobody has had the time to see whether it lives.
+      }
+    }
+  }
+
+  /**
+   * When a switch fails, or somebody writes hosts into the lockspace, what becomes of this host
+   * must not wait behind hundreds of others, nor be pushed out by them: the rest is only counted.
+   */
+  private synchronized void addOfHost(
+      EventName name, Name lockspace, Map<String, Object> facts, String words) {
+    long now = clock.bootNanos();
+    if (ofHosts == 0 || now - ofHostsSince > HOSTS_WITHIN.toNanos()) {
+      ofHosts = 0;
+      ofHostsSince = now;
+    }
+    ofHosts++;
+    if (ofHosts > MOST_OF_HOSTS) {
+      counts.merge(name, 1L, Long::sum);
+    } else if (ofHosts == MOST_OF_HOSTS) {
+      add(name, lockspace, facts, words + "; there may be more: \"leasehold hosts\" shows all");
+    } else {
+      add(name, lockspace, facts, words);
+    }
+  }
+
+  private void gone(Name lockspace, HostView host) {
+    Optional<String> fencer = HostNames.fencer(host.ownerName());
+    Optional<DaemonEvent> before =
+        open(DaemonEvent.host(lockspace.toString(), Long.toString(host.hostId())));
+    if (before.filter(event -> isGone(event, host)).isPresent() || mayBeWell(lockspace, host)) {
+      return;
+    }
+    if (fencer.isPresent()) {
+      // Its name was in its record until then.
+      Optional<Object> name = before.flatMap(event -> Optional.ofNullable(event.facts().get(HOST)));
+      Map<String, Object> facts = new LinkedHashMap<>(Facts.host(host));
+      name.ifPresentOrElse(known -> facts.put(HOST, known), () -> facts.remove(HOST));
+      facts.put("by", fencer.get());
+      String id = "id " + host.hostId();
+      String words =
+          "somebody on %s has said that host %s is off: its guests can be started elsewhere"
+              .formatted(fencer.get(), name.map(known -> known + " (host " + id + ")").orElse(id));
+      addOfHost(EventName.HOST_FENCED, lockspace, facts, words);
+    } else if (host.state() == HostState.DEAD) {
+      String words =
+          ("%s is dead, and its disks are free; %smake sure that it is off before its guests are"
+                  + " started elsewhere")
+              .formatted(Facts.name(host), successor(lockspace, host));
+      addOfHost(EventName.HOST_DEAD, lockspace, Facts.host(host), words);
+    } else {
+      String words = Facts.name(host) + " shows no sign of life";
+      addOfHost(EventName.HOST_SILENT, lockspace, Facts.host(host), words);
+    }
+  }
+
+  /** Whether it has told already that this host, as it was started last, is gone. */
+  private static boolean isGone(DaemonEvent event, HostView host) {
+    boolean told = event.name() == EventName.HOST_DEAD || event.name() == EventName.HOST_FENCED;
+    return told && Long.valueOf(host.generation()).equals(event.facts().get("generation"));
+  }
+
+  /** Of a run, or of a daemon that has joined with another host id since. */
+  private boolean mayBeWell(Name lockspace, HostView silent) {
+    return HostNames.isRun(silent.ownerName().toString())
+        || living(lockspace).anyMatch(other -> other.ownerName().equals(silent.ownerName()));
+  }
+
+  /** A daemon signs anew at every start: nobody else can tell whether it is the same host. */
+  private String successor(Name lockspace, HostView dead) {
+    String name = HostNames.shown(dead.ownerName());
+    return living(lockspace)
+        .filter(other -> HostNames.shown(other.ownerName()).equals(name))
+        .findFirst()
+        .map(other -> SeenHost.joinedSince(other.hostId()) + "; if that is another one, ")
+        .orElse("");
+  }
+
+  private Stream<HostView> living(Name lockspace) {
+    return engine.stream()
+        .flatMap(manager -> manager.lockspaces().hostsIfKnown(lockspace).stream())
+        .filter(host -> host.state() == HostState.LIVE);
+  }
+
+  /** {@code fence_command} did not switch a host off. */
+  public void fenceFailed(Name lockspace, HostView host, String words) {
+    add(EventName.FENCE_FAILED, lockspace, Facts.host(host), words);
+  }
+}

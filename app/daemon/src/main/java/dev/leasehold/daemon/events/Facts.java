@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.events;
+
+import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.TakeOver;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.spi.LateWriter;
+import dev.leasehold.guests.leases.LossProgram;
+import dev.leasehold.lease.LostOwner;
+import dev.leasehold.ondisk.HostNames;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Who and what, for the lines of events. */
+public final class Facts {
+
+  private Facts() {}
+
+  static Map<String, Object> holder(int pid, HolderLabel label) {
+    Map<String, Object> facts = new LinkedHashMap<>();
+    facts.put("pid", pid);
+    if (!label.inWords().isEmpty()) {
+      facts.put("holder", label.inWords());
+    }
+    return facts;
+  }
+
+  /**
+   * What is done to a process whose leases are lost, as in {@code guest web1 is being powered off}.
+   *
+   * @param action as the engine tells it
+   */
+  static String words(HolderSnapshot holder, String action) {
+    String name = holder.label().inWords();
+    String pid = "process " + holder.process().pid();
+    String who = holder.label().guest() ? name : pid + (name.isEmpty() ? "" : " (" + name + ")");
+    String what =
+        switch (action) {
+          case "SIGTERM" -> "is told to end";
+          case "SIGKILL" -> "is killed";
+          default ->
+              holder.killPath().map(LossProgram::inWords).orElse("is told to end by a program");
+        };
+    return who + " " + what + ", because its leases are lost";
+  }
+
+  static Map<String, Object> lateWriter(LateWriter writer) {
+    Map<String, Object> facts = new LinkedHashMap<>();
+    facts.put("pid", writer.pid());
+    if (!writer.where().isEmpty()) {
+      facts.put("storage", writer.where());
+    }
+    return facts;
+  }
+
+  /**
+   * Who, where, and what comes of it.
+   *
+   * @param reset when the watchdog resets this host; empty without a watchdog
+   */
+  public static String words(LateWriter writer, Optional<String> reset) {
+    String storage = writer.where().isEmpty() ? "a disk" : writer.where();
+    String then =
+        reset.isPresent()
+            ? "; this host is reset at "
+                + reset.get()
+                + " unless it is proven before that nothing can"
+            : ", also when another host has the lease: there is no watchdog that resets this"
+                + " host. Switch it off before its guests are started elsewhere";
+    return writer.who() + " was stopped, but what it wrote may still reach " + storage + then;
+  }
+
+  static Map<String, Object> host(HostView host) {
+    return host(host.hostId(), host.generation(), HostNames.shown(host.ownerName()));
+  }
+
+  /** For example {@code host kvm2 (host id 2)}. */
+  static String name(HostView host) {
+    return "host " + HostNames.shown(host.ownerName()) + " (host id " + host.hostId() + ")";
+  }
+
+  static Map<String, Object> host(long hostId, long generation, String name) {
+    Map<String, Object> facts = new LinkedHashMap<>();
+    facts.put("host_id", hostId);
+    facts.put("generation", generation);
+    if (!name.isEmpty()) {
+      facts.put("host", name);
+    }
+    return facts;
+  }
+
+  /** The lease, its file, and the disk that it protects where that is known. */
+  static Map<String, Object> lease(LeaseRequest lease) {
+    Map<String, Object> facts = new LinkedHashMap<>();
+    facts.put("lease", lease.where().id().resource().toString());
+    Stream<String> files = lease.where().disks().stream().map(it -> place(it.path(), it.offset()));
+    facts.put("file", files.collect(Collectors.joining(", ")));
+    lease.diskPath().ifPresent(path -> facts.put("disk", path));
+    return facts;
+  }
+
+  static String place(String path, long offset) {
+    return offset == 0 ? path : path + ":" + Long.toUnsignedString(offset);
+  }
+
+  static Map<String, Object> takeOver(TakeOver takeOver) {
+    LostOwner from = takeOver.from();
+    Map<String, Object> facts = lease(takeOver.lease());
+    String name = from.name().map(Object::toString).orElse("");
+    facts.putAll(host(from.leader().ownerId(), from.leader().ownerGeneration(), name));
+    facts.putAll(holder(takeOver.pid(), takeOver.label()));
+    return facts;
+  }
+
+  /** For example {@code disk /srv/a.qcow2 taken from host kvm2 (host id 2) for guest web1 …}. */
+  static String words(TakeOver takeOver) {
+    LostOwner from = takeOver.from();
+    String host =
+        from.name().map(name -> name + " ").orElse("")
+            + "(host id "
+            + from.leader().ownerId()
+            + ")";
+    String end =
+        switch (from.end()) {
+          case DEAD -> "is dead";
+          case LEFT -> "has left without giving it back";
+          case JOINED_ANEW -> "has joined anew since";
+        };
+    String label = takeOver.label().inWords();
+    String us = (label.isEmpty() ? "" : label + ", ") + "pid " + takeOver.pid();
+    return "%s taken from host %s, which %s, for %s"
+        .formatted(takeOver.lease().described(), host, end, us);
+  }
+}

@@ -1,0 +1,592 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.cluster.Heartbeat;
+import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.Service;
+import dev.leasehold.daemon.command.ConfiguredCommand;
+import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceOnDisk;
+import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.guests.failover.Restarter.Cluster;
+import dev.leasehold.guests.failover.Restarter.Life;
+import dev.leasehold.guests.failover.ThisMachine;
+import dev.leasehold.guests.leases.DiskLeases;
+import dev.leasehold.lease.Member;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.ObjLongConsumer;
+import java.util.stream.Stream;
+
+/**
+ * Starts lost guests again, and at boot those that are marked for it. It serves nobody at a socket,
+ * but lives as long as the doors do. Its threads are the system's: the JDK's file calls hold the
+ * carrier of a virtual thread, and renewals need those. Thread-safe.
+ */
+public final class FailoverService implements Service {
+  static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
+
+  private static final Duration LOOK = Duration.ofMillis(500);
+  private static final Duration OFFER = Duration.ofMinutes(1);
+
+  private final DaemonContext context;
+  private final LeaseManager manager;
+  private final LeaseholdConfig config;
+  private final GuestStore store;
+
+  /** What keeps a thread from its work, by its name. */
+  private final Map<String, String> faults = new ConcurrentHashMap<>();
+
+  private volatile Optional<AtWork> work = Optional.empty();
+  private volatile ObjLongConsumer<Member> fence = (_, _) -> {};
+  private volatile boolean retired;
+  private volatile boolean closed;
+
+  /** Of a configuration with {@code restart_guests}. */
+  public FailoverService(DaemonContext context, LeaseholdConfig config) {
+    this.context = context;
+    this.manager = context.manager();
+    this.config = config;
+    this.store = new GuestStore(config.diskLeaseDir());
+  }
+
+  @Override
+  public String name() {
+    return "restarts";
+  }
+
+  /** Never fails: guests need their leases more than they need this. */
+  @Override
+  public void start() {
+    try {
+      Path state = context.environment().stateDirectory();
+      ThisMachine machine = ThisMachine.of(state, config);
+      Path own = Files.createDirectories(state.resolve("guests"));
+      Files.setPosixFilePermissions(own, PosixFilePermissions.fromString("rwx------"));
+      AtWork begun = new AtWork(machine, own);
+      work = Optional.of(begun);
+      begun.start();
+    } catch (IOException e) {
+      fault(
+          "start",
+          "%s: %s; mend that and restart the daemon".formatted(e.getMessage(), Reason.of(e)));
+    }
+  }
+
+  /** What the leases of guests are to tell; after {@link #start}. */
+  public DiskLeases.Witness witness() {
+    return work.<DiskLeases.Witness>map(it -> it.keeper).orElse(DiskLeases.Witness.NONE);
+  }
+
+  /**
+   * Who hears of silent hosts whose guests wait.
+   *
+   * @param fence takes the host, and when its disks are free by time, on the boot-time clock
+   */
+  public void fenceBy(ObjLongConsumer<Member> fence) {
+    this.fence = fence;
+  }
+
+  @Override
+  public List<String> troubles() {
+    return Stream.concat(
+            work.stream().flatMap(AtWork::troubles), faults.values().stream().distinct())
+        .toList();
+  }
+
+  @Override
+  public Map<String, String> facts() {
+    return Map.of("guests_down", work.map(it -> it.restarter.troubles().size()).orElse(0) + "");
+  }
+
+  /** A daemon that is to end starts no more guests, and keeps the records of those that run. */
+  @Override
+  public void retire() {
+    retired = true;
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+  }
+
+  private void fault(String thread, String why) {
+    String words = "restart_guests does not work: " + why;
+    if (!words.equals(faults.put(thread, words))) {
+      context.log().warn(words);
+    }
+  }
+
+  @FunctionalInterface
+  private interface Step {
+    /** Returns whether it is to be done again. */
+    boolean take() throws IOException;
+  }
+
+  private void repeat(String name, Step step) {
+    Threads.start(
+        "leasehold-" + name,
+        () -> {
+          boolean again = true;
+          while (again && !closed) {
+            try {
+              again = step.take();
+              faults.remove(name);
+            } catch (IOException | RuntimeException e) {
+              fault(name, config.diskLeaseDir() + ": " + Reason.of(e));
+            }
+            context.tasks().sleep(LOOK);
+          }
+        });
+  }
+
+  /** All that needs to know which machine this is. */
+  private final class AtWork implements Restarter.Site {
+    private final ThisMachine machine;
+    private final LocalGuests local;
+    private final GuestKeeper keeper;
+    private final VirshStarts virsh;
+    private final Restarter restarter;
+
+    /** When hosts were last known to live: by generation, and before this daemon by machine. */
+    private final Map<Member, Instant> lastSign = new ConcurrentHashMap<>();
+
+    private final Map<String, Instant> lastOffer = new ConcurrentHashMap<>();
+
+    /** When the disks of silent hosts are free, by the boot-time clock. */
+    private final Map<Member, Long> freeAt = new ConcurrentHashMap<>();
+
+    private volatile List<String> damaged = List.of();
+    private volatile Optional<Long> offered = Optional.empty();
+
+    AtWork(ThisMachine machine, Path own) {
+      this.machine = machine;
+      this.local = new LocalGuests(context, own.resolve("ended"));
+      this.keeper = new GuestKeeper(context, config, store, machine, local);
+      this.virsh = new VirshStarts(context, config, own, () -> closed);
+      this.restarter = new Restarter(this, machine.id(), config.restarts()::rank);
+    }
+
+    void start() throws IOException {
+      repeat("guests", this::lookHere);
+      repeat("records", this::keepRecords);
+      repeat("restarts", this::restart);
+      List<String> marked = new ArrayList<>(virsh.takeAutostart());
+      marked.sort(Comparator.comparingInt(config.restarts()::rank));
+      Set<String> ran = ConcurrentHashMap.newKeySet();
+      repeat("autostart", () -> autostart(marked, ran));
+    }
+
+    Stream<String> troubles() {
+      String words =
+          " is damaged: no host starts its guest by itself; start it by hand, or remove the file";
+      Stream<String> unread = damaged.stream().limit(1).map(file -> file + words);
+      return Stream.of(restarter.troubles().stream(), keeper.troubles().stream(), unread)
+          .flatMap(some -> some);
+    }
+
+    private boolean lookHere() {
+      keeper.endLeftOvers();
+      return true;
+    }
+
+    private boolean keepRecords() throws IOException {
+      Optional<Member> me = keeper.member();
+      if (me.isPresent()) {
+        keeper.follow();
+        if (offered.filter(at -> nanos() - at < OFFER.toNanos()).isEmpty() && !retired) {
+          if (offered.isEmpty()) {
+            store.offers().forEach(offer -> lastOffer.putIfAbsent(offer.machine(), offer.at()));
+          }
+          store.offer(
+              new GuestStore.Offer(
+                  machine.id(),
+                  machine.name(),
+                  me.get(),
+                  now(),
+                  room(),
+                  ThisMachine.networks(),
+                  ThisMachine.guests()));
+          damaged = store.damaged();
+          offered = Optional.of(nanos());
+        }
+      }
+      return true;
+    }
+
+    private boolean restart() throws IOException {
+      Optional<Cluster> hosts = cluster();
+      if (hosts.isPresent() && !retired) {
+        for (GuestRecord guest : restarter.look(hosts.get())) {
+          Threads.start("leasehold-restart", () -> restarter.attempt(guest));
+        }
+      }
+      return true;
+    }
+
+    // ---- at boot ----
+
+    /**
+     * Each is tried once, as libvirt does it.
+     *
+     * @param ran takes those that have had a process since the boot
+     */
+    private boolean autostart(List<String> marked, Set<String> ran) throws IOException {
+      for (String name : List.copyOf(marked)) {
+        local.look().forEach(guest -> ran.add(guest.name()));
+        Optional<UUID> guest =
+            GuestFiles.uuidOf(name).filter(_ -> !ran.contains(name) && GuestFiles.isMarked(name));
+        Restarter.AtBoot verdict =
+            guest.isPresent() ? atBoot(name, guest.get()) : Restarter.AtBoot.LOST;
+        if (verdict == Restarter.AtBoot.LATER || retired) {
+          continue;
+        }
+        if (verdict == Restarter.AtBoot.STARTS) {
+          ConfiguredCommand.Result result = virsh.autostart(guest.orElseThrow());
+          if (result.calledOff()) {
+            return false; // the next daemon goes on
+          }
+          if (!result.succeeded()) {
+            notAutostarted(name, guest.get(), result.said());
+          }
+        }
+        marked.remove(name);
+        virsh.autostartLeaves(marked);
+      }
+      return !marked.isEmpty();
+    }
+
+    private Restarter.AtBoot atBoot(String name, UUID guest) throws IOException {
+      if (GuestDisks.ofGuest(name).orElse(List.of()).isEmpty()) {
+        return Restarter.AtBoot.STARTS; // it needs nothing of the lease directory
+      }
+      Optional<Cluster> hosts = cluster();
+      if (hosts.isEmpty()) {
+        return Restarter.AtBoot.LATER;
+      }
+      Optional<GuestRecord> record;
+      try {
+        record = store.record(guest);
+        if (record.isEmpty()
+            && store.damaged().stream().noneMatch(it -> it.endsWith("-" + guest))) {
+          return Restarter.AtBoot.STARTS;
+        }
+      } catch (GuestStore.Untrusted e) {
+        record = Optional.empty();
+      }
+      Restarter.AtBoot verdict =
+          record.isPresent() ? restarter.atBoot(record.get(), hosts.get()) : Restarter.AtBoot.MOVED;
+      if (verdict == Restarter.AtBoot.MOVED) {
+        String unread = "where it ran last cannot be read; see \"leasehold status\"";
+        notAutostarted(name, guest, record.map(this::whereItIs).orElse(unread));
+      }
+      return verdict;
+    }
+
+    private String whereItIs(GuestRecord record) {
+      GuestRecord.Run run = record.run();
+      if (record.isForgotten()) {
+        return "it is forgotten, until somebody starts it";
+      }
+      return run.machine().equals(machine.id())
+          ? "another host has had one of its disks since; see \"leasehold why\""
+          : "it lives on host %s since %s".formatted(run.host(), shown(run.since()));
+    }
+
+    private void notAutostarted(String name, UUID guest, String why) {
+      Map<String, Object> facts = new TreeMap<>(Map.of("guest", name, "uuid", guest.toString()));
+      String words =
+          "guest " + name + " is marked to start at boot, and was not started here: " + why;
+      context.events().add(EventName.AUTOSTART_SKIPPED, LOCKSPACE, facts, words);
+    }
+
+    // ---- the hosts ----
+
+    private Optional<Cluster> cluster() {
+      Optional<Member> me = keeper.member();
+      try {
+        if (me.isEmpty()) {
+          return Optional.empty();
+        }
+        Map<Member, Life> all = new HashMap<>();
+        for (HostView host : manager.lockspaces().hostStatus(LOCKSPACE)) {
+          if (host.hostId() != me.get().hostId()) {
+            Member member = new Member(host.hostId(), host.generation());
+            all.put(member, life(member, host));
+          }
+        }
+        all.put(me.get(), Life.LIVES);
+        lastSign.put(me.get(), now());
+        return Optional.of(new Cluster(me.get(), all));
+      } catch (LeaseException e) {
+        return Optional.empty(); // it was left meanwhile
+      }
+    }
+
+    private Life life(Member member, HostView host) {
+      long begun = nanos();
+      Heartbeat heartbeat = Heartbeat.of(host, config.ioTimeout(), begun);
+      Liveness liveness = heartbeat.liveness();
+      if (liveness == Liveness.ALIVE) {
+        lastSign.put(member, now().minus(heartbeat.silence()));
+      }
+      return switch (liveness) {
+        case ALIVE, UNKNOWN -> Life.LIVES;
+        case LEFT -> Life.LEFT;
+        case FENCED -> Life.OFF;
+        case LATE, UNRESPONSIVE, DEAD -> {
+          Duration deadAfter = heartbeat.deadAfter().orElse(heartbeat.timing().hostDead(0));
+          freeAt.put(member, begun + deadAfter.minus(heartbeat.silence()).toNanos());
+          yield host.state() == HostState.DEAD ? Life.DEAD : confirmed(host, liveness);
+        }
+      };
+    }
+
+    /**
+     * Reads a host's delta lease now. The next renewal would show it up to two io timeouts later.
+     */
+    private Life confirmed(HostView host, Liveness ifUnchanged) {
+      try {
+        LockspaceOnDisk record =
+            manager
+                .lockspaces()
+                .readLockspace(config.lockspacePath(), 0, host.hostId(), Optional.of(LOCKSPACE));
+        if (record.generation() != host.generation()) {
+          return Life.SILENT;
+        }
+        if (record.timestamp() == 0) {
+          return Life.LEFT;
+        }
+        return record.timestamp() == host.timestamp() && ifUnchanged == Liveness.DEAD
+            ? Life.DEAD
+            : Life.SILENT;
+      } catch (LeaseException e) {
+        return Life.SILENT;
+      }
+    }
+
+    // ---- the restarter's port ----
+
+    @Override
+    public long nanos() {
+      return context.clock().bootNanos();
+    }
+
+    @Override
+    public Instant now() {
+      return context.clock().wallTime();
+    }
+
+    @Override
+    public int fireTimeout() {
+      return context.options().watchdogFireTimeout();
+    }
+
+    @Override
+    public String shown(Instant at) {
+      return ClockTime.of(at, now());
+    }
+
+    @Override
+    public List<GuestRecord> records() throws IOException {
+      return store.records();
+    }
+
+    @Override
+    public Optional<GuestRecord> record(UUID guest) throws IOException {
+      return store.record(guest);
+    }
+
+    @Override
+    public boolean replace(GuestRecord before, GuestRecord after) throws IOException {
+      return keeper.replace(before, after);
+    }
+
+    @Override
+    public Optional<Restarter.Leader> leader(String lease) throws IOException {
+      try {
+        LeaderRecord leader = manager.leases().readResource(config.primary().lease(lease));
+        Member owner = new Member(leader.ownerId(), leader.ownerGeneration());
+        return leader.ownerId() == 0
+            ? Optional.empty()
+            : Optional.of(new Restarter.Leader(owner, leader.lver(), leader.isFree()));
+      } catch (LeaseException e) {
+        if (e.code() == ErrorCode.ENOENT) {
+          return Optional.empty();
+        }
+        throw new IOException("a lease of it cannot be read: " + e.detail(), e);
+      }
+    }
+
+    @Override
+    public Optional<Instant> pausedUntil(GuestRecord guest) throws IOException {
+      return store.pausedUntil(now(), guest.uuid().toString(), guest.run().machine(), machine.id());
+    }
+
+    @Override
+    public Optional<Member> lastAs(String host) throws IOException {
+      return store.offers().stream()
+          .filter(offer -> offer.machine().equals(host))
+          .map(GuestStore.Offer::member)
+          .findAny();
+    }
+
+    @Override
+    public boolean endedOnPurpose(GuestRecord guest) throws IOException {
+      if (local.endedOnPurpose(guest.uuid(), guest.run().pid())) {
+        return true;
+      }
+      // Who has undefined it here, or has given it other disks, has taken it in hand.
+      String name = guest.guest().name();
+      List<String> now = GuestFiles.definedDisks(name);
+      return store
+          .kept(guest.uuid())
+          .flatMap(kept -> Optional.ofNullable(kept.definition().get(GuestFiles.DEFINED)))
+          .flatMap(GuestFiles::parse)
+          .map(GuestFiles::disksIn)
+          .filter(then -> !now.equals(then) && !now.equals(guest.guest().disks()))
+          .isPresent();
+    }
+
+    @Override
+    public long room() {
+      return ThisMachine.free(local.look(), now()) - config.restarts().reserve();
+    }
+
+    @Override
+    public void wanted(Member silent) {
+      fence.accept(silent, freeAt.getOrDefault(silent, nanos()));
+    }
+
+    @Override
+    public Optional<Restarter.Start> claim(GuestRecord guest) throws IOException {
+      ConfiguredCommand process = virsh.restart(guest.uuid());
+      boolean claimed = false;
+      try {
+        // Named like the lease of a disk, so that a cleanup removes it.
+        String lease = LeaseName.ofPath("restart of " + guest.uuid());
+        claimed = process.claims(manager, config, lease, "restart of " + guest.guest().name());
+        return claimed ? Optional.of(new Claimed(process)) : Optional.empty();
+      } catch (LeaseException e) {
+        throw new IOException(e.getMessage(), e);
+      } finally {
+        if (!claimed) {
+          process.close();
+        }
+      }
+    }
+
+    /** The claim ends with its process. */
+    private final class Claimed implements Restarter.Start {
+      private final ConfiguredCommand process;
+
+      Claimed(ConfiguredCommand process) {
+        this.process = process;
+      }
+
+      @Override
+      public Optional<String> run(GuestRecord guest) throws IOException {
+        GuestStore.Kept kept =
+            store
+                .kept(guest.uuid())
+                .filter(it -> it.record().equals(guest))
+                .orElseThrow(() -> new IOException("its record was changed meanwhile"));
+        keeper.expect(guest);
+        boolean mayGoOn = false; // libvirt does, if virsh is ended
+        try {
+          ConfiguredCommand.Result result =
+              virsh.run(process, kept, guest.isAtHome(machine.id(), guest.starter().orElseThrow()));
+          mayGoOn = result.code().isEmpty();
+          if (!mayGoOn && !result.succeeded()) {
+            keeper.putBack(kept);
+          }
+          return result.succeeded()
+              ? Optional.empty()
+              : Optional.of(result.said().replaceFirst("^error: ", ""));
+        } catch (IOException e) {
+          return Optional.of(String.valueOf(e.getMessage()));
+        } finally {
+          if (!mayGoOn) {
+            keeper.expectNoMore(guest);
+          }
+        }
+      }
+
+      @Override
+      public void close() {
+        process.close();
+      }
+    }
+
+    @Override
+    public void restarted(GuestRecord guest) {
+      Optional<Instant> since =
+          Optional.ofNullable(lastSign.get(guest.run().member()))
+              .or(() -> Optional.ofNullable(lastOffer.get(guest.run().machine())));
+      Optional<Long> down = since.map(at -> Math.max(0, Duration.between(at, now()).toSeconds()));
+      String words =
+          "guest %s runs again, on host %s; it was lost with host %s"
+              .formatted(guest.guest().name(), machine.name(), guest.run().host());
+      if (down.isPresent()) {
+        words +=
+            ", and down for about %d s, since %s".formatted(down.get(), shown(since.orElseThrow()));
+      }
+      tell(EventName.GUEST_RESTARTED, guest, down, words);
+    }
+
+    @Override
+    public void notRestarted(GuestRecord guest, String why) {
+      tell(EventName.GUEST_DOWN, guest, Optional.empty(), Restarter.words(guest, why));
+    }
+
+    @Override
+    public void settled(GuestRecord guest) {
+      String words = " does not wait for a restart any more: it was started, or is not to be";
+      tell(
+          EventName.GUEST_SETTLED,
+          guest,
+          Optional.empty(),
+          "guest " + guest.guest().name() + words);
+    }
+
+    private void tell(EventName name, GuestRecord guest, Optional<Long> down, String words) {
+      Map<String, Object> facts = new TreeMap<>();
+      facts.put("guest", guest.guest().name());
+      facts.put("uuid", guest.uuid().toString());
+      facts.put("lost_with", guest.run().host());
+      down.ifPresent(seconds -> facts.put("down_seconds", seconds));
+      context.events().add(name, LOCKSPACE, facts, words);
+    }
+  }
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * The guests that have a process on this host, and which of them have ended on purpose. While the
+ * storage is away a guest cannot give its leases back, and looks lost to everybody else. It reads
+ * and writes this host's own files only, so it goes on then. Thread-safe.
+ */
+final class LocalGuests {
+  private final DaemonContext context;
+
+  /** Has a file for each process that has ended, unless that was for its leases. */
+  private final Path ended;
+
+  private final Map<String, Seen> guests = new HashMap<>();
+
+  /** Processes that were killed here, and have not ended yet. */
+  private final Set<Integer> killed = new HashSet<>();
+
+  private record Seen(GuestFiles guest, Optional<Instant> noted) {}
+
+  LocalGuests(DaemonContext context, Path ended) {
+    this.context = context;
+    this.ended = ended;
+  }
+
+  /** Looks now, and returns those that there are. */
+  synchronized List<GuestFiles> look() {
+    for (Seen seen : List.copyOf(guests.values())) {
+      if (!seen.guest().lives()) {
+        guests.remove(seen.guest().name());
+        hasEnded(seen.guest());
+      }
+    }
+    for (String name : LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS)) {
+      Optional<Instant> noted = GuestFiles.noted(name);
+      if (!guests.containsKey(name) || !guests.get(name).noted().equals(noted)) {
+        GuestFiles.of(name).ifPresent(guest -> guests.put(name, new Seen(guest, noted)));
+      }
+    }
+    return guests.values().stream().map(Seen::guest).toList();
+  }
+
+  /** Ends a guest for the loss of its leases. */
+  synchronized void kill(GuestFiles guest) {
+    if (killed.add(guest.pid())) {
+      String why = "it has no leases, and is to be started anew";
+      context.log().warn("guest " + guest.name() + " is killed: " + why);
+      ProcessHandle.of(guest.pid()).ifPresent(ProcessHandle::destroyForcibly);
+    }
+  }
+
+  /** For a loss that is not over: after that its end has other reasons. */
+  private boolean wasToldToStop(GuestFiles guest) {
+    return context.restart().losses().stream()
+        .filter(loss -> loss.over().isEmpty())
+        .flatMap(loss -> loss.holders().stream())
+        .anyMatch(holder -> holder.process().pid() == guest.pid());
+  }
+
+  private void hasEnded(GuestFiles guest) {
+    boolean wasLost = killed.remove(guest.pid()) || wasToldToStop(guest);
+    // The other hosts do not know of a suspension while this host cannot reach the storage.
+    if (!wasLost || guest.status().isSuspended()) {
+      try {
+        Files.createDirectories(ended);
+        Path mark = mark(guest.uuid(), guest.pid());
+        Files.writeString(mark, "\n", StandardOpenOption.CREATE, StandardOpenOption.SYNC);
+      } catch (IOException e) {
+        context
+            .log()
+            .warn(ended + ": the end of " + guest.name() + " is not noted: " + Reason.of(e));
+      }
+    }
+  }
+
+  private Path mark(UUID guest, int pid) {
+    return ended.resolve(guest + "." + pid);
+  }
+
+  /** Whether that process of a guest is suspended, or has ended, and not for its leases. */
+  synchronized boolean endedOnPurpose(UUID guest, int pid) {
+    for (GuestFiles here : look()) {
+      if (here.uuid().equals(guest)
+          && here.pid() == pid
+          && here.status().isSuspended()
+          && !killed.contains(pid)) {
+        return true;
+      }
+    }
+    return Files.exists(mark(guest, pid));
+  }
+
+  /** The guest has leases again: what has become of it before does not count any more. */
+  synchronized void runs(GuestFiles guest) throws IOException {
+    guests.put(guest.name(), new Seen(guest, Optional.empty()));
+    if (Files.isDirectory(ended)) {
+      try (var marks = Files.newDirectoryStream(ended, guest.uuid() + ".*")) {
+        for (Path mark : marks) {
+          Files.delete(mark);
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.command.ConfiguredCommand;
+import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.ThisMachine;
+import dev.leasehold.linux.SystemProgram;
+import dev.leasehold.ondisk.ShellWord;
+import java.io.IOException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Starts guests with {@code virsh}, as an administrator does. What it replaces of this host's own
+ * definitions and UEFI variables it puts aside first.
+ *
+ * @param directory for root alone, on this host's own disk
+ * @param calledOff whether the daemon ends
+ */
+record VirshStarts(
+    DaemonContext context, LeaseholdConfig config, Path directory, BooleanSupplier calledOff) {
+
+  /** A start may wait for a lease, and libvirt may be starting itself. */
+  private static final long MOST_SECONDS = 600;
+
+  private static final String VIRSH =
+      """
+      v() { virsh -q -c "$LEASEHOLD_URI" "$@"; }
+      for try in $(seq 60); do v uri >/dev/null 2>&1 && break; sleep 1; done
+      """;
+
+  /** {@code create}, not {@code start}: that would restore a saved memory which lies here. */
+  private static final String RESTART =
+      """
+      cd "$LEASEHOLD_FILES" || exit
+      if [ -e defined.xml ]; then v define defined.xml || exit; fi
+      if [ -e autostart ]; then v autostart "$LEASEHOLD_GUEST" || exit; fi
+      v create running.xml
+      """;
+
+  /** While it is there, libvirt starts no guest by itself. Ours names those that are to start. */
+  private static final Path AUTOSTARTED = ConfigFiles.RUNNING_GUESTS.resolve("autostarted");
+
+  // ---- lost guests ----
+
+  /** The process that is to start a lost guest; it does nothing yet. */
+  ConfiguredCommand restart(UUID guest) throws IOException {
+    return command("leasehold-restart-" + guest, RESTART, guest.toString());
+  }
+
+  private ConfiguredCommand command(String unit, String script, String guest) throws IOException {
+    return new ConfiguredCommand(
+        unit,
+        VIRSH + script,
+        Map.of(
+            "LEASEHOLD_URI", config.libvirtUri(),
+            "LEASEHOLD_GUEST", guest,
+            "LEASEHOLD_FILES", directory.resolve(guest).toString()));
+  }
+
+  /**
+   * Lets it start the guest.
+   *
+   * @param isHome whether it was lost on this host, whose own files are then the newest
+   */
+  ConfiguredCommand.Result run(ConfiguredCommand restart, GuestStore.Kept kept, boolean isHome)
+      throws IOException {
+    Path files = Files.createDirectories(directory.resolve(kept.record().uuid().toString()));
+    try {
+      clear(files);
+      prepare(files, kept.record(), kept.definition(), isHome);
+      return restart.run(MOST_SECONDS, calledOff);
+    } finally {
+      clear(files);
+      Files.delete(files);
+    }
+  }
+
+  private void prepare(Path files, GuestRecord record, Map<String, byte[]> parts, boolean isHome)
+      throws IOException {
+    String name = record.guest().name();
+    if (GuestFiles.of(name).isPresent()) {
+      throw new IOException(
+          "a guest of that name has a process here; if that is a suspended old copy, end it: virsh"
+              + " destroy "
+              + ShellWord.of(name));
+    }
+    if (!GuestFiles.devices(record.guest().disks()).equals(record.guest().devices())) {
+      throw new IOException(
+          "a block device among %s is missing here, or is another one than on host %s"
+              .formatted(String.join(", ", record.guest().disks()), record.run().host()));
+    }
+    byte[] running = parts.getOrDefault(GuestFiles.RUNNING, new byte[0]);
+    Files.write(files.resolve(GuestFiles.RUNNING), running);
+    if (isHome) {
+      return;
+    }
+    // Who has given it other disks here since its last run began has taken it in hand.
+    byte[] defined = parts.get(GuestFiles.DEFINED);
+    List<String> kept =
+        Optional.ofNullable(defined)
+            .flatMap(GuestFiles::parse)
+            .map(GuestFiles::disksIn)
+            .orElse(List.of());
+    List<String> here = GuestFiles.definedDisks(name);
+    if (!here.equals(kept) && isEditedSince(record, here)) {
+      throw new IOException("its definition here has other disks by now; start it by hand");
+    }
+    if (ThisMachine.conflicts(ThisMachine.guests(), record.uuid(), name)) {
+      throw new IOException(
+          "another guest here has its name or its UUID; undefine or rename that one");
+    }
+    if (defined != null) {
+      // After a migration the definition that a host keeps may be older than the one here.
+      List<String> disks = record.guest().disks();
+      if (!here.containsAll(disks) || kept.containsAll(disks)) {
+        putAside(GuestFiles.defined(name), defined);
+        Files.write(files.resolve(GuestFiles.DEFINED), defined);
+      }
+      if (record.guest().autostart()) {
+        Files.createFile(files.resolve("autostart"));
+      }
+    }
+    byte[] variables = parts.get(GuestFiles.NVRAM);
+    Optional<Path> file = GuestFiles.parse(running).flatMap(GuestFiles::variables);
+    if (variables != null
+        && file.isPresent()
+        && Sharing.ofFile(file.get().toString()) != Sharing.SHARED) {
+      requireUnused(file.get(), name);
+      putAside(file.get(), variables);
+      Files.write(file.get(), variables);
+      Files.setPosixFilePermissions(file.get(), PosixFilePermissions.fromString("rw-------"));
+    }
+  }
+
+  private static boolean isEditedSince(GuestRecord record, List<String> disks) {
+    GuestRecord.Traits last = record.guest();
+    return disks.stream().anyMatch(it -> !last.disks().contains(it) && !last.below().contains(it))
+        && GuestFiles.changed(GuestFiles.defined(record.guest().name()))
+            .filter(record.run().noted()::isBefore)
+            .isPresent();
+  }
+
+  /** A guest that was renamed keeps the file of its old name. */
+  private static void requireUnused(Path variables, String guest) throws IOException {
+    for (Path directory : List.of(GuestFiles.DEFINITIONS, ConfigFiles.RUNNING_GUESTS)) {
+      for (String other : LibvirtFiles.names(directory)) {
+        if (!other.equals(guest)
+            && Domain.read(directory, other)
+                .flatMap(GuestFiles::variables)
+                .equals(Optional.of(variables))) {
+          throw new IOException(
+              "guest %s here has its UEFI variables in %s, too; give it a file of its own"
+                  .formatted(other, variables));
+        }
+      }
+    }
+  }
+
+  private void putAside(Path file, byte[] next) throws IOException {
+    byte[] old = Files.exists(file) ? Files.readAllBytes(file) : next;
+    if (!Arrays.equals(old, next)) {
+      Path copy =
+          Files.createDirectories(directory.resolve("replaced"))
+              .resolve("%s.%08x".formatted(file.getFileName(), Arrays.hashCode(old)));
+      Files.write(copy, old, StandardOpenOption.CREATE, StandardOpenOption.SYNC);
+      context
+          .log()
+          .info(file + " is replaced by that of the guest's last host, and kept as " + copy);
+    }
+  }
+
+  private static void clear(Path files) throws IOException {
+    for (String name : List.of(GuestFiles.RUNNING, GuestFiles.DEFINED, "autostart")) {
+      Files.deleteIfExists(files.resolve(name));
+    }
+  }
+
+  // ---- autostart ----
+
+  /**
+   * Takes the start of marked guests from libvirt, if that has not run since the boot. It would
+   * start old copies, and answer nobody while one of them waits for a lease.
+   *
+   * @return the names of the guests that are still to be started in this boot
+   */
+  List<String> takeAutostart() throws IOException {
+    for (Path made :
+        List.of(ConfigFiles.RUNNING_GUESTS.resolve("..").normalize(), ConfigFiles.RUNNING_GUESTS)) {
+      if (!Files.isDirectory(made)) {
+        Files.createDirectory(made);
+        Files.setPosixFilePermissions(made, PosixFilePermissions.fromString("rwxr-xr-x"));
+        var _ = SystemProgram.REAL.run("restorecon", made.toString()); // where SELinux is
+      }
+    }
+    try {
+      Files.write(
+          AUTOSTARTED, LibvirtFiles.names(GuestFiles.AUTOSTART), StandardOpenOption.CREATE_NEW);
+    } catch (FileAlreadyExistsException e) {
+      // libvirt's, which is empty, or that of a daemon before this one.
+    }
+    return Files.readAllLines(AUTOSTARTED);
+  }
+
+  /** Notes for the next daemon which guests are left. */
+  void autostartLeaves(List<String> names) throws IOException {
+    Files.write(AUTOSTARTED, names);
+  }
+
+  /** Starts a guest as it is defined here. */
+  ConfiguredCommand.Result autostart(UUID guest) throws IOException {
+    try (ConfiguredCommand start =
+        command("leasehold-autostart-" + guest, "v start \"$LEASEHOLD_GUEST\"", guest.toString())) {
+      return start.run(MOST_SECONDS, calledOff);
+    }
+  }
+}

@@ -1,0 +1,495 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.fence;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.Service;
+import dev.leasehold.daemon.command.ConfiguredCommand;
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.spi.StopSwitch;
+import dev.leasehold.lease.DeltaRecords;
+import dev.leasehold.lease.FencedHost;
+import dev.leasehold.lease.LeaseArea;
+import dev.leasehold.lease.Member;
+import dev.leasehold.lease.OwnerWait;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.BlockStore;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Asks {@code fence_command} to switch off a host that is silent and whose disks are wanted, and
+ * then frees its leases. It serves nobody at a socket, but lives as long as the doors do.
+ *
+ * <p>A silent record is not yet a silent host. So it asks only for a host that was seen to renew,
+ * and then not to for longer than a renewal takes on slow storage, while this host could renew all
+ * the time and no other host fell silent; of which no other record shows life; whose name no other
+ * host has; and that this site has named. If the host renews after all, the command is ended.
+ *
+ * <p>One host asks: the one that has the lease {@code fencing} in the lease directory. Its file is
+ * there since a host joined: a directory can be closed to new files for as long as its server waits
+ * for an answer of the dead host (NFS with directory delegations). It gives up after three tries.
+ * Then time frees the leases, as without a command. Thread-safe.
+ */
+public final class FencingService implements Service, LeaseListener {
+  private static final int TRIES = 3;
+  private static final long MOST_SECONDS = 60;
+  private static final long LEAST_SECONDS = 10;
+  private static final Duration LOOK = Duration.ofSeconds(1);
+  private static final Duration BETWEEN_TRIES = Duration.ofSeconds(10);
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+  private static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
+  private static final Name CLAIM = Name.of("fencing");
+  private static final String UNIT = "leasehold-fence";
+
+  private final DaemonContext context;
+  private final LeaseManager manager;
+  private final LeaseholdConfig config;
+  private final String command;
+  private final SignsOfLife signs = new SignsOfLife();
+
+  /** By host id: of each host only the last generation counts. */
+  private final Map<Long, SilentHost> silent = new HashMap<>();
+
+  private volatile boolean closed;
+
+  /** When a renewal of ours succeeded last. */
+  private volatile long lastRenewal = Long.MIN_VALUE;
+
+  /** When one failed, or did not come in time. */
+  private volatile long lastTrouble = Long.MIN_VALUE;
+
+  /**
+   * @param command for /bin/sh; 0 means that the host's power is off
+   */
+  public FencingService(DaemonContext context, LeaseholdConfig config, String command) {
+    this.context = context;
+    this.manager = context.manager();
+    this.config = config;
+    this.command = command;
+  }
+
+  @Override
+  public String name() {
+    return "fencing";
+  }
+
+  @Override
+  public void start() {
+    manager.addListener(this);
+    context.tasks().start("signs of life", this::watch);
+    manager.lockspaces().find(LOCKSPACE).ifPresent(this::joined);
+  }
+
+  /** The lease of a host that asks would keep the lockspace in use. */
+  @Override
+  public void retire() {
+    close();
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    manager.removeListener(this);
+  }
+
+  // ---- who lives ----
+
+  @Override
+  public void joined(LockspaceView lockspace) {
+    if (lockspace.spec().name().sameName(LOCKSPACE)) {
+      lastRenewal = now();
+      lastTrouble = lastRenewal;
+      context.tasks().start("file for fencing", this::makeClaim);
+    }
+  }
+
+  private void makeClaim() {
+    try (ConfiguredCommand process = new ConfiguredCommand(UNIT, "exit 1", Map.of())) {
+      boolean _ = mayAsk(process);
+    } catch (IOException | LeaseException e) {
+      warn("fence_command may come late: " + e.getMessage());
+    }
+  }
+
+  /** Looks more often than renewals do, so that it is known since when a host is silent. */
+  private void watch() {
+    Duration pause = Duration.ofMillis(500L * config.ioTimeout());
+    while (!closed) {
+      try {
+        look(hosts());
+      } catch (LeaseException | StorageException e) {
+        lastTrouble = now();
+      } catch (RuntimeException e) {
+        // Whoever does not look must not take hosts for silent.
+        lastTrouble = now();
+        warn("an internal fault in the look at other hosts, made again: " + e);
+      }
+      context.tasks().sleep(pause);
+    }
+  }
+
+  private void look(List<HostView> hosts) throws LeaseException, StorageException {
+    if (!hosts.isEmpty()) {
+      try (BlockStore store = context.ports().storage().open(config.lockspacePath(), TIMEOUT)) {
+        LeaseArea area = area(store);
+        for (HostView host : hosts) {
+          if (host.state() != HostState.FREE) {
+            signs.look(host.hostId(), read(area, host.hostId()), now());
+          }
+        }
+      }
+    }
+  }
+
+  private LeaseArea area(BlockStore store) throws LeaseException {
+    return manager
+        .lockspaces()
+        .find(LOCKSPACE)
+        .flatMap(LockspaceView::geometry)
+        .map(geometry -> new LeaseArea(store, 0, geometry))
+        .orElseThrow(() -> new LeaseException(ErrorCode.ENOSPC, "this host has not joined"));
+  }
+
+  private List<HostView> hosts() {
+    return manager.lockspaces().hostsIfKnown(LOCKSPACE);
+  }
+
+  private List<HostView> hostsElsewhere() {
+    return manager.lockspaces().all().stream()
+        .map(view -> view.spec().name())
+        .filter(name -> StoreAddress.isAdditional(name.toString()))
+        .flatMap(name -> manager.lockspaces().hostsIfKnown(name).stream())
+        .toList();
+  }
+
+  private static LeaderRecord read(LeaseArea area, long hostId) throws LeaseException {
+    return DeltaRecords.read(area, LOCKSPACE, hostId, TIMEOUT);
+  }
+
+  @Override
+  public void renewed(Name lockspace, long timestamp) {
+    if (lockspace.sameName(LOCKSPACE)) {
+      noteLateRenewal();
+      lastRenewal = now();
+    }
+  }
+
+  /** A write that hangs has not failed yet; and while this host was suspended, it saw nothing. */
+  private void noteLateRenewal() {
+    long now = now();
+    if (lastRenewal == Long.MIN_VALUE
+        || now - lastRenewal > FencedHost.interval(config.ioTimeout()).toNanos()) {
+      lastTrouble = now;
+    }
+  }
+
+  @Override
+  public void renewalFailed(Name lockspace, LeaseException why, Duration remaining) {
+    if (lockspace.sameName(LOCKSPACE)) {
+      lastTrouble = now();
+    }
+  }
+
+  private long now() {
+    return context.clock().bootNanos();
+  }
+
+  private void warn(String words) {
+    context.log().warn(words);
+  }
+
+  // ---- who does not ----
+
+  @Override
+  public void ownerSilent(ResourceId lease, OwnerWait owner, HolderLabel who) {
+    if (!lease.lockspace().sameName(LOCKSPACE)
+        || lease.resource().sameName(CLAIM)
+        || who.name().equals(Claim.HOLDER)) {
+      return; // another directory is not ours to know; and nobody wants a disk
+    }
+    wanted(
+        new Member(owner.leader().ownerId(), owner.leader().ownerGeneration()),
+        owner.untilBootNanos());
+  }
+
+  /**
+   * The disks of a host are wanted: it is switched off if it stays silent.
+   *
+   * @param until when they are free without that, by the boot-time clock
+   */
+  public void wanted(Member host, long until) {
+    List<HostView> hosts = hosts();
+    // Until the next look at the lockspace it may still be the host that had this id before.
+    Optional<HostView> seen =
+        hosts.stream()
+            .filter(one -> one.hostId() == host.hostId() && one.generation() == host.generation())
+            .findAny();
+    if (seen.isPresent() && !closed) {
+      noteLateRenewal();
+      SilentHost found;
+      synchronized (silent) {
+        found =
+            Optional.ofNullable(silent.get(host.hostId()))
+                .filter(before -> before.host.equals(host))
+                .orElseGet(() -> new SilentHost(host, seen.get().ownerName()));
+        silent.put(host.hostId(), found);
+      }
+      found.isWanted(seen.get(), hosts, until);
+    }
+  }
+
+  /** Only one host asks; the lease is given back with the end of the process. */
+  private boolean mayAsk(ConfiguredCommand process) throws LeaseException {
+    return process.claims(manager, config, CLAIM.toString(), "fence_command");
+  }
+
+  /** One generation of a host whose disks are wanted, and what was tried to switch it off. */
+  private final class SilentHost {
+    private final Member host;
+
+    /** With which it signed: a mark takes its place later. */
+    private final Name name;
+
+    private final String who;
+    private int failed;
+    private boolean underWay;
+    private long notBefore = Long.MIN_VALUE;
+
+    SilentHost(Member host, Name name) {
+      this.host = host;
+      this.name = name;
+      this.who = HostNames.shown(name) + " (host id " + host.hostId() + ")";
+    }
+
+    /**
+     * Has it switched off, in the background, if it is time for that.
+     *
+     * @param until when its disks are free without that, by the boot-time clock
+     */
+    synchronized void isWanted(HostView seen, List<HostView> hosts, long until) {
+      long now = now();
+      // Time in which nobody could renew says nothing of a host.
+      Duration silence = Duration.ofNanos(now - Math.max(lastSign(host.hostId()), lastTrouble));
+      Duration last = lastLook(seen);
+      // Later it may have been reset by its watchdog, and be on its way back.
+      long left = Duration.ofNanos(until - now).minus(last).toSeconds();
+      if (silence.plus(last).compareTo(Timing.longestPause(ioTimeout(seen))) >= 0
+          && !underWay
+          && failed < TRIES
+          && now >= notBefore
+          && left >= LEAST_SECONDS) {
+        underWay = true;
+        context.tasks().start("fence host " + host.hostId(), () -> fence(seen, hosts, until));
+      }
+    }
+
+    private void fence(HostView seen, List<HostView> hosts, long until) {
+      int failures = 1;
+      try {
+        String here = HostName.current();
+        Optional<String> doubt =
+            FenceVeto.about(name, seen, hosts, here, now())
+                .or(() -> FenceVeto.elsewhere(name, hostsElsewhere(), now()));
+        Optional<String> unfenced = config.unfenced(List.of(name), here);
+        if (doubt.isPresent()) {
+          warn("host " + who + " is silent, but is not switched off: " + doubt.get());
+          failures = 0; // it may pass
+        } else if (unfenced.isPresent()) {
+          failures = TRIES;
+          failed(seen, "host " + who + " is silent, but is not switched off: " + unfenced.get());
+        } else if (isSettled(seen, until)) {
+          failures = 0;
+        }
+      } catch (IOException | LeaseException | StorageException e) {
+        failed(seen, "the leases of host " + who + " are not free: " + e.getMessage());
+      } finally {
+        synchronized (this) {
+          underWay = false;
+          failed += failures;
+          notBefore = now() + BETWEEN_TRIES.toNanos();
+        }
+      }
+    }
+
+    private void failed(HostView seen, String words) {
+      context.events().fenceFailed(LOCKSPACE, seen, words);
+    }
+
+    /**
+     * Whether there is no reason to count it as a failure: it is off, it lives, or another asks.
+     */
+    private boolean isSettled(HostView seen, long until)
+        throws IOException, LeaseException, StorageException {
+      try (ConfiguredCommand process =
+              new ConfiguredCommand(
+                  UNIT + "-" + host.hostId(),
+                  command,
+                  Map.of("LEASEHOLD_HOST", HostNames.shown(name)));
+          BlockStore store = context.ports().storage().open(config.lockspacePath(), TIMEOUT)) {
+        Optional<LockspaceView> here = manager.lockspaces().find(LOCKSPACE);
+        if (here.isEmpty() || !mayAsk(process)) {
+          return true;
+        }
+        LeaseArea area = area(store);
+        LeaderRecord record = read(area, host.hostId());
+        if (record.timestamp() != seen.timestamp()
+            || !isOwnerOf(record)
+            || record.hasFlag(LeaderRecord.DECLARED_DEAD)) {
+          return true; // it renews, has left, or whoever had asked before has freed its leases
+        }
+        if (!FenceVeto.isSignedBy(record, name)) {
+          synchronized (silent) {
+            silent.remove(host.hostId(), this); // the lockspace was made anew, with other hosts
+          }
+          return true;
+        }
+        if (!staysSilentAlone(area, record, seen, here.get().spec().hostId())) {
+          return true;
+        }
+        long begun = now();
+        long left = Duration.ofNanos(until - begun).toSeconds();
+        if (left < LEAST_SECONDS) {
+          return true;
+        }
+        warn(
+            "host %s is silent, and its disks are wanted: fence_command is to switch it off"
+                .formatted(who));
+        ConfiguredCommand.Result result =
+            process.run(
+                Math.min(left, MOST_SECONDS),
+                () -> closed || lastTrouble >= begun || !isUnchanged(area, record));
+        if (result.calledOff()) {
+          String why = "the host has renewed, or this one cannot look, or ends";
+          warn("fence_command for host " + who + " was ended: " + why);
+          return true;
+        }
+        if (!result.succeeded()) {
+          failed(seen, "fence_command for host " + who + " failed: " + result.failure());
+          return false;
+        }
+        if (closed) {
+          return true;
+        }
+        // What it had written in its last second counts, too.
+        LeaderRecord last = read(area, host.hostId());
+        if (isOwnerOf(last)) {
+          new FencedHost(
+                  area,
+                  LOCKSPACE,
+                  Optional.of(new Member(here.get().spec().hostId(), here.get().generation())),
+                  HostName.current(),
+                  TIMEOUT,
+                  context.clock(),
+                  new StopSwitch(context.clock(), context.tasks()))
+              .runOff(List.of(last), step -> tell(step, seen));
+        }
+        return true;
+      }
+    }
+
+    private boolean isOwnerOf(LeaderRecord record) {
+      return !record.isFree()
+          && record.ownerId() == host.hostId()
+          && record.ownerGeneration() == host.generation();
+    }
+
+    private void tell(FencedHost.Step step, HostView seen) {
+      switch (step) {
+        case MARKED -> context.log().info("host " + who + " was switched off by fence_command");
+        case FREE -> warn("the leases of host " + who + " are free");
+        case REVIVED ->
+            failed(
+                seen,
+                "A LATE WRITE OF HOST "
+                    + who
+                    + " HAS ARRIVED although fence_command says that it is off; its leases were set"
+                    + " free again");
+      }
+    }
+
+    /**
+     * The last look before it is switched off. It and we may have stood still together, like
+     * virtual machines whose host was paused: then it must have the time to renew. And if the
+     * storage is away for some hosts, it is not the host: so all others must be seen to renew
+     * meanwhile.
+     */
+    private boolean staysSilentAlone(LeaseArea area, LeaderRecord record, HostView seen, long ownId)
+        throws LeaseException {
+      long begun = now();
+      long last = begun;
+      long least = begun + lastLook(seen).toNanos();
+      long most = begun + Timing.longestPause(ioTimeout(seen)).toNanos();
+      // It should have renewed by then, and so should all others.
+      long due = lastSign(record.ownerId()) + 2 * lastLook(seen).toNanos();
+      Optional<HostView> alsoSilent = silentSince(due, ownId);
+      while (last < least || alsoSilent.isPresent()) {
+        if (last > most) {
+          String also = HostNames.shown(alsoSilent.orElseThrow().ownerName());
+          warn("host " + who + " is not switched off: host " + also + " is silent, too");
+          return false;
+        }
+        context.tasks().sleep(LOOK);
+        boolean same = read(area, record.ownerId()).equals(record);
+        long now = now();
+        if (!same || closed || now - last > 3 * LOOK.toNanos() || lastTrouble >= begun) {
+          return false;
+        }
+        last = now;
+        alsoSilent = silentSince(due, ownId);
+      }
+      return true;
+    }
+
+    private Optional<HostView> silentSince(long due, long ownId) {
+      return hosts().stream()
+          .filter(other -> other.state() != HostState.FREE && other.state() != HostState.DEAD)
+          .filter(other -> other.hostId() != host.hostId() && other.hostId() != ownId)
+          .filter(other -> lastSign(other.hostId()) < due)
+          .findAny();
+    }
+  }
+
+  /** When a host was last seen to have written its record. */
+  private long lastSign(long hostId) {
+    return signs.last(hostId, now());
+  }
+
+  /** How long it is looked at without a pause before it is switched off. */
+  private Duration lastLook(HostView host) {
+    return Duration.ofSeconds(ioTimeout(host));
+  }
+
+  /** In seconds; where a record has none, its host has what is usual here. */
+  private int ioTimeout(HostView host) {
+    return host.ioTimeout() > 0 ? host.ioTimeout() : Math.max(1, config.ioTimeout());
+  }
+
+  /** If it cannot be looked at, this host may be the one that is cut off. */
+  private static boolean isUnchanged(LeaseArea area, LeaderRecord before) {
+    try {
+      return read(area, before.ownerId()).equals(before);
+    } catch (LeaseException e) {
+      return false;
+    }
+  }
+}

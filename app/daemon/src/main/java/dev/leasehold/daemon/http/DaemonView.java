@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.http;
+
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.console.hostdaemon.DaemonWatchdog;
+import dev.leasehold.console.hostdaemon.DaemonWords;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.config.DaemonOption;
+import dev.leasehold.daemon.verdict.DaemonStanding;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.daemon.verdict.StopOutcomes;
+import dev.leasehold.engine.EngineSnapshot;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.RenewalRecord;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.ondisk.LeaseException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/**
+ * What metrics and status page are about.
+ *
+ * @param lockspace the configured one, beside which the leases of guests' disks are
+ * @param version of the program
+ */
+record DaemonView(DaemonContext context, Path lockspace, String version) {
+  LeaseManager manager() {
+    return context.manager();
+  }
+
+  Clock clock() {
+    return context.clock();
+  }
+
+  /** The hosts of a lockspace. */
+  List<SeenHost> hosts(LockspaceView view) {
+    return SeenHost.all(manager(), view, clock(), context.options().watchdogFireTimeout());
+  }
+
+  /** Its last renewals, oldest first. */
+  List<RenewalRecord> renewals(LockspaceView view) {
+    try {
+      return manager().lockspaces().renewalHistory(view.spec().name());
+    } catch (LeaseException e) {
+      return List.of(); // it was left meanwhile
+    }
+  }
+
+  /** What is known of this host, as {@code leasehold status} learns it at the socket. No I/O. */
+  DaemonStanding standing(EngineSnapshot state) {
+    List<DaemonSpace> spaces =
+        state.lockspaces().stream()
+            .map(view -> DaemonSpace.of(view, clock().monotonicSeconds()))
+            .toList();
+    String path = lockspace.toString();
+    Map<String, String> facts = context.facts().get();
+    DaemonReport report =
+        new DaemonReport(
+            "",
+            watchdog(state, spaces),
+            spaces,
+            spaces.stream()
+                .filter(space -> space.health() != DaemonSpace.Health.JOINING)
+                .filter(space -> space.path().equals(path))
+                .findFirst(),
+            Map.of(),
+            List.of(),
+            "",
+            DaemonWords.obstacle(facts),
+            DaemonWords.joinedBy(facts),
+            DaemonWords.troubles(facts),
+            0);
+    return DaemonStanding.of(
+        report,
+        false,
+        path,
+        joined -> holders(state, joined),
+        context.restart().losses(),
+        new StopOutcomes(
+            context.ports().processes()::lives,
+            id ->
+                state.resources().holdersOf(LeaseSnapshot::granted).stream()
+                    .anyMatch(holder -> holder.process().equals(id))),
+        context.options().text(DaemonOption.LEASE_DIRECTORY).flatMap(_ -> LockSocket.unasked()));
+  }
+
+  private DaemonWatchdog watchdog(EngineSnapshot state, List<DaemonSpace> spaces) {
+    return new DaemonWatchdog(
+        context.options().watchdogOff(),
+        state.watchdogProtects(),
+        Optional.of((long) state.watchdogArmed()),
+        spaces.stream().filter(DaemonSpace::needsWatchdog).count(),
+        context.options().watchdogFireTimeout(),
+        context.watchdog().resetComing().stream()
+            .mapToObj(at -> Duration.ofSeconds(Math.max(0, at - clock().monotonicSeconds())))
+            .findFirst());
+  }
+
+  /** Who has leases in the lockspace of a path. */
+  private static HolderNames holders(EngineSnapshot state, String path) {
+    for (LockspaceView view : state.lockspaces()) {
+      if (view.spec().path().equals(path)) {
+        Predicate<LeaseSnapshot> there =
+            it -> it.where().id().lockspace().sameName(view.spec().name());
+        return HolderNames.of(state.resources().holdersOf(there.and(LeaseSnapshot::granted)));
+      }
+    }
+    return new HolderNames();
+  }
+}

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.http;
+
+import dev.leasehold.cluster.StoreList;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.Service;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+
+/** Serves {@code /metrics}, {@code /status.json}, {@code /live} and the status page. */
+public final class HttpService implements Service {
+  private static final int WATCHERS = 32;
+  private static final long LIVE_MILLIS = 1000;
+  private static final Duration READ_WITHIN = Duration.ofSeconds(10);
+  private static final int MISDIRECTED = 421;
+  private static final String TEXT = "text/plain; charset=utf-8";
+
+  private static final String WHO =
+      "This server is not known by that name. Use its address or localhost, or add the name to"
+          + " metrics_names in /etc/leasehold/leasehold.conf.\n";
+
+  /** Where the page has the state with which it begins. */
+  private static final String STATE = "/*STATE*/null/*STATE*/";
+
+  private final ListenAddress address;
+  private final DaemonView daemon;
+  private final Metrics metrics;
+  private final Neighbours neighbours;
+  private final Optional<Peers> peers;
+  private final Recent state;
+  private final Recent numbers;
+  private final ConnectionLimit watchers = new ConnectionLimit(WATCHERS);
+  private Optional<HttpListener> listener = Optional.empty();
+  private volatile boolean closed;
+
+  /**
+   * @param peers where the daemons of other hosts can be asked
+   */
+  HttpService(ListenAddress address, DaemonView daemon, Optional<Peers> peers) {
+    this.address = address;
+    this.daemon = daemon;
+    this.peers = peers;
+    this.metrics = new Metrics(daemon);
+    this.neighbours =
+        new Neighbours(
+            daemon.manager(),
+            daemon.lockspace(),
+            () ->
+                StoreList.Copy.of(HostPorts.system(daemon.context().environment().stateDirectory()))
+                    .stores());
+    this.state = new Recent(() -> bytes(new StatusPage(daemon, neighbours, peers).text()));
+    this.numbers = new Recent(metrics::text);
+  }
+
+  /**
+   * One of a daemon.
+   *
+   * @param lockspace the configured one, beside which the leases of guests' disks are
+   * @param version of the program
+   */
+  public static Service.Maker at(ListenAddress address, Path lockspace, String version) {
+    return (DaemonContext context) ->
+        new HttpService(
+            address,
+            new DaemonView(context, lockspace, version),
+            // Who can be reached by this host alone expects no more of the others.
+            address.isForOthers()
+                ? Optional.of(new Peers(address.port(), InetAddress::getByName))
+                : Optional.empty());
+  }
+
+  @Override
+  public String name() {
+    return "http";
+  }
+
+  /** Any user of this host can take the port first, and guests are to start all the same. */
+  @Override
+  public boolean isNeeded() {
+    return false;
+  }
+
+  @Override
+  public void start() throws IOException {
+    try {
+      listener = Optional.of(HttpListener.start(address, this::answer));
+    } catch (IOException e) {
+      throw new IOException(
+          "metrics and status page cannot be served at " + address + ": " + e.getMessage(), e);
+    }
+    daemon.manager().addListener(metrics);
+  }
+
+  /** Where it listens on a port, once started. */
+  InetSocketAddress listening() throws IOException {
+    return (InetSocketAddress) listener.orElseThrow().address();
+  }
+
+  /** Nothing but GET and HEAD, and no more said than the answer. */
+  private void answer(Exchange exchange) throws IOException, InterruptedException {
+    if (exchange.host().isPresent() && !known(exchange, exchange.host().get())) {
+      exchange.answer(MISDIRECTED, TEXT, bytes(WHO));
+    } else if (!exchange.method().equals("GET") && !exchange.method().equals("HEAD")) {
+      exchange.header("Allow", "GET, HEAD");
+      exchange.answer(405);
+    } else {
+      switch (exchange.path()) {
+        case "/" -> page(exchange);
+        case "/metrics" ->
+            exchange.answer(200, "text/plain; version=0.0.4; charset=utf-8", numbers.get());
+        case "/status.json" -> exchange.answer(200, "application/json", state.get());
+        case "/live" -> live(exchange);
+        default -> exchange.answer(404);
+      }
+    }
+  }
+
+  /**
+   * Whether a reader means this server. A page of somebody else's whose name suddenly leads here
+   * (DNS rebinding) would otherwise read everything in the browser of somebody who may.
+   */
+  private boolean known(Exchange exchange, String host) throws IOException {
+    return !(exchange.server() instanceof InetSocketAddress own)
+        || address.isCalled(host, own.getAddress());
+  }
+
+  private void page(Exchange exchange) throws IOException {
+    exchange.header(
+        "Content-Security-Policy",
+        "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline';"
+            + " connect-src 'self'; img-src data:");
+    try (InputStream in = HttpService.class.getResourceAsStream("status.html")) {
+      if (in == null) {
+        throw new IOException("the status page is not in the jar");
+      }
+      String page = new String(in.readAllBytes(), StandardCharsets.UTF_8);
+      int at = page.indexOf(STATE);
+      exchange.answer(
+          200,
+          "text/html; charset=utf-8",
+          bytes(page.substring(0, at)),
+          state.get(), // complete at once; /live keeps it so
+          bytes(page.substring(at + STATE.length())));
+    }
+  }
+
+  private static byte[] bytes(String text) {
+    return text.getBytes(StandardCharsets.UTF_8);
+  }
+
+  /** The state once a second, as server-sent events, until the reader goes away. */
+  private void live(Exchange exchange) throws IOException, InterruptedException {
+    watchers.enter(exchange);
+    try {
+      exchange.begin("text/event-stream");
+      while (!closed) {
+        exchange.within(READ_WITHIN);
+        exchange.write(bytes("data: "));
+        exchange.write(state.get());
+        exchange.write(bytes("\n\n"));
+        Thread.sleep(LIVE_MILLIS);
+      }
+    } finally {
+      watchers.leave(exchange);
+    }
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    neighbours.close();
+    peers.ifPresent(Peers::close);
+    daemon.manager().removeListener(metrics);
+    listener.ifPresent(HttpListener::close);
+  }
+}

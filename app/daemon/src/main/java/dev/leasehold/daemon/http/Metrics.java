@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.http;
+
+import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.daemon.verdict.DaemonStanding;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.daemon.verdict.SeenHost.State;
+import dev.leasehold.engine.EngineSnapshot;
+import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.LockspaceState;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.RenewalRecord;
+import dev.leasehold.engine.resource.AcquireRequest;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.linux.io.IoCounts;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import io.prometheus.metrics.core.metrics.Counter;
+import io.prometheus.metrics.core.metrics.CounterWithCallback;
+import io.prometheus.metrics.core.metrics.Gauge;
+import io.prometheus.metrics.core.metrics.Histogram;
+import io.prometheus.metrics.core.metrics.Info;
+import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
+import io.prometheus.metrics.model.registry.PrometheusRegistry;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.lang.management.ManagementFactory;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Every metric there is; docs/metrics.md is held against this list by a test. Gauges are set when
+ * somebody asks, what is counted only while somebody listens is told by the engine. Thread-safe.
+ */
+final class Metrics implements LeaseListener {
+  private static final double NANOS = 1e9;
+
+  private final DaemonView daemon;
+  private final PrometheusRegistry registry = new PrometheusRegistry();
+  private final PrometheusTextFormatWriter writer =
+      PrometheusTextFormatWriter.builder().setIncludeCreatedTimestamps(false).build();
+
+  private final Gauge watchdog =
+      gauge("leasehold_watchdog_protects", "1 if a watchdog resets this host when it must.");
+  private final Gauge isProtected =
+      gauge(
+          "leasehold_protected",
+          "0 if guests of this host are in danger, or none can be started: leasehold status says"
+              + " why.");
+  private final Gauge guestsDown =
+      gauge(
+          "leasehold_guests_down",
+          "Guests that were lost with their host, and that this one does not start.");
+  private final Gauge joined =
+      gauge("leasehold_lockspace_joined", "1 if joined, 0 while joining or leaving.", "lockspace");
+  private final Gauge ioTimeout =
+      gauge("leasehold_io_timeout_seconds", "The io timeout of the lockspace.", "lockspace");
+  private final Gauge remaining =
+      gauge(
+          "leasehold_lease_remaining_seconds",
+          "How long the leases are still good without another renewal; 0: lost.",
+          "lockspace");
+  private final Gauge age =
+      gauge(
+          "leasehold_renewal_age_seconds",
+          "Time since the last renewal that reached the storage.",
+          "lockspace");
+  private final Gauge readTime =
+      gauge("leasehold_renewal_read_seconds", "Read time of the last renewal.", "lockspace");
+  private final Gauge writeTime =
+      gauge("leasehold_renewal_write_seconds", "Write time of the last renewal.", "lockspace");
+  private final Gauge hosts =
+      gauge("leasehold_hosts", "Hosts of the lockspace by state.", "lockspace", "state");
+  private final Gauge missing =
+      gauge(
+          "leasehold_host_missing",
+          "1 for each host that shows no sign of life; dead: its leases may be taken.",
+          "lockspace",
+          "host",
+          "state");
+  private final Gauge leases =
+      gauge("leasehold_leases_held", "Leases that this host holds.", "lockspace", "mode");
+  private final Gauge holders =
+      gauge("leasehold_holders", "Processes that are registered, with leases or without.");
+  private final Gauge memory =
+      gauge("leasehold_jvm_memory_used_bytes", "Memory of the JVM in use.", "area");
+  private final Gauge threads = gauge("leasehold_jvm_threads", "Platform threads of the JVM.");
+  private final Gauge collections =
+      gauge("leasehold_jvm_gc_seconds", "Time spent collecting garbage since the start.");
+  private final Gauge uptime = gauge("leasehold_uptime_seconds", "Time since the JVM started.");
+  private final Counter renewals =
+      counter("leasehold_renewals", "Renewals by outcome: ok or failed.", "lockspace", "outcome");
+  private final Counter acquires =
+      counter(
+          "leasehold_acquires",
+          "Requests for leases; reason is \"granted\", or the code of the refusal.",
+          "reason");
+  private final Histogram acquireTime =
+      Histogram.builder()
+          .name("leasehold_acquire_seconds")
+          .help("How long granted requests for leases took.")
+          .classicOnly()
+          .classicUpperBounds(0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 5, 30, 120)
+          .register(registry);
+
+  /** All of them, with nothing counted yet. Transfers and events are counted by others. */
+  Metrics(DaemonView daemon) {
+    this.daemon = daemon;
+    Info.builder()
+        .name("leasehold_info")
+        .help("Always 1; says what runs.")
+        .labelNames("version", "host")
+        .register(registry)
+        .setLabelValues(daemon.version(), daemon.manager().config().shownHostName());
+    CounterWithCallback.builder()
+        .name("leasehold_io")
+        .help("Reads and writes of lease areas by what they were at their deadline.")
+        .labelNames("kind", "operation", "outcome")
+        .callback(this::transfers)
+        .register(registry);
+    CounterWithCallback.builder()
+        .name("leasehold_events")
+        .help("Events by name; docs/runbook.md explains each.")
+        .labelNames("event")
+        .callback(this::events)
+        .register(registry);
+  }
+
+  private void transfers(CounterWithCallback.Callback counter) {
+    IoCounts io = daemon.context().ports().counts();
+    io.forEach(
+        (key, count) -> counter.call((double) count, key.kind(), key.operation(), key.outcome()));
+  }
+
+  private void events(CounterWithCallback.Callback counter) {
+    for (EventName name : EventName.values()) {
+      counter.call((double) daemon.context().events().count(name), name.text());
+    }
+  }
+
+  private Gauge gauge(String name, String help, String... labels) {
+    return Gauge.builder().name(name).help(help).labelNames(labels).register(registry);
+  }
+
+  private Counter counter(String name, String help, String... labels) {
+    return Counter.builder().name(name).help(help).labelNames(labels).register(registry);
+  }
+
+  @Override
+  public void renewed(Name lockspace, long timestamp) {
+    renewals.labelValues(lockspace.toString(), "ok").inc();
+  }
+
+  @Override
+  public void renewalFailed(Name lockspace, LeaseException why, Duration remaining) {
+    renewals.labelValues(lockspace.toString(), "failed").inc();
+  }
+
+  @Override
+  public void acquireEnded(AcquireRequest request, Optional<Refusal> refusal, Duration took) {
+    if (isCleanup(request)) {
+      return; // it asks for every lease, and most are in use: no guest was refused
+    }
+    acquires.labelValues(refusal.map(why -> why.code().name()).orElse("granted")).inc();
+    if (refusal.isEmpty()) {
+      acquireTime.observe(took.toNanos() / NANOS);
+    }
+  }
+
+  private static boolean isCleanup(AcquireRequest request) {
+    return request.options().label().filter(label -> label.name().equals(Claim.HOLDER)).isPresent();
+  }
+
+  /** All of them in the text format of Prometheus. */
+  synchronized byte[] text() {
+    EngineSnapshot state = daemon.manager().state();
+    // What is not there any more must not be shown.
+    List.of(joined, ioTimeout, remaining, age, readTime, writeTime, hosts, missing, leases)
+        .forEach(Gauge::clear);
+    watchdog.set(state.watchdogProtects() ? 1 : 0);
+    DaemonStanding standing = daemon.standing(state);
+    isProtected.set(standing.verdict(daemon.clock().wallTime()).isAlarming() ? 0 : 1);
+    guestsDown.set(
+        Integer.parseInt(daemon.context().facts().get().getOrDefault("guests_down", "0")));
+    for (LockspaceView view : state.lockspaces()) {
+      set(view);
+      set(view.spec().name().toString(), daemon.hosts(view));
+    }
+    for (LeaseSnapshot lease : state.resources().leases()) {
+      String mode = lease.mode() == HoldMode.SHARED ? "shared" : "exclusive";
+      leases.labelValues(lease.where().id().lockspace().toString(), mode).inc();
+    }
+    holders.set(state.resources().holders().size());
+    jvm();
+    ByteArrayOutputStream text = new ByteArrayOutputStream();
+    try {
+      writer.write(text, registry.scrape());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e); // to memory
+    }
+    return text.toByteArray();
+  }
+
+  private void set(LockspaceView view) {
+    String name = view.spec().name().toString();
+    boolean in = view.state() == LockspaceState.JOINED;
+    joined.labelValues(name).set(in && !view.dead() ? 1 : 0);
+    ioTimeout.labelValues(name).set(view.ioTimeout());
+    if (!in) {
+      return;
+    }
+    remaining.labelValues(name).set(view.remaining().toNanos() / NANOS);
+    long now = daemon.clock().monotonicSeconds();
+    age.labelValues(name).set((double) Math.max(0, now - view.lastSuccess()));
+    List<RenewalRecord> history = daemon.renewals(view);
+    if (!history.isEmpty()) {
+      readTime.labelValues(name).set(history.getLast().readTime().toNanos() / NANOS);
+      writeTime.labelValues(name).set(history.getLast().writeTime().toNanos() / NANOS);
+    }
+  }
+
+  private void set(String lockspace, List<SeenHost> seen) {
+    for (State each : State.values()) {
+      long count = seen.stream().filter(host -> host.state() == each).count();
+      hosts.labelValues(lockspace, each.text()).set((double) count);
+    }
+    seen.stream()
+        .filter(host -> host.isSilent() && host.successor(seen).isEmpty())
+        .forEach(host -> missing.labelValues(lockspace, host.name(), host.state().text()).set(1));
+  }
+
+  private void jvm() {
+    var beans = ManagementFactory.getMemoryMXBean();
+    memory.labelValues("heap").set((double) beans.getHeapMemoryUsage().getUsed());
+    memory.labelValues("other").set((double) beans.getNonHeapMemoryUsage().getUsed());
+    threads.set(ManagementFactory.getThreadMXBean().getThreadCount());
+    long millis =
+        ManagementFactory.getGarbageCollectorMXBeans().stream()
+            .mapToLong(bean -> Math.max(0, bean.getCollectionTime()))
+            .sum();
+    collections.set(millis / 1000.0);
+    uptime.set(ManagementFactory.getRuntimeMXBean().getUptime() / 1000.0);
+  }
+}

@@ -1,0 +1,316 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.journal;
+
+import dev.leasehold.cluster.KnownStore;
+import dev.leasehold.cluster.StoreList;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.area.HolderLine;
+import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.console.area.LeaseReader;
+import dev.leasehold.console.area.LockspaceAreaReader;
+import dev.leasehold.console.area.LockspaceImage;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.daemon.WhyNot;
+import dev.leasehold.engine.JoinOptions;
+import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.engine.Resumption;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.holder.Restrictions;
+import dev.leasehold.engine.port.Processes;
+import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.engine.resource.ResourceState;
+import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.guests.leases.DiskLeases;
+import dev.leasehold.lease.DeltaHold;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.Member;
+import dev.leasehold.linux.LinuxPorts;
+import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.storage.Storage;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+
+/**
+ * The journal of the daemon before this one, written anew when it is missing or cannot be read:
+ * guests of that daemon may run still, and their disks would be free for all if this host joined as
+ * if it had none. The leases themselves tell who has them (docs/holder-note.md).
+ *
+ * <p>Only of the host's own places: what clients of the sanlock socket have joined is not known.
+ */
+public final class LostJournal {
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+  private final LeaseDirectory directory;
+  private final Path state;
+  private final Storage storage;
+  private final Processes processes;
+  private final StringBuilder lines = new StringBuilder();
+  private final Map<ProcessId, HolderId> holders = new HashMap<>();
+  private final Map<HolderId, Integer> slots = new HashMap<>();
+
+  /**
+   * @param leaseDirectory of this host
+   * @param state where it remembers that, and additional stores
+   */
+  public LostJournal(String leaseDirectory, Path state, LinuxPorts ports) {
+    this.directory = new LeaseDirectory(leaseDirectory, LeaseDirectory.Origin.NAMED);
+    this.state = state;
+    this.storage = ports.storage();
+    this.processes = ports.processes();
+  }
+
+  /**
+   * Sees to it that there is one that can be read, if a daemon of this boot has left anything.
+   *
+   * @param leases of the host's own lease directory, if this daemon is in charge of it
+   * @param guarded whether the guard of the daemon before this one still runs: guests have leases
+   * @return what was wrong with it, in words for an administrator
+   * @throws IOException while guests may have leases and nothing tells which. Their guard ends them
+   *     when the leases are lost: a later start succeeds
+   */
+  public static Optional<String> restore(
+      Path journal, Optional<LostJournal> leases, String bootId, BooleanSupplier guarded)
+      throws IOException {
+    JournalFile file = new JournalFile(journal);
+    Optional<String> fault = Optional.empty();
+    try {
+      if (file.read().filter(found -> found.bootId().equals(bootId)).isPresent()) {
+        return Optional.empty();
+      }
+    } catch (IOException e) {
+      fault = Optional.of(WhyNot.words(e));
+    }
+    String why = fault.orElse(journal + " is missing");
+    Optional<String> lines = Optional.empty();
+    if (leases.isPresent() && (fault.isEmpty() || !tellsMore(journal))) {
+      lines = leases.get().rebuilt();
+    }
+    if (lines.isEmpty() && guarded.getAsBoolean()) {
+      throw new IOException(
+          why
+              + ", and guests have leases of the daemon before this one. They are ended when these"
+              + " are lost, some minutes after its end: start the daemon again then, or end them"
+              + " yourself");
+    }
+    if (fault.isPresent()) {
+      Path aside = journal.resolveSibling(journal.getFileName() + ".unreadable");
+      Files.move(journal, aside, StandardCopyOption.REPLACE_EXISTING);
+      why += "; it is " + aside + " now";
+    }
+    if (lines.isPresent()) {
+      file.replace(lines.get());
+      return Optional.of(
+          why + ". Who has leases was read from " + leases.get().directory.path() + " instead");
+    }
+    return fault.isPresent()
+        ? Optional.of(why + ". No guest has leases of the daemon before this one")
+        : Optional.empty();
+  }
+
+  /** Whether it names lockspaces of which nothing can be read here; or nobody can say. */
+  private static boolean tellsMore(Path journal) {
+    try {
+      return Files.readString(journal, StandardCharsets.ISO_8859_1)
+          .lines()
+          .filter(line -> line.startsWith("lockspace "))
+          .anyMatch(line -> !StoreAddress.isStore(line.split(" ", -1)[1]));
+    } catch (IOException e) {
+      return true;
+    }
+  }
+
+  /**
+   * Its lines.
+   *
+   * @return empty if no daemon of this boot of the host has left anything
+   * @throws IOException if the storage does not tell
+   */
+  Optional<String> rebuilt() throws IOException {
+    List<Held> held = new ArrayList<>(read(directory));
+    for (StoreAddress store : StoreList.Copy.of(HostPorts.system(state)).stores()) {
+      held.addAll(read(directory.at(store)));
+    }
+    held.forEach(one -> process(one.holder()).ifPresent(this::know));
+    if (held.stream().anyMatch(one -> one.holder().shared())) {
+      knowGuests();
+    }
+    held.forEach(one -> lines.append(JournalText.lease(snapshot(one))));
+    return Optional.of(lines.toString()).filter(text -> !text.isEmpty());
+  }
+
+  /** Notes the lockspace of one place, if this host is a member; what it has there. */
+  private List<Held> read(LeaseDirectory directory) throws IOException {
+    Optional<KnownStore.Self> self =
+        KnownStore.at(HostPorts.system(state), directory.address())
+            .self(processes.bootId())
+            .filter(found -> !HostNames.isRun(found.signature().toString()));
+    if (self.isEmpty()) {
+      return List.of();
+    }
+    try (LockspaceAreaReader reader = LockspaceAreaReader.open(directory, storage)) {
+      LockspaceImage.Slot slot = reader.read().slot(self.get().member().hostId());
+      if (slot.fault().isPresent()) {
+        throw new IOException(
+            "%s: the record of this host, host id %s, cannot be used: %s"
+                .formatted(directory.lockspacePath(), slot.hostId(), slot.fault().get()));
+      }
+      if (!slot.isHeld() || !isOurs(slot.record(), self.get())) {
+        return List.of();
+      }
+      if (lines.isEmpty()) {
+        lines.append(
+            JournalText.program(processes.bootId(), processes.self(), self.get().signature()));
+      }
+      lines.append(lockspace(directory, slot.record(), self.get().member()));
+      Member member = self.get().member();
+      LeaseReader leases = new LeaseReader(directory, storage, Map.of());
+      List<Held> held = new ArrayList<>();
+      for (String name : storage.list(directory.path(), TIMEOUT)) {
+        if (LeaseName.is(name)) {
+          LeaseLine lease = read(leases, name, reader);
+          lease.holders().stream()
+              .filter(holder -> isOf(member, holder))
+              .forEach(holder -> held.add(new Held(directory, member, lease, holder)));
+        }
+      }
+      return held;
+    } catch (Failure e) {
+      throw new IOException(e.words(), e);
+    } catch (StorageException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  private static boolean isOurs(LeaderRecord record, KnownStore.Self self) {
+    return record.ownerGeneration() == self.member().generation()
+        && record.resourceName().equals(self.signature());
+  }
+
+  /** Renewed when the record says, by the clock that a suspend does not stop: then or later. */
+  private static String lockspace(LeaseDirectory directory, LeaderRecord record, Member member) {
+    long renewed = Duration.ofSeconds(record.timestamp()).toNanos();
+    return JournalText.lockspace(
+        new Resumption.Joined(
+            LockspaceSpec.of(directory.lockspace(), member.hostId(), directory.lockspacePath()),
+            JoinOptions.DEFAULT.withIoTimeout(record.ioTimeout()),
+            new DeltaHold(member, record.timestamp(), renewed),
+            false,
+            false,
+            false),
+        ResetKind.NONE,
+        Optional.empty());
+  }
+
+  /** A lease that this host has, as its file tells. */
+  private record Held(
+      LeaseDirectory directory, Member member, LeaseLine lease, HolderLine holder) {}
+
+  /** A damaged lease is nobody's, and can be taken by nobody; but perhaps the storage hung. */
+  private static LeaseLine read(LeaseReader leases, String name, LockspaceAreaReader lockspace)
+      throws Failure {
+    LeaseLine lease = leases.read(name);
+    if (lease.fault().isEmpty() || lease.forwarded()) {
+      return lease;
+    }
+    LockspaceImage _ = lockspace.read(); // fails if the storage does not answer
+    return leases.read(name);
+  }
+
+  private static boolean isOf(Member member, HolderLine holder) {
+    return holder.hostId() == member.hostId() && holder.generation() == member.generation();
+  }
+
+  private static Optional<HolderNote> process(HolderLine holder) {
+    return holder.note().filter(note -> note.pid() > 0 && note.pid() <= Integer.MAX_VALUE);
+  }
+
+  private static ProcessId id(HolderNote note) {
+    return new ProcessId(Math.toIntExact(note.pid()), note.pidStart());
+  }
+
+  private void know(HolderNote note) {
+    know(id(note), new HolderLabel(note.holderName(), note.guest(), note.guestUuid()));
+  }
+
+  private void know(ProcessId process, HolderLabel label) {
+    if (!holders.containsKey(process)) {
+      HolderId made = new HolderId(holders.size() + 1L);
+      holders.put(process, made);
+      HolderSnapshot holder =
+          new HolderSnapshot(
+              made,
+              process,
+              Lifetime.PROCESS,
+              label,
+              Restrictions.NONE,
+              Optional.empty(),
+              false,
+              false,
+              0,
+              "");
+      lines.append(JournalText.holder(holder));
+    }
+  }
+
+  /** Of those who share a lease here, its note names one. libvirt knows who else may. */
+  private void knowGuests() {
+    for (RunningGuest guest : RunningGuest.allWriters(DiskLeases.World.GUESTS)) {
+      Optional<Processes.Handle> found = processes.find(guest.pid());
+      if (found.isPresent()) {
+        know(found.get().id(), new HolderLabel(guest.name(), true, Optional.empty()));
+        found.get().close();
+      }
+    }
+  }
+
+  /**
+   * Who shares a lease here is not known: all that may have it, until the last of them ends. Where
+   * nobody is known it is kept as an orphan's, which is safe.
+   */
+  private LeaseSnapshot snapshot(Held held) {
+    LeaseLine lease = held.lease();
+    HolderLine holder = held.holder();
+    Optional<ProcessId> noted = process(holder).map(LostJournal::id);
+    List<LeaseSnapshot.Share> shares =
+        holders.entrySet().stream()
+            .filter(one -> holder.shared() || noted.filter(one.getKey()::equals).isPresent())
+            .map(one -> share(one.getValue(), one.getKey()))
+            .toList();
+    return new LeaseSnapshot(
+        held.directory().address().lease(lease.name()),
+        shares.isEmpty() ? ResourceState.ORPHAN : ResourceState.HELD,
+        holder.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE,
+        held.member(),
+        Optional.empty(),
+        holder.note().map(note -> Instant.ofEpochSecond(note.acquiredAt())),
+        lease.disk(),
+        Optional.empty(),
+        shares);
+  }
+
+  private LeaseSnapshot.Share share(HolderId holder, ProcessId process) {
+    int slot = slots.merge(holder, 0, (last, _) -> last + 1);
+    return new LeaseSnapshot.Share(holder, process.pid(), slot, false);
+  }
+}

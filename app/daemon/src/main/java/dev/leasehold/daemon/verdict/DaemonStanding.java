@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.verdict;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.daemon.journal.LossReport;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+
+/**
+ * How a host stands with all lockspaces of its daemon: guests may have leases in any of them.
+ *
+ * @param disks with the lease directory
+ * @param others with lockspaces that others have joined, as VDSM does
+ * @param losses in all of them, oldest first
+ * @param troubles what else is wrong, a sentence each
+ * @param unasked that libvirt does not ask for leases, if it does not
+ */
+public record DaemonStanding(
+    HostStanding disks,
+    List<HostStanding> others,
+    List<LossReport> losses,
+    List<String> troubles,
+    Optional<Finding> unasked) {
+  private static final String NO_GUEST = StatusVerdict.NOT_PROTECTED + "no guest can be started: ";
+
+  /**
+   * Looks at all lockspaces.
+   *
+   * @param facts what the daemon says
+   * @param slow whether the storage of the lease directory answers late
+   * @param path of the lockspace of the lease directory
+   * @param holders who has leases in the lockspace of a path
+   * @param losses in all of them, oldest first
+   * @param outcomes of those who had them
+   * @param unasked that libvirt does not ask for leases, if it does not
+   */
+  public static DaemonStanding of(
+      DaemonReport facts,
+      boolean slow,
+      String path,
+      Function<String, HolderNames> holders,
+      List<LossReport> losses,
+      StopOutcomes outcomes,
+      Optional<Finding> unasked) {
+    HostStanding disks =
+        new HostStanding(
+            facts.watchdog(),
+            facts.here(),
+            facts.obstacle(),
+            facts.joinedBy(),
+            slow,
+            holders.apply(path),
+            LossReport.in(path, losses),
+            outcomes);
+    Map<String, Optional<DaemonSpace>> found = new LinkedHashMap<>();
+    for (DaemonSpace space : facts.lockspaces()) {
+      boolean isLeft =
+          space.health() == Health.LEAVING
+              && HostStanding.openLoss(LossReport.in(space.path(), losses)).isEmpty();
+      if (space.health() != Health.JOINING && !isLeft) {
+        found.put(space.path(), Optional.of(space));
+      }
+    }
+    losses.stream()
+        .filter(loss -> loss.over().isEmpty() && outcomes.stillRuns(loss))
+        .forEach(loss -> found.putIfAbsent(loss.path(), Optional.empty()));
+    found.remove(path);
+    List<HostStanding> others = new ArrayList<>();
+    for (Map.Entry<String, Optional<DaemonSpace>> other : found.entrySet()) {
+      others.add(
+          new HostStanding(
+              facts.watchdog(),
+              other.getValue(),
+              Optional.empty(),
+              Optional.empty(),
+              false,
+              holders.apply(other.getKey()),
+              LossReport.in(other.getKey(), losses),
+              outcomes));
+    }
+    return new DaemonStanding(disks, List.copyOf(others), losses, facts.troubles(), unasked);
+  }
+
+  /** Whether nothing is to be said of the lockspaces of others. */
+  public boolean othersAreWell(Instant now) {
+    return troubles.isEmpty() && others.stream().allMatch(one -> one.verdict(now).isOk());
+  }
+
+  /** The worst of all, with the others that are not well behind it. */
+  public StatusVerdict verdict(Instant now) {
+    if (disks.watchdog().resetIn().isPresent()) {
+      return disks.verdict(now);
+    }
+    List<StatusVerdict> all = new ArrayList<>();
+    if (others.isEmpty() || !disks.isElsewhere()) {
+      all.add(ofDisks(now));
+    }
+    boolean isFurther =
+        disks.here().filter(space -> StoreAddress.isAdditional(space.name())).isPresent();
+    others.forEach(other -> all.add(other.verdictByName(now, isFurther)));
+    List<StatusVerdict> matters = new ArrayList<>();
+    for (String words : troubles) {
+      if (words.startsWith(StatusVerdict.NOT_PROTECTED)) {
+        all.addFirst(StatusVerdict.critical(words, ""));
+      } else {
+        matters.add(StatusVerdict.warning(words, ""));
+      }
+    }
+    if (unasked.isPresent() && disks.here().isPresent()) {
+      String words = unasked.get().words();
+      String remedy = unasked.get().remedy();
+      if (disks.holders().isEmpty()) { // who has a lease has asked for it
+        all.add(StatusVerdict.critical(StatusVerdict.NOT_PROTECTED + words, remedy));
+      } else {
+        matters.addFirst(StatusVerdict.warning(words, remedy));
+      }
+    }
+    HostStanding.unguarded(disks.watchdog()).ifPresent(matters::add);
+    StatusVerdict worst = StatusVerdict.worstFirst(all);
+    return worst.with(worst.also().stream().filter(one -> !one.isOk()).toList()).amid(matters);
+  }
+
+  /** If all is well in the lease directory, guests in additional stores are named with its own. */
+  private StatusVerdict ofDisks(Instant now) {
+    StatusVerdict first = disks.verdict(now);
+    HolderNames all = new HolderNames();
+    boolean anyIsWell = false;
+    for (HostStanding other : others) {
+      if (other.here().filter(space -> StoreAddress.isAdditional(space.name())).isPresent()
+          && other.verdict(now).isOk()) {
+        all.addAll(other.holders());
+        anyIsWell = true;
+      }
+    }
+    if (anyIsWell && first.words().startsWith(NO_GUEST)) {
+      return StatusVerdict.critical(
+          StatusVerdict.NOT_PROTECTED
+              + "no guest that needs the primary store can be started: "
+              + first.words().substring(NO_GUEST.length()),
+          first.remedy());
+    }
+    if (all.isEmpty() || !first.isOk()) {
+      return first;
+    }
+    all.addAll(disks.holders());
+    return StatusVerdict.ok(StatusVerdict.PROTECTED + ": " + all.words(), "");
+  }
+}

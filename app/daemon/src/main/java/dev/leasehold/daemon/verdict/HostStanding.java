@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.verdict;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.console.hostdaemon.DaemonWatchdog;
+import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.ondisk.ShellWord;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BiPredicate;
+
+/**
+ * What is known of a host whose daemon runs, without a look at the storage.
+ *
+ * @param here the lockspace of the lease directory, once it is joined
+ * @param obstacle what keeps the host out of it
+ * @param joinedBy when it will have joined it at the latest, if it is joining
+ * @param slow whether the storage answers late although renewals succeed
+ * @param holders who has leases in it
+ * @param losses of leases in it, oldest first
+ * @param outcomes of those who had them
+ */
+public record HostStanding(
+    DaemonWatchdog watchdog,
+    Optional<DaemonSpace> here,
+    Optional<Obstacle> obstacle,
+    Optional<Instant> joinedBy,
+    boolean slow,
+    HolderNames holders,
+    List<LossReport> losses,
+    StopOutcomes outcomes) {
+  /** After so long nobody waits for a guest that was stopped, or for a host that is gone. */
+  public static final Duration NEWS = Duration.ofDays(1);
+
+  /** Whether a daemon has found out that the storage of its directory does not answer. */
+  public static boolean hangs(Optional<DaemonSpace> here, Optional<Obstacle> obstacle) {
+    return here.filter(space -> space.hangs() && space.health() != Health.WELL).isPresent()
+        || obstacle.filter(Obstacle::hangs).isPresent();
+  }
+
+  /** Whether the daemon has nothing to do with the directory, and nothing else is wrong. */
+  public boolean isElsewhere() {
+    return here.isEmpty()
+        && obstacle.isEmpty()
+        && joinedBy.isEmpty()
+        && watchdog.resetIn().isEmpty()
+        && openLoss(losses).isEmpty();
+  }
+
+  /** What matters most. */
+  public StatusVerdict verdict(Instant now) {
+    if (watchdog.resetIn().isPresent()) {
+      return StatusVerdict.critical(watchdog.words(), "");
+    }
+    Optional<LossReport> loss = openLoss(losses);
+    if (loss.isPresent()) {
+      return lost(loss.get(), now);
+    }
+    if (here.isEmpty()) {
+      return notJoined(now);
+    }
+    return switch (here.get().health()) {
+      case JOINING, LEAVING ->
+          StatusVerdict.warning("NOT READY: this host is leaving the lease directory", "");
+      case LOST ->
+          StatusVerdict.critical(
+              "LOST: the leases of this host"
+                  + (holders.isEmpty() ? "" : "; " + holders.words() + " must end"),
+              "look at the storage now");
+      case FAILING, AT_RISK -> atRisk(here.get(), now);
+      case MISSING -> missing(here.get());
+      case WELL -> well();
+    };
+  }
+
+  private StatusVerdict well() {
+    if (obstacle.isPresent()) {
+      return StatusVerdict.warning(
+          StatusVerdict.PROTECTED
+              + ", but no other guest can be started: "
+              + obstacle.get().words(),
+          "");
+    }
+    if (slow) {
+      return StatusVerdict.warning(
+          StatusVerdict.PROTECTED
+              + ", but the storage is slow: a read takes longer than some seconds",
+          "look at the storage");
+    }
+    return StatusVerdict.ok(
+        StatusVerdict.PROTECTED + (holders.isEmpty() ? "" : ": " + holders.words()), "");
+  }
+
+  /**
+   * The same of a lockspace that is not that of the lease directory, and that others join.
+   *
+   * @param besideFurther whether it is looked at from an additional store: the first is the
+   *     daemon's
+   */
+  StatusVerdict verdictByName(Instant now, boolean besideFurther) {
+    StatusVerdict verdict = verdict(now);
+    if (verdict.isOk()) {
+      return verdict;
+    }
+    Optional<LossReport> loss = openLoss(losses);
+    String name = here.map(DaemonSpace::name).or(() -> loss.map(LossReport::lockspace)).orElse("");
+    boolean isOver = loss.filter(lost -> !outcomes.stillRuns(lost)).isPresent();
+    String where = " (lockspace " + Printable.line(name) + ")";
+    String again = "whoever has joined it must do so again";
+    if (StoreAddress.isAdditional(name) || (besideFurther && StoreAddress.isStore(name))) {
+      String path = here.map(DaemonSpace::path).or(() -> loss.map(LossReport::path)).orElse("");
+      where = " (in " + Printable.line(StoreAddress.of(path, name).path()) + " only)";
+      again = "look at that storage: this host joins again by itself";
+    }
+    return new StatusVerdict(
+        verdict.level(), verdict.words() + where, isOver ? again : verdict.remedy(), List.of());
+  }
+
+  /** The last loss, if the host has not joined again since. */
+  public static Optional<LossReport> openLoss(List<LossReport> losses) {
+    return losses.stream().filter(loss -> loss.over().isEmpty()).reduce((_, last) -> last);
+  }
+
+  private StatusVerdict lost(LossReport loss, Instant now) {
+    StringBuilder words = new StringBuilder("LOST since ");
+    words.append(ClockTime.of(loss.at(), now)).append(": ").append(loss.why());
+    Map<StopOutcome, HolderNames> all = outcomes.of(loss.holders());
+    all.forEach((fate, those) -> words.append("; ").append(fate.words(those)));
+    HolderNames running = all.get(StopOutcome.RUNS);
+    String then =
+        running == null
+            ? afterLoss(now)
+            : running.isOne()
+                ? "do not start it on another host before it has ended"
+                : "do not start them on another host before they have ended";
+    return StatusVerdict.critical(words.toString(), then);
+  }
+
+  private String afterLoss(Instant now) {
+    if (joinedBy.isPresent()) {
+      return "this host is joining again, by " + ClockTime.of(joinedBy.get(), now);
+    }
+    if (obstacle.isEmpty()) {
+      return "whoever joined it must do so again: libvirt's sanlock plugin does when libvirt is"
+          + " restarted";
+    }
+    return obstacle.get().hangs()
+        ? "look at the storage: this host joins again by itself when that answers"
+        : obstacle.get().words();
+  }
+
+  private StatusVerdict notJoined(Instant now) {
+    if (obstacle.isPresent()) {
+      return StatusVerdict.critical(
+          StatusVerdict.NOT_PROTECTED + "no guest can be started: " + obstacle.get().words(), "");
+    }
+    if (joinedBy.isPresent()) {
+      String by = ClockTime.of(joinedBy.get(), now);
+      return StatusVerdict.warning(
+          "NOT READY: this host is joining the lease directory, by " + by + " at the latest",
+          "guests that are started wait for that");
+    }
+    return StatusVerdict.warning(
+        "NOT READY: the daemon has not joined the lease directory",
+        "libvirt's sanlock plugin does that when libvirt starts; \"leasehold check\" says more");
+  }
+
+  private StatusVerdict missing(DaemonSpace space) {
+    String others = holders.isEmpty() ? "" : "; " + holders.words("runs on", "run on");
+    return StatusVerdict.critical(
+        ("NOT PROTECTED: no guest can be started: %s is not there any more (removed, or its"
+                + " directory unmounted)%s")
+            .formatted(space.path(), others),
+        "mount the directory again; if its files are lost, end all guests that have leases there,"
+            + " on all hosts");
+  }
+
+  private StatusVerdict atRisk(DaemonSpace space, Instant now) {
+    String then =
+        holders.isEmpty()
+            ? "the leases of this host are lost"
+            : holders.words("is stopped", "are stopped");
+    String words =
+        (space.hangs()
+                ? "AT RISK: the storage has not answered for %d s; %s at %s unless it does"
+                : "AT RISK: no renewal has succeeded for %d s; %s at %s unless one does")
+            .formatted(space.unrenewed().toSeconds(), then, space.lostAt(now));
+    String remedy = "look at the storage now";
+    return space.health() == Health.AT_RISK
+        ? StatusVerdict.critical(words, remedy)
+        : StatusVerdict.warning(words, remedy);
+  }
+
+  /** That nothing resets a host, although something should. */
+  static Optional<StatusVerdict> unguarded(DaemonWatchdog watchdog) {
+    return watchdog.configured() && !watchdog.isSound()
+        ? Optional.of(
+            StatusVerdict.warning(
+                "NO WATCHDOG resets this host if its storage fails and a guest hangs, which may"
+                    + " then write over another host's data",
+                "load a driver: modprobe softdog"))
+        : Optional.empty();
+  }
+
+  /**
+   * Guests that were stopped here, and that nobody has started since: each loss that is no old
+   * news, the last first, with those of them alone.
+   *
+   * @param isBack whether a guest of that name got leases after that time, on any host
+   */
+  public static List<LossReport> missing(
+      List<LossReport> losses,
+      StopOutcomes outcomes,
+      BiPredicate<String, Instant> isBack,
+      Instant now) {
+    List<LossReport> missing = new ArrayList<>();
+    Set<String> known = new HashSet<>();
+    for (LossReport loss : losses.reversed()) {
+      boolean isOver = loss.over().isPresent();
+      LossReport left =
+          loss.only(
+              holder ->
+                  holder.label().guest()
+                      && known.add(holder.label().name())
+                      && !isBack.test(holder.label().name(), loss.at())
+                      // After that it has leases again.
+                      && !(isOver && outcomes.of(holder) == StopOutcome.RUNS));
+      if (!left.holders().isEmpty() && isNews(loss, now)) {
+        missing.add(left);
+      }
+    }
+    return missing;
+  }
+
+  /** Whether guests were stopped here of which somebody may not know yet. */
+  public static boolean hasNews(List<LossReport> losses, Instant now) {
+    return losses.stream().anyMatch(loss -> isNews(loss, now));
+  }
+
+  private static boolean isNews(LossReport loss, Instant now) {
+    return loss.at().plus(NEWS).isAfter(now);
+  }
+
+  /**
+   * The same in words, without the loss that is not over.
+   *
+   * @param missing as {@link #missing} has found them
+   */
+  public static List<StatusVerdict> stopped(
+      List<LossReport> missing, StopOutcomes outcomes, Instant now) {
+    List<StatusVerdict> matters = new ArrayList<>();
+    for (LossReport loss : missing) {
+      if (loss.over().isPresent()) {
+        outcomes
+            .of(loss.holders())
+            .forEach((fate, guests) -> matters.add(stopped(fate, guests, loss.at(), now)));
+      }
+    }
+    return matters;
+  }
+
+  /**
+   * Advice for a guest that libvirt's sanlock plugin has paused because its leases were lost. If
+   * the guest has run on another host since, it must get SIGKILL: on "virsh destroy" a paused QEMU
+   * still writes to its images.
+   *
+   * @param guest its name for virsh
+   */
+  public static String resume(boolean isOne, String guest) {
+    String name = ShellWord.of(guest);
+    return ("resume %s: virsh resume %s, but only if it has run nowhere else since; else kill"
+            + " its QEMU, because virsh destroy would write to its disks: kill -9 $(cat %s)")
+        .formatted(
+            isOne ? "it" : "them", name, ShellWord.of("/run/libvirt/qemu/" + guest + ".pid"));
+  }
+
+  private static StatusVerdict stopped(
+      StopOutcome fate, HolderNames guests, Instant at, Instant now) {
+    boolean hasEnded = fate == StopOutcome.ENDED;
+
+    return StatusVerdict.warning(
+        "%s %s %s, when the leases of this host were lost"
+            .formatted(fate.words(guests), hasEnded ? "at" : "since", ClockTime.of(at, now)),
+        hasEnded ? "start " + guests.them() + " again" : resume(guests.isOne(), "GUEST"));
+  }
+}

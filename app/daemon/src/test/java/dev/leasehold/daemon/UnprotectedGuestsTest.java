@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.daemon.events.DaemonEvent;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.resource.DiskLocation;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.engine.resource.ResourceSnapshot;
+import dev.leasehold.engine.resource.ResourceState;
+import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.Member;
+import dev.leasehold.linux.LinuxClock;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class UnprotectedGuestsTest {
+  private static final String DISK = "<disk type='file'><source file='/images/a.raw'/></disk>";
+
+  @TempDir Path libvirt;
+
+  private final EventLog events = new EventLog(new LinuxClock(), (level, line) -> {});
+  private final Troubles troubles = new Troubles(events);
+
+  private void guest(String name, String state, long pid, String disk) throws IOException {
+    Files.writeString(
+        libvirt.resolve(name + ".xml"),
+        ("<domstatus state='%s' reason='booted' pid='%d'>\n<domain><uuid>%s</uuid><devices>%s"
+                + "</devices></domain></domstatus>")
+            .formatted(state, pid, new UUID(1, 1), disk));
+  }
+
+  private static LeaseSnapshot lease(String disk, long pid) {
+    ResourceId id = ResourceId.of("__LIBVIRT__DISKS__", LeaseName.ofPath(disk));
+    return lease(id, Optional.of(disk), pid);
+  }
+
+  private static LeaseSnapshot lease(ResourceId id, Optional<String> disk, long pid) {
+    return new LeaseSnapshot(
+        ResourceLocation.of(id, DiskLocation.of("/lease")),
+        ResourceState.HELD,
+        HoldMode.EXCLUSIVE,
+        new Member(1, 1),
+        Optional.empty(),
+        Optional.empty(),
+        disk,
+        Optional.empty(),
+        List.of(new LeaseSnapshot.Share(new HolderId(1), (int) pid, 0, false)));
+  }
+
+  private String look(LeaseSnapshot... leases) {
+    UnprotectedGuests guests =
+        new UnprotectedGuests(
+            libvirt, () -> new ResourceSnapshot(List.of(), List.of(leases)), troubles, events);
+    guests.look();
+    assertThat(troubles.lines()).isEmpty(); // it may just be starting
+    guests.look();
+    return String.join("\n", troubles.lines());
+  }
+
+  @Test
+  void whoWritesWithoutALeaseIsNamed() throws Exception {
+    long pid = ProcessHandle.current().pid();
+    guest("old", "running", pid, DISK);
+    guest("paused", "paused", pid, DISK);
+    guest("reader", "running", pid, DISK.replace("</disk>", "<readonly/></disk>"));
+    assertThat(look()).startsWith("NOT PROTECTED: guest old runs here without leases");
+    assertThat(events.last())
+        .extracting(DaemonEvent::name)
+        .containsExactly(EventName.GUEST_UNPROTECTED);
+  }
+
+  /** For the other disk libvirt has asked, and not for what the guest was started with. */
+  @Test
+  void aDiskThatWasPluggedInSinceProtectsNoOther() throws Exception {
+    long pid = ProcessHandle.current().pid();
+    guest("old", "running", pid, DISK + DISK.replace("a.raw", "more.raw"));
+    LeaseSnapshot more = lease("/images/more.raw", pid);
+    assertThat(look(more)).startsWith("NOT PROTECTED: guest old runs here without leases");
+  }
+
+  @Test
+  void whoHasALeaseForEachDiskIsProtected() throws Exception {
+    long pid = ProcessHandle.current().pid();
+    guest("new", "running", pid, DISK + DISK.replace("a.raw", "more.raw"));
+    assertThat(look(lease("/images/more.raw", pid), lease("/images/a.raw", pid))).isEmpty();
+  }
+
+  /** As a disk on the network, it has none. */
+  @Test
+  void aDiskForWhichLibvirtDoesNotAskNeedsNoLease() throws Exception {
+    long pid = ProcessHandle.current().pid();
+    String vdpa = "<disk type='vhostvdpa'><source dev='/dev/vhost-vdpa-0'/></disk>";
+    guest("new", "running", pid, DISK + vdpa);
+    assertThat(look(lease("/images/a.raw", pid))).isEmpty();
+  }
+
+  /** With {@code auto_disk_leases = 0}; a UUID without dashes looks like the name for a disk. */
+  @Test
+  void whoHasALeaseThatItsDefinitionNamesIsProtected() throws Exception {
+    long pid = ProcessHandle.current().pid();
+    guest("own", "running", pid, DISK);
+    ResourceId key = ResourceId.of("vms", "0f5c3e6a8b1d4c27a9e05b7d3f1c8e42");
+    assertThat(look(lease(key, Optional.empty(), pid))).isEmpty();
+  }
+
+  /** As the note of a guest that ends in this moment. */
+  @Test
+  void aNoteThatCannotBeReadHidesNoOther() throws Exception {
+    Files.createDirectory(libvirt.resolve("a.xml"));
+    guest("old", "running", ProcessHandle.current().pid(), DISK);
+    guest("other", "running", ProcessHandle.current().pid(), DISK);
+    Files.createDirectory(libvirt.resolve("z.xml"));
+    assertThat(RunningGuest.writers(libvirt))
+        .extracting(RunningGuest::name)
+        .containsExactlyInAnyOrder("old", "other");
+    guest("paused", "paused", ProcessHandle.current().pid(), DISK);
+    assertThat(RunningGuest.writers(libvirt)).hasSize(2);
+    assertThat(RunningGuest.allWriters(libvirt)).hasSize(3);
+  }
+
+  @Test
+  void whoHasEndedIsNot() throws Exception {
+    Process ended = new ProcessBuilder("true").start();
+    ended.waitFor();
+    guest("gone", "running", ended.pid(), DISK);
+    assertThat(look()).isEmpty();
+  }
+}

@@ -1,0 +1,419 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.events;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.engine.LockspaceState;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.LossReason;
+import dev.leasehold.engine.TakeOver;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.holder.Restrictions;
+import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.engine.resource.AcquireOptions;
+import dev.leasehold.engine.resource.AcquireRequest;
+import dev.leasehold.engine.resource.DiskLocation;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.engine.spi.LateWriter;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.LostOwner;
+import dev.leasehold.linux.LinuxClock;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.OptionalInt;
+import org.junit.jupiter.api.Test;
+
+/** The line, and the level, of what the engine tells. */
+class EventLogTest {
+  private static final Name LS = Name.of("LS");
+  private static final LeaseException VERSION =
+      new LeaseException(ErrorCode.LEADER_VERSION, "written by a newer sanlock");
+
+  private final List<String> lines = new ArrayList<>();
+  private final EventLog events =
+      new EventLog(new LinuxClock(), (level, line) -> lines.add(level + " " + line));
+
+  private static LeaseRequest lease() {
+    return LeaseRequest.of(
+            ResourceLocation.of(ResourceId.of("LS", "web1"), DiskLocation.of("/leases/web1")),
+            HoldMode.EXCLUSIVE)
+        .forDisk("/srv/\"a\".qcow2");
+  }
+
+  private static LeaderRecord leader() {
+    return LeaderRecord.freshPaxos(LS, Name.of("web1"), Geometry.SECTOR_512, 0).toBuilder()
+        .ownerId(2)
+        .ownerGeneration(7)
+        .build();
+  }
+
+  private static HostView host(HostState state) {
+    // As daemons sign: people are told the rest.
+    Name signed = Name.of("3f1c2b00-9a8d-4c5e-8f00-0123456789ab.kvm2");
+    return new HostView(2, 2, 7, signed, 99, 10, 1, 2, 1, 0, state, false, false, 60);
+  }
+
+  private static LockspaceView joined(int hostId) {
+    return new LockspaceView(
+        new LockspaceSpec(LS, hostId, "/leases/ls", 0),
+        LockspaceState.JOINED,
+        4,
+        10,
+        Optional.empty(),
+        false,
+        false,
+        false,
+        false,
+        false,
+        Optional.empty(),
+        1,
+        1,
+        Optional.empty(),
+        0,
+        1,
+        Duration.ofSeconds(80),
+        false,
+        Optional.empty());
+  }
+
+  /** The lines without their times of day. */
+  private List<String> lines() {
+    List<String> all =
+        lines.stream().map(line -> line.replaceAll("[0-9]{2}:[0-9]{2}:[0-9]{2}", "TIME")).toList();
+    lines.clear();
+    return all;
+  }
+
+  @Test
+  void whatGoesOnIsToldOnce() {
+    LeaseException no = new LeaseException(ErrorCode.EIO, "no");
+    events.joined(joined(1));
+    assertThat(lines())
+        .containsExactly(
+            "INFO event=lockspace_joined lockspace=\"LS\" host_id=1 generation=4"
+                + " msg=\"this host has joined /leases/ls as host id 1\"");
+    events.renewalFailed(LS, no, Duration.ofSeconds(51));
+    events.renewalFailed(LS, no, Duration.ofSeconds(41));
+    assertThat(lines())
+        .containsExactly(
+            "INFO event=renewal_failed lockspace=\"LS\" remaining_seconds=51 msg=\"a renewal"
+                + " failed, and is repeated; the leases of this host are good until TIME: no (EIO,"
+                + " -5)\"");
+    events.atRisk(LS, Duration.ofSeconds(40));
+    events.renewalFailed(LS, no, Duration.ofSeconds(31));
+    events.atRisk(LS, Duration.ofSeconds(30));
+    assertThat(lines())
+        .containsExactly(
+            "WARNING event=lease_at_risk lockspace=\"LS\" remaining_seconds=40 msg=\"this host"
+                + " cannot renew its leases; they are lost at TIME unless it can by then\"");
+    events.renewed(LS, 7);
+    events.outOfRisk(LS);
+    assertThat(lines())
+        .containsExactly(
+            "WARNING event=lease_safe_again lockspace=\"LS\" msg=\"this host renews its leases"
+                + " again; none was lost\"");
+    events.renewalFailed(LS, no, Duration.ofSeconds(51));
+    events.renewed(LS, 8);
+    events.renewalFailed(LS, no, Duration.ofSeconds(51));
+    events.atRisk(LS, Duration.ofSeconds(40));
+    assertThat(lines()).hasSize(3);
+    assertThat(events.count(EventName.RENEWAL_FAILED)).isEqualTo(3);
+    assertThat(events.count(EventName.LEASE_AT_RISK)).isEqualTo(2);
+    assertThat(events.count(EventName.HOST_DEAD)).isZero();
+  }
+
+  @Test
+  void aLossEndsWhenTheHostHasJoinedAgain() {
+    String lost =
+        " msg=\"the leases of this host are lost, and guests that have them are stopped: ";
+    events.lost(LS, LossReason.EXPIRED, "no renewal for 80 s");
+    events.cannotJoin(LS, "the storage does not answer"); // somebody looks after it already
+    events.joined(joined(2));
+    events.lost(LS, LossReason.CORRUPT, "overwritten");
+    events.joined(joined(1));
+    events.lost(LS, LossReason.REMOVED, "as asked");
+    events.joined(joined(1));
+    String again =
+        "WARNING event=lockspace_joined_again lockspace=\"LS\" host_id=%1$d generation=4 msg=\"this"
+            + " host has joined /leases/ls again, as host id %1$d: guests can be started\"";
+    assertThat(lines())
+        .containsExactly(
+            "ERROR event=lease_lost lockspace=\"LS\"" + lost + "no renewal for 80 s\"",
+            "WARNING the storage does not answer; it is tried again and again",
+            again.formatted(2),
+            "ERROR event=host_id_conflict lockspace=\"LS\"" + lost + "overwritten\"",
+            again.formatted(1),
+            "INFO event=lockspace_left lockspace=\"LS\" msg=\"this host leaves lockspace LS, as it"
+                + " was asked to\"",
+            "INFO event=lockspace_joined lockspace=\"LS\" host_id=1 generation=4 msg=\"this host"
+                + " has joined /leases/ls as host id 1\"");
+  }
+
+  @Test
+  void aHostThatCannotJoinSaysWhyOnce() {
+    events.cannotJoin(LS, "host id 1 is in use by host kvm1");
+    events.cannotJoin(LS, "the storage does not answer");
+    events.joined(joined(1));
+    assertThat(lines())
+        .satisfiesExactly(
+            line ->
+                assertThat(line)
+                    .isEqualTo(
+                        "ERROR event=join_failed lockspace=\"LS\" msg=\"no guest can be started"
+                            + " here: host id 1 is in use by host kvm1\""),
+            line -> assertThat(line).startsWith("WARNING the storage does not answer"),
+            line -> assertThat(line).startsWith("WARNING event=lockspace_joined_again"));
+  }
+
+  /** The daemon is restarted while something is wrong: that is known, and its end is told. */
+  @Test
+  void theNextDaemonGoesOnWhereItWas() {
+    events.atRisk(LS, Duration.ofSeconds(40));
+    events.hostChanged(LS, host(HostState.DEAD));
+    events.watchdog(false, "NO WATCHDOG");
+    EventLog next = new EventLog(new LinuxClock(), (level, line) -> lines.add(level + " " + line));
+    next.goOn(events.last().reversed());
+    lines.clear();
+    next.resumed(joined(1), Duration.ofSeconds(3));
+    next.hostChanged(LS, host(HostState.FAIL));
+    next.hostChanged(LS, host(HostState.DEAD));
+    next.watchdog(true, "it has one");
+    next.watchdog(true, "it has another one");
+    assertThat(lines())
+        .extracting(line -> line.replaceAll(" (lockspace|host_id)=.*", ""))
+        .containsExactly(
+            "INFO event=lockspace_resumed",
+            "WARNING event=lease_safe_again",
+            "WARNING event=watchdog_found",
+            "INFO it has another one");
+    assertThat(next.last()).hasSize(6);
+    assertThat(next.count(EventName.LEASE_AT_RISK)).isZero();
+  }
+
+  private static final AcquireRequest REQUEST =
+      new AcquireRequest(List.of(), AcquireOptions.DEFAULT);
+
+  private static HolderSnapshot holder(int pid) {
+    return new HolderSnapshot(
+        new HolderId(1),
+        new ProcessId(pid, 1),
+        Lifetime.PROCESS,
+        HolderLabel.guest("web1", Optional.empty()),
+        Restrictions.NONE,
+        Optional.empty(),
+        false,
+        false,
+        0,
+        "");
+  }
+
+  @Test
+  void whatBecomesOfAGuest() {
+    for (int i = 0; i < 3; i++) { // it is told again every second
+      events.holderStopped(LS, holder(4242), "SIGTERM");
+    }
+    events.holderStopped(LS, holder(4242), "SIGKILL");
+    events.holderStuck(LS, 4242);
+    events.holderStuck(LS, 4243);
+    String guest = " lockspace=\"LS\" pid=4242 holder=\"guest web1\" msg=\"";
+    String stuck = " does not end; only its end or a reset of this host frees its leases\"";
+    assertThat(lines())
+        .containsExactly(
+            "WARNING event=holder_killed"
+                + guest
+                + "guest web1 is told to end, because its leases are lost\"",
+            "WARNING event=holder_killed"
+                + guest
+                + "guest web1 is killed, because its leases are lost\"",
+            "ERROR event=holder_stuck" + guest + "process 4242 (guest web1)" + stuck,
+            "ERROR event=holder_stuck lockspace=\"LS\" pid=4243 msg=\"process 4243" + stuck);
+  }
+
+  @Test
+  void anotherHostDiesAndComesBack() {
+    List<HostState> course =
+        List.of(HostState.LIVE, HostState.FAIL, HostState.LIVE, HostState.FAIL, HostState.DEAD);
+    course.forEach(state -> events.hostChanged(LS, host(state)));
+    events.hostChanged(LS, host(HostState.LIVE));
+    String host =
+        " lockspace=\"LS\" host_id=2 generation=7 host=\"kvm2\" msg=\"host kvm2 (host id 2) ";
+    assertThat(lines())
+        .containsExactly(
+            "INFO event=host_silent" + host + "shows no sign of life\"",
+            "INFO event=host_silent" + host + "shows no sign of life\"",
+            "WARNING event=host_dead"
+                + host
+                + "is dead, and its disks are free; make sure that it is off before its guests are"
+                + " started elsewhere\"",
+            "WARNING event=host_back" + host + "is back\"");
+  }
+
+  /** A switch has failed, or somebody has written them into the lockspace. */
+  @Test
+  void manyHostsAtOnceAreFewEvents() {
+    events.lost(LS, LossReason.EXPIRED, "no renewal");
+    for (int id = 2; id < 2000; id++) {
+      Name name = Name.of("kvm" + id);
+      events.hostChanged(
+          LS, new HostView(id, id, 7, name, 99, 10, 1, 2, 1, 0, HostState.DEAD, false, false, 60));
+    }
+    assertThat(lines()).hasSize(1 + EventLog.MOST_OF_HOSTS).last().asString().contains("more");
+    assertThat(events.last()).last().extracting(DaemonEvent::name).isEqualTo(EventName.LEASE_LOST);
+    assertThat(events.count(EventName.HOST_DEAD)).isEqualTo(1998);
+  }
+
+  /** Its host may be well, and has a daemon that says so. */
+  @Test
+  void aRunThatIsGoneIsNoDeadHost() {
+    Name run = Name.of("kvm2.0123456789ab");
+    events.hostChanged(
+        LS, new HostView(2, 2, 7, run, 99, 10, 1, 2, 1, 0, HostState.DEAD, false, false, 60));
+    assertThat(lines()).isEmpty();
+  }
+
+  private static HostView fenced(HostState state) {
+    return new HostView(
+        2, 2, 7, HostNames.fencedBy("kvm1"), 99, 10, 1, 2, 1, 0, state, false, false, 60);
+  }
+
+  @Test
+  void whoHasSaidThatAHostIsOff() {
+    events.hostChanged(LS, host(HostState.FAIL));
+    events.hostChanged(LS, fenced(HostState.DEAD));
+    assertThat(lines())
+        .last()
+        .isEqualTo(
+            "WARNING event=host_fenced lockspace=\"LS\" host_id=2 generation=7 host=\"kvm2\""
+                + " by=\"kvm1\" msg=\"somebody on kvm1 has said that host kvm2 (host id 2) is off:"
+                + " its guests can be started elsewhere\"");
+    events.hostChanged(LS, host(HostState.FREE));
+    // In the old format its record is free, in the new one it is declared dead.
+    for (HostState state : List.of(HostState.FREE, HostState.FAIL, HostState.DEAD)) {
+      events.hostChanged(LS, fenced(state));
+    }
+    assertThat(lines())
+        .containsExactly(
+            "WARNING event=host_fenced lockspace=\"LS\" host_id=2 generation=7 by=\"kvm1\""
+                + " msg=\"somebody on kvm1 has said that host id 2 is off: its guests can be"
+                + " started elsewhere\"");
+  }
+
+  @Test
+  void whatADeadGuestWroteMayStillLand() {
+    LateWriter guest = new LateWriter(4242, "process 4242 (guest web1)", "nas:/images (nfs4)");
+    events.writesMayLand(LS, guest, Optional.of(Duration.ofSeconds(50)));
+    events.writesMayLand(LS, new LateWriter(4243, "process 4243", ""), Optional.empty());
+    String event = "ERROR event=writes_may_land lockspace=\"LS\" pid=424";
+    assertThat(lines.getFirst())
+        .startsWith(event + "2 storage=\"nas:/images (nfs4)\" msg=\"process 4242 (guest web1) was")
+        .containsPattern("reset at [0-9]{2}:[0-9]{2}:[0-9]{2} unless");
+    assertThat(lines.getLast())
+        .startsWith(event + "3 msg=\"process 4243 was stopped")
+        .contains("there is no watchdog", "Switch it off");
+  }
+
+  @Test
+  void aKillIsNoNewsAfterThat() {
+    events.holderStopped(LS, holder(4242), "SIGKILL");
+    events.writesMayLand(LS, new LateWriter(4242, "process 4242", ""), Optional.empty());
+    events.holderStopped(LS, holder(4242), "SIGKILL");
+    assertThat(events.count(EventName.HOLDER_KILLED)).isEqualTo(1);
+  }
+
+  @Test
+  void aTakeOver() {
+    LostOwner dead = new LostOwner(leader(), Optional.of(Name.of("kvm2")), LostOwner.End.DEAD);
+    LostOwner unnamed = new LostOwner(leader(), Optional.empty(), LostOwner.End.JOINED_ANEW);
+    HolderLabel guest = HolderLabel.guest("web1", Optional.empty());
+    events.leaseTakenOver(new TakeOver(lease(), dead, 4242, guest));
+    events.leaseTakenOver(new TakeOver(lease(), unnamed, 4242, HolderLabel.NONE));
+    String lease = " lockspace=\"LS\" lease=\"web1\" file=\"/leases/web1\"";
+    String disk = " disk=\"/srv/\\\"a\\\".qcow2\" host_id=2 generation=7";
+    assertThat(lines)
+        .containsExactly(
+            "INFO event=lease_taken_over"
+                + lease
+                + disk
+                + " host=\"kvm2\" pid=4242 holder=\"guest web1\" msg=\"disk /srv/\\\"a\\\".qcow2"
+                + " taken from host kvm2 (host id 2), which is dead, for guest web1, pid 4242\"",
+            "INFO event=lease_taken_over"
+                + lease
+                + disk
+                + " pid=4242 msg=\"disk /srv/\\\"a\\\".qcow2 taken from host (host id 2),"
+                + " which has joined anew since, for pid 4242\"");
+  }
+
+  @Test
+  void anUnknownFormatNamesFileAndLease() {
+    events.acquireEnded(
+        REQUEST,
+        Optional.of(
+            new Refusal(
+                ErrorCode.LEADER_VERSION,
+                OptionalInt.of(0),
+                Optional.of(lease()),
+                "written by a newer sanlock",
+                Optional.empty())),
+        Duration.ZERO);
+    for (int i = 0; i < 3; i++) { // tried again and again
+      events.joinFailed(new LockspaceSpec(LS, 1, "/leases/ls", 1 << 20), VERSION);
+    }
+    events.joinFailed(
+        new LockspaceSpec(LS, 1, "/leases/ls", 0), new LeaseException(ErrorCode.EIO, "no"));
+    events.acquireEnded(REQUEST, Optional.empty(), Duration.ZERO);
+    assertThat(lines).hasSize(2);
+    assertThat(lines.get(0))
+        .startsWith(
+            "ERROR event=unknown_lease_format lockspace=\"LS\" lease=\"web1\""
+                + " file=\"/leases/web1\" disk=")
+        .endsWith("msg=\"a lease was refused: written by a newer sanlock\"");
+    assertThat(lines.get(1))
+        .startsWith(
+            "ERROR event=unknown_lease_format lockspace=\"LS\" file=\"/leases/ls:1048576\" msg=");
+  }
+
+  @Test
+  void theLastOnesAreRememberedNewestFirst() {
+    for (int i = 0; i < 100; i++) {
+      events.holderStopped(LS, holder(i), "SIGTERM");
+    }
+    assertThat(events.last()).hasSize(30);
+    assertThat(events.last().getFirst().facts()).containsEntry("pid", 99);
+    assertThat(events.count(EventName.HOLDER_KILLED)).isEqualTo(100);
+  }
+
+  /** The runbook has a section for each, and a table with the level of each. */
+  @Test
+  void everyEventIsInTheRunbook() throws Exception {
+    Path root = Path.of(System.getProperty("leasehold.root"));
+    String runbook = Files.readString(root.resolve("docs/runbook.md"));
+    for (EventName name : EventName.values()) {
+      String level = name.level().getName().toLowerCase(Locale.ROOT);
+      assertThat(runbook)
+          .contains("\n## `" + name.text() + "`\n")
+          .containsPattern("\n\\| `" + name.text() + "` \\| " + level + "[ ,]");
+    }
+    assertThat(runbook.lines().filter(line -> line.startsWith("## `")))
+        .hasSize(EventName.values().length);
+  }
+}

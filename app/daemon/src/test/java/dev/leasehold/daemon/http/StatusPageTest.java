@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.ondisk.Name;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+
+/** The status page of one host of three in a browser: what it makes of it, and how it looks. */
+@Execution(ExecutionMode.CONCURRENT) // mostly waits
+class StatusPageTest {
+  private static final String TEXT = "document.body.innerText";
+  private static final String FIRST = words("verdict");
+  private static final String GUESTS = words("guests");
+  private static final String HOSTS = words("hosts");
+
+  /** With the date around midnight. */
+  private static final String CLOCK = "([0-9-]{10} )?[0-9]{2}:[0-9]{2}:[0-9]{2}";
+
+  /** How far something reaches beyond the screen's width. */
+  private static final String TOO_WIDE = "document.documentElement.scrollWidth - innerWidth";
+
+  /** What is read there, in one line. */
+  private static String words(String id) {
+    return "document.getElementById('" + id + "').innerText.split(/[^!-~]+/).join(' ')";
+  }
+
+  @TempDir Path dir;
+  private final List<TestHost> hosts = new ArrayList<>();
+  private Path shots;
+  private final List<HttpService> doors = new ArrayList<>();
+  private Browser browser;
+
+  @BeforeEach
+  void threeHosts() throws Exception {
+    Assumptions.assumeTrue(Files.isExecutable(Browser.PROGRAM), "needs the program chromium");
+    shots = Files.createDirectories(Path.of("target/screenshots").toAbsolutePath());
+    for (int id = 1; id <= 3; id++) {
+      // With less a busy machine loses hosts, and what is looked at may be over by then.
+      EngineConfig config = EngineConfig.of(Name.of("kvm" + id + ".example")).withIoTimeout(5);
+      hosts.add(new TestHost(dir, id, config, true));
+    }
+    List<Callable<Void>> joins = new ArrayList<>();
+    hosts.forEach(host -> joins.add(host::join));
+    try (ExecutorService all = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (Future<Void> joined : all.invokeAll(joins)) {
+        joined.get();
+      }
+    }
+    host(1).guest("web1", "/srv/images/web1.qcow2", "/srv/iso/debian.iso:shared");
+    host(1).guest("db2", "/srv/images/db2.qcow2", "/srv/images/db2-data.qcow2");
+    host(2).guest("web3", "/srv/images/web3.qcow2", "/srv/iso/debian.iso:shared");
+    host(2).guest("mail", "/srv/images/mail.qcow2");
+    host(3).guest("app", "/srv/images/app.qcow2");
+    HttpService second = open(2, 0, Optional.empty());
+    int port = second.listening().getPort();
+    HttpService third = open(3, port, Optional.empty());
+    Peers peers = new Peers(port, name -> InetAddress.ofLiteral("127.0.0." + name.charAt(3)));
+    HttpService first = open(1, 0, Optional.of(peers));
+    browser = Browser.start();
+    browser.look(1100, 900, false);
+    browser.open("http://127.0.0.1:" + first.listening().getPort() + "/");
+    browser.value("window.loadedOnce = 'still here'");
+    browser.value("window.onerror = message => window.loadedOnce = message");
+  }
+
+  /** Every host has an address of its own, as the names of the others lead there. */
+  private HttpService open(int id, int port, Optional<Peers> peers) throws Exception {
+    HttpService door = host(id).door(ListenAddress.parse("127.0.0." + id + ":" + port), peers);
+    doors.add(door);
+    door.start();
+    return door;
+  }
+
+  private TestHost host(int id) {
+    return hosts.get(id - 1);
+  }
+
+  @AfterEach
+  void end() throws Exception {
+    if (browser != null) {
+      browser.close();
+    }
+    doors.forEach(HttpService::close);
+    for (TestHost host : hosts) {
+      host.close();
+    }
+  }
+
+  @Test
+  void saysFirstThatAnotherHostIsSilentOrDead() throws Exception {
+    // All is well: guests, hosts, what happened, and the storage at the end.
+    browser.until(TEXT, "app.qcow2"); // the leases of others are looked at one by one
+    browser.until(HOSTS, "kvm2.example alive 2 1.2.3 yes 5 s kvm3.example alive 1 1.2.3 yes 5 s");
+    assertThat(browser.value(FIRST)).isEqualTo("Protected guests db2 and web1");
+    browser.until(
+        GUESTS, "web3 runs kvm2.example /srv/images/web3.qcow2 /srv/iso/debian.iso shared");
+    assertThat(browser.value("[...document.querySelectorAll('h2')].map(e => e.innerText)"))
+        .endsWith(",Guests,Hosts,Last events,How fast the storage answers");
+    assertThat(browser.value(TEXT)).containsPattern("At most [0-9.]+ m?s in the last hour, of 5 s");
+    assertThat(brightness()).isGreaterThan(200);
+    host(1).guest("new", "/srv/images/new.qcow2");
+    browser.until(GUESTS, "new runs kvm1.example");
+
+    // One host has lost its storage, but its daemon can be asked.
+    host(3).freeze(true);
+    browser.until(FIRST, "its daemon answers, so that host is not off");
+    assertThat(browser.value(FIRST))
+        .containsPattern("^Protected, but host kvm3.example is silent since " + CLOCK)
+        .containsPattern("the disks of guest app are free at " + CLOCK);
+    doors.get(1).close();
+    browser.until(FIRST, "host kvm3.example is dead");
+    assertThat(browser.value(FIRST)).endsWith("start it on another host");
+    assertThat(browser.value(GUESTS)).startsWith("Guest State Host Disks app host dead");
+    assertThat(metrics())
+        .contains("leasehold_host_missing{host=\"kvm3.example\",lockspace=", "\"dead\"} 1.0\n")
+        .contains("leasehold_protected 1.0\n");
+    shoot("status-dark.png", 1100, true);
+    assertThat(brightness()).isLessThan(60);
+    assertThat(browser.value("window.loadedOnce")).isEqualTo("still here");
+  }
+
+  @Test
+  void saysFirstThatThisHostHasLostItsStorage() throws Exception {
+    browser.until(FIRST, "Protected");
+    host(1).freeze(true);
+    browser.until(FIRST, "AT RISK");
+    assertThat(browser.value(FIRST))
+        .containsPattern(
+            "(the storage has not answered|no renewal has succeeded) for [0-9]+ s; guests db2 and"
+                + " web1 are")
+        .contains("look at the storage now");
+    browser.until("document.getElementById('verdict').style.color", "bad"); // half of the time
+    shoot("status-light.png", 1100, false);
+    browser.until(FIRST, "LOST since");
+    browser.until(GUESTS, "web1 stopped at ");
+    browser.until(FIRST, "guests db2 and web1 were stopped");
+    assertThat(metrics()).contains("leasehold_protected 0.0\n");
+    shoot("status-phone.png", 390, false);
+    assertThat(browser.value(TOO_WIDE)).isEqualTo("0");
+
+    host(1).freeze(false);
+    browser.until(HOSTS, "this host not joined");
+    var _ = host(1).join();
+    browser.until(FIRST, "start them again");
+    host(1).guest("web1", "/srv/images/web1.qcow2");
+    browser.until(FIRST, "guest db2 was stopped");
+    assertThat(browser.value("window.loadedOnce")).isEqualTo("still here");
+  }
+
+  private String metrics() throws Exception {
+    int port = doors.getLast().listening().getPort();
+    URI address = URI.create("http://127.0.0.1:" + port + "/metrics");
+    try (InputStream in = address.toURL().openStream()) {
+      return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+    }
+  }
+
+  /** The whole page. */
+  private void shoot(String name, int width, boolean dark) throws Exception {
+    browser.look(width, 600, dark);
+    int height = Integer.parseInt(browser.value("document.documentElement.scrollHeight"));
+    browser.look(width, Math.min(height, 1500), dark);
+    browser.shoot(shots.resolve(name));
+  }
+
+  /** Of the page's ground, 0 to 255. */
+  private int brightness() throws InterruptedException {
+    String colour = browser.value("getComputedStyle(document.body).backgroundColor");
+    return Integer.parseInt(colour.replaceAll("rgb\\((\\d+),.*", "$1"));
+  }
+}

@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.Environment;
+import dev.leasehold.daemon.config.DaemonOption;
+import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.journal.ResetKind;
+import dev.leasehold.daemon.journal.Restart;
+import dev.leasehold.engine.Engine;
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.EnginePorts;
+import dev.leasehold.engine.JoinOptions;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceFormat;
+import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.engine.resource.AcquireOptions;
+import dev.leasehold.engine.resource.AcquireRequest;
+import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.CreatePolicy;
+import dev.leasehold.engine.resource.DiskLocation;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.linux.LinuxPorts;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.Name;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A host in this JVM, with all that a daemon gives the door of the page. Its guests are processes.
+ */
+final class TestHost implements AutoCloseable {
+  static final String SPACE = "__LIBVIRT__DISKS__";
+  private static final int FIRE_TIMEOUT = 4;
+
+  private final Path leases;
+  private final int hostId;
+  private final List<String> faults = new CopyOnWriteArrayList<>();
+  private final List<Process> guests = new ArrayList<>();
+  private final FreezableStorage storage;
+  private final LeaseManager manager;
+  private final DaemonContext context;
+
+  /**
+   * @param leases the lease directory
+   * @param guarded whether something resets it
+   */
+  TestHost(Path leases, int hostId, EngineConfig config, boolean guarded) throws Exception {
+    this.leases = leases;
+    this.hostId = hostId;
+    LinuxPorts ports = new LinuxPorts((task, failure) -> faults.add(task + failure));
+    storage = new FreezableStorage(ports.storage());
+    Path run = Files.createTempDirectory(leases, "run-");
+    EventLog events = new EventLog(ports.clock(), (level, line) -> {});
+    Restart restart = new Restart(run.resolve(Restart.JOURNAL), ports, events, line -> {});
+    Restart.FormerTests none =
+        answering(
+            Restart.FormerTests.class, Map.of("guard", ResetKind.NONE, "ofWdmd", Optional.empty()));
+    Watchdog.Test test = answering(Watchdog.Test.class, Map.of());
+    Watchdog watchdog =
+        restart.gate(
+            answering(
+                Watchdog.class,
+                Map.of(
+                    "protects",
+                    guarded,
+                    "armed",
+                    guarded ? 1 : 0,
+                    "open",
+                    test,
+                    "description",
+                    "")),
+            none,
+            FIRE_TIMEOUT);
+    manager =
+        Engine.start(
+            new EnginePorts(
+                ports.clock(),
+                ports.tasks(),
+                storage.port(),
+                ports.processes(),
+                watchdog,
+                new Random()),
+            config.withWatchdog(FIRE_TIMEOUT, 1),
+            restart.journal());
+    events.follow(manager);
+    restart.goOn(manager);
+    DaemonOptions options = new DaemonOptions();
+    options.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, FIRE_TIMEOUT);
+    context =
+        new DaemonContext(
+            options,
+            Environment.of(Map.of("LEASEHOLD_STATE_DIR", run.toAbsolutePath().toString())),
+            null,
+            Set.of(),
+            manager,
+            ports,
+            watchdog,
+            null,
+            restart,
+            null,
+            events,
+            Map::of,
+            () -> {});
+  }
+
+  /** Answers every call with the value of its name, else with nothing. */
+  private static <T> T answering(Class<T> type, Map<String, Object> values) {
+    return type.cast(
+        Proxy.newProxyInstance(
+            type.getClassLoader(),
+            new Class<?>[] {type},
+            (proxy, method, arguments) ->
+                values.containsKey(method.getName()) || !method.isDefault()
+                    ? values.get(method.getName())
+                    : InvocationHandler.invokeDefault(proxy, method, arguments)));
+  }
+
+  /** Its door, not yet open. */
+  HttpService door(ListenAddress address) {
+    return door(address, Optional.empty());
+  }
+
+  /** The same, which asks the daemons of other hosts. */
+  HttpService door(ListenAddress address, Optional<Peers> peers) {
+    DaemonView daemon = new DaemonView(context, leases.resolve(SPACE), "1.2.3");
+    return new HttpService(address, daemon, peers);
+  }
+
+  LeaseManager manager() {
+    return manager;
+  }
+
+  /** Joins, once the lockspace has been left if it was joined before. */
+  Void join() throws Exception {
+    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(300);
+    while (!manager.lockspaces().all().isEmpty()) {
+      assertThat(System.nanoTime() - deadline).isNegative();
+      Thread.sleep(20);
+    }
+    String area = leases.resolve(SPACE).toString();
+    manager
+        .lockspaces()
+        .createLockspace(new LockspaceFormat(Name.of(SPACE), area, 0, Geometry.SECTOR_512, 3));
+    manager.lockspaces().addLockspace(LockspaceSpec.of(SPACE, hostId, area), JoinOptions.DEFAULT);
+    return null;
+  }
+
+  void freeze(boolean now) {
+    storage.freeze(now);
+  }
+
+  /** Starts a guest with the leases of these disks; {@code :shared} stands behind shared ones. */
+  HolderId guest(String name, String... disks) throws Exception {
+    Process process = new ProcessBuilder("sleep", "300").start();
+    guests.add(process);
+    HolderId holder =
+        manager
+            .leases()
+            .register(
+                (int) process.pid(), Lifetime.PROCESS, HolderLabel.guest(name, Optional.empty()));
+    List<LeaseRequest> wanted = new ArrayList<>();
+    for (String disk : disks) {
+      String path = disk.replace(":shared", "");
+      String lease = LeaseName.ofPath(path);
+      wanted.add(
+          LeaseRequest.of(
+                  ResourceLocation.of(
+                      ResourceId.of(SPACE, lease),
+                      DiskLocation.of(leases.resolve(lease).toString())),
+                  disk.equals(path) ? HoldMode.EXCLUSIVE : HoldMode.SHARED)
+              .creating(CreatePolicy.DEFAULT)
+              .forDisk(path));
+    }
+    AcquireResult result =
+        manager.leases().acquire(holder, new AcquireRequest(wanted, AcquireOptions.DEFAULT));
+    assertThat(result).isInstanceOf(AcquireResult.Granted.class);
+    return holder;
+  }
+
+  @Override
+  public void close() {
+    storage.freeze(false);
+    for (Process guest : guests) {
+      guest.destroyForcibly().onExit().join();
+    }
+    manager.close();
+    assertThat(faults).isEmpty();
+  }
+}

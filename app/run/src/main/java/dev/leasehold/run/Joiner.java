@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.run;
+
+import static dev.leasehold.run.RunLeases.LOCKSPACE;
+
+import dev.leasehold.cluster.KnownStore;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Faults;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.area.LockspaceAreaReader;
+import dev.leasehold.console.area.LockspaceImage;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.disk.OwnDirectory;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.engine.AutoHostId;
+import dev.leasehold.engine.JoinOptions;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.run.RunLeases.Needs;
+import dev.leasehold.run.local.HostRecords;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Joins the lockspace of the lease directory, with the host id that was asked for or with one that
+ * is free. It is noted down in the journal before it is tried.
+ */
+final class Joiner {
+
+  /**
+   * New leases have room for so many host ids: 256 sectors to read for an acquisition, and there is
+   * one host id for each run. A higher one is taken only if none below can be taken over.
+   */
+  static final int ROOM = 254;
+
+  /** The daemon of this host may have an id of its own in the same lease directory. */
+  private static final Path STATE = StateDirectory.path().resolve("run");
+
+  /** Seconds. A machine that is busy for a moment misses only io timeouts that are so short. */
+  private static final int SHORT_IO_TIMEOUT = 3;
+
+  private final Needs run;
+  private final RunOptions options;
+  private final LeaseManager manager;
+  private final HostRecords records;
+  private final KnownStore known;
+  private final JoinOptions how;
+  private final Clock clock = HostPorts.clock();
+
+  Joiner(Needs run, LeaseManager manager, HostRecords records) {
+    this.run = run;
+    this.options = run.options();
+    this.manager = manager;
+    this.records = records;
+    this.known = KnownStore.at(HostPorts.system(STATE), options.directory().address());
+    this.how = JoinOptions.DEFAULT.withIoTimeout(options.ioTimeout());
+  }
+
+  /**
+   * Checks that a directory without a lockspace may get one.
+   *
+   * @throws LeaseFailure if it had one when a run or the daemon of this host used it last, or its
+   *     storage is not mounted
+   */
+  static void requireNew(LeaseDirectory directory) throws LeaseFailure {
+    KnownStore.at(HostPorts.system(STATE), directory.address()).requireNew();
+    KnownStore.at(HostPorts.system(), directory.address()).requireNew();
+  }
+
+  LockspaceView join() throws Failure, InterruptedException {
+    try {
+      known.requireSame(
+          manager.lockspaces().readLockspace(path(), 0, 0, Optional.of(LOCKSPACE)).identity());
+      OptionalLong id = options.hostId();
+      LockspaceView joined = id.isPresent() ? joinAs(id.getAsLong()) : joinAsAny();
+      run.interruption().check();
+      remember(joined);
+      return joined;
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.words()), e);
+    } catch (LeaseException e) {
+      run.interruption().check();
+      throw failed(e);
+    }
+  }
+
+  private void remember(LockspaceView joined) {
+    try {
+      OwnDirectory.make(STATE);
+    } catch (Failure e) {
+      return; // Then the next run takes another one.
+    }
+    joined.identity().ifPresent(found -> known.rememberIdentity(found, List.of()));
+    Optional<String> _ =
+        known.rememberMember(
+            joined.spec().hostId(),
+            joined.generation(),
+            Name.ofOwner(run.entry().run().owner()),
+            run.entry().run().origin().bootId());
+  }
+
+  private LockspaceView joinAsAny() throws LeaseException, InterruptedException {
+    AutoHostId any =
+        AutoHostId.ANY.preferring(known.hostId()).withRoom(ROOM).claimedBy(this::claim);
+    try {
+      return joinAsAny(any.upTo(ROOM));
+    } catch (LeaseException e) {
+      requireBusy(e);
+      return joinAsAny(any);
+    }
+  }
+
+  /** Only a host id that is in use is no reason to end here. */
+  private void requireBusy(LeaseException e) throws LeaseException, InterruptedException {
+    run.interruption().check();
+    if (e.code() != ErrorCode.HOSTID_BUSY) {
+      throw e;
+    }
+  }
+
+  /** What may fail because something took longer than the io timeout. */
+  @FunctionalInterface
+  interface Attempt<T> {
+    T make() throws LeaseException, InterruptedException;
+  }
+
+  /**
+   * Tries a second time if the io timeout is short and was missed.
+   *
+   * @param ioTimeout in seconds
+   * @param isUndone whether nothing is left of the first attempt
+   */
+  static <T> T inTime(int ioTimeout, BooleanSupplier isUndone, Attempt<T> attempt)
+      throws LeaseException, InterruptedException {
+    try {
+      return attempt.make();
+    } catch (LeaseException e) {
+      if (!isWorthAnother(ioTimeout, e.code()) || !isUndone.getAsBoolean()) {
+        throw e;
+      }
+    }
+    return attempt.make();
+  }
+
+  /** Whether a machine that is busy for a moment may be why an attempt has failed. */
+  static boolean isWorthAnother(int ioTimeout, ErrorCode failure) {
+    return ioTimeout <= SHORT_IO_TIMEOUT
+        && switch (failure) {
+          case AIO_TIMEOUT, DBLOCK_READ, DBLOCK_WRITE -> true; // in a ballot, late is failed
+          default -> false;
+        };
+  }
+
+  /**
+   * Whether a join that has failed has written nothing, and nothing of it may still land. Else its
+   * record is given back at the end of this run, and only there: by one write.
+   */
+  private boolean isUndone() {
+    return manager.lockspaces().all().isEmpty() && records.isClean(run.entry().run());
+  }
+
+  private LockspaceView joinAsAny(AutoHostId choice) throws LeaseException, InterruptedException {
+    String words = "joining " + options.directory().shown();
+    return join(
+        0,
+        timing().renewal(),
+        words,
+        () -> manager.lockspaces().addLockspace(LOCKSPACE, path(), 0, choice, how));
+  }
+
+  private OptionalLong claim(AutoHostId.Choice choice) throws LeaseException {
+    try {
+      return run.entry().claimHostId(choice);
+    } catch (Failure e) {
+      throw new LeaseException(ErrorCode.ERROR, e.words());
+    }
+  }
+
+  private LockspaceView joinAs(long id) throws Failure, LeaseException, InterruptedException {
+    AutoHostId.Choice only =
+        others -> others.contains(id) ? OptionalLong.empty() : OptionalLong.of(id);
+    if (run.entry().claimHostId(only).isEmpty()) {
+      throw new Failure(
+          ExitCode.JOIN_FAILED,
+          "host id %s is in use by another run on this machine\n".formatted(id)
+              + "Leave --host-id out: a free one is found then.");
+    }
+    LeaderRecord before = record(id);
+    Duration wait = timing().renewal();
+    String words = "joining " + options.directory().shown() + " as host id " + id;
+    if (!before.isFree()) {
+      wait = wait.plus(timing().hostDead(before.ioTimeout()));
+      words =
+          "host id " + id + " belongs to host " + host(before) + ": making sure that it is gone";
+    }
+    try {
+      return join(id, wait, words, () -> manager.lockspaces().addLockspace(spec(id), how));
+    } catch (LeaseException e) {
+      requireBusy(e);
+      throw new Failure(
+          ExitCode.JOIN_FAILED,
+          "host id %s in %s is in use by host %s"
+                  .formatted(id, options.directory().shown(), host(record(id)))
+              + "\nGive another one, or leave --host-id out: a free one is found then.",
+          e);
+    }
+  }
+
+  private static String host(LeaderRecord record) {
+    return Printable.line(HostNames.shown(record.resourceName()));
+  }
+
+  /**
+   * The record of an id as it is now.
+   *
+   * @throws Failure also if the lockspace has no room for it
+   */
+  private LeaderRecord record(long id) throws Failure {
+    try (LockspaceAreaReader reader =
+        LockspaceAreaReader.open(options.directory(), HostPorts.storage())) {
+      LockspaceImage image = reader.read();
+      if (id > image.maxHosts()) {
+        throw new Failure(
+            ExitCode.BAD_CONFIGURATION,
+            "--host-id %s: the lockspace in %s has room for host ids 1 to %s only"
+                .formatted(id, options.directory().shown(), image.maxHosts()));
+      }
+      return image.slot(id).record();
+    }
+  }
+
+  /**
+   * Joins, says what is waited for, and lets a signal end it.
+   *
+   * @param id 0 if the engine is to find one
+   * @param wait how long it is expected to take
+   */
+  private LockspaceView join(long id, Duration wait, String words, Attempt<LockspaceView> join)
+      throws LeaseException, InterruptedException {
+    long end = clock.bootNanos() + wait.toNanos();
+    return inTime(
+        options.ioTimeout(),
+        this::isUndone,
+        () -> {
+          run.interruption().abortWith(() -> leave(id));
+          try (Ticker _ = Ticker.start(run.terminal(), options.quiet(), () -> line(end, words))) {
+            return join.make();
+          }
+        });
+  }
+
+  private Optional<String> line(long endNanos, String words) {
+    long seconds = Clocks.secondsUntil(clock, endNanos);
+    return Optional.of(seconds > 0 ? seconds + " s left: " + words : words);
+  }
+
+  private LockspaceSpec spec(long id) {
+    return new LockspaceSpec(LOCKSPACE, id, path(), 0);
+  }
+
+  private void leave(long id) {
+    try {
+      manager.lockspaces().startRemoveLockspace(spec(id), false);
+    } catch (LeaseException e) {
+      // It is not there yet or not any more.
+    }
+  }
+
+  private Timing timing() {
+    return new Timing(options.ioTimeout(), options.watchdogFire());
+  }
+
+  private String path() {
+    return options.directory().lockspacePath();
+  }
+
+  private Failure failed(LeaseException e) {
+    ExitCode code = Faults.exitCode(e.code());
+    String why = Faults.words(Printable.line(path()), e.code(), e.detail());
+    return new Failure(
+        code == ExitCode.LEASE_BUSY ? ExitCode.JOIN_FAILED : code,
+        "lease directory " + options.directory().shown() + " cannot be joined\n" + why,
+        e);
+  }
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.run;
+
+import java.util.List;
+
+/** Finds the processes on this machine that write to disks and are no runs, such as guests. */
+@FunctionalInterface
+public interface OtherWriters {
+
+  /** All of them at this moment. */
+  List<GuestProcess> find();
+
+  /**
+   * The process of one guest.
+   *
+   * @param disks the paths that it writes to
+   */
+  record GuestProcess(String name, int pid, List<String> disks) {}
+}

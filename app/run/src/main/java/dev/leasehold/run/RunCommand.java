@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.run;
+
+import dev.leasehold.console.Command;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.Disk;
+import dev.leasehold.console.disk.DiskArguments;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.lease.Timing;
+import java.util.List;
+
+/** {@code leasehold run}. */
+public final class RunCommand implements Command {
+  private final OtherWriters guests;
+
+  /**
+   * Creates the command.
+   *
+   * @param guests whose disks a run without a lease directory keeps off
+   */
+  public RunCommand(OtherWriters guests) {
+    this.guests = guests;
+  }
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("run", "hold leases on disks while a command runs")
+        .described(
+            "Takes a lease on every disk, runs COMMAND, and gives the leases back when it ends."
+                + " If somebody else holds one of the leases, nothing is started, and the message"
+                + " says who. The exit code is that of COMMAND; docs/cli.md lists the others.",
+            "COMMAND must stay in the foreground. Processes that it leaves behind keep the leases"
+                + " held until they end. If the leases are lost because the storage cannot be"
+                + " reached, COMMAND is ended before any other host may take them.")
+        .with(
+            Option.repeated(
+                "disk",
+                "PATH[:shared|:ro]",
+                "A disk that COMMAND uses: alone; with :shared, beside others that share it"
+                    + " knowingly; with :ro, only for reading, which needs no lease. Give it once"
+                    + " for each disk. Other colons are part of the path."),
+            Option.repeated(
+                "disk-exact",
+                "PATH",
+                "As --disk, but all of PATH is the path: for a disk whose name ends in :shared or"
+                    + " :ro."),
+            Option.flag(
+                "create",
+                "COMMAND makes the disks that do not exist yet. Without this option they are"
+                    + " refused, since their names are probably mistyped."),
+            LeaseDirectories.OPTION,
+            Option.value(
+                "wait",
+                "TIME",
+                "Wait so long for leases that somebody else holds, instead of giving up: seconds,"
+                    + " or a number with m, h or d, such as 5m."),
+            Option.value(
+                "host-id",
+                "NUMBER|auto",
+                "The host id to take in the lease directory, 1 to 2000. auto, the default: the one"
+                    + " that this machine had last, else the lowest free one."),
+            Option.value(
+                "io-timeout",
+                "SECONDS",
+                "How long one access to the storage may take, 1 to 255; all other times follow from"
+                    + " it. A lease of a host that died is free after 8 times this plus 60 s"
+                    + " (watchdog_fire_timeout of leasehold.conf, else of sanlock.conf)."
+                    + " Default: 10."),
+            Option.value(
+                "grace",
+                "SECONDS",
+                "How long COMMAND has after SIGTERM to end by itself when the leases are lost, 0 to"
+                    + " 50, or 10 less than watchdog_fire_timeout. Default: 40."),
+            Option.value(
+                "max-hosts",
+                "NUMBER",
+                "For how many host ids a lease that is made new has room, 1 to 2000; each run in"
+                    + " the lease directory has one. Default: 254. Fewer make leases cheaper."),
+            Option.value(
+                "identity",
+                "path|canonical",
+                "With --lease-dir, where a disk's lease goes by the disk's name: accept a disk with"
+                    + " several names, and take the lease of the path as given (path), as libvirt"
+                    + " and sanlock hosts do, or of the path with symbolic links resolved"
+                    + " (canonical). Use the same on all hosts."),
+            Option.flag(
+                "no-watchdog",
+                "With --lease-dir: do without wdmd, which resets this host if the leases are lost"
+                    + " and what COMMAND wrote could still reach a disk."),
+            Option.flag(
+                "own-engine",
+                "Join the lease directory by itself, also if this host's daemon (Leasehold's or"
+                    + " sanlock's) has joined it and could hold the leases. So does a run with"
+                    + " --no-watchdog, --io-timeout or a --host-id."),
+            Option.flag("quiet", "Say nothing but errors."))
+        .followedBy("COMMAND [ARG]...")
+        .example(
+            "leasehold run --disk vm.qcow2 -- qemu-system-x86_64 -drive file=vm.qcow2",
+            "Keeps a second start on this machine off the disk.")
+        .example(
+            "leasehold run --lease-dir /mnt/share/leases --disk /mnt/share/db.img"
+                + " --disk /mnt/share/base.img:ro -- ./start-db",
+            "The same across all hosts that have /mnt/share mounted.")
+        .example(
+            "leasehold run --wait 5m --disk /dev/vg0/data -- mkfs.ext4 /dev/vg0/data",
+            "Waits up to five minutes until nobody else uses the volume.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws UsageException, Failure {
+    LeaseDirectory directory = LeaseDirectories.named(arguments);
+    List<Disk> disks = DiskArguments.ofCommandLine(arguments, directory).of(arguments);
+    int watchdogFire =
+        directory.isDefault() ? Timing.DEFAULT.watchdogFire() : WatchdogFire.ofThisHost();
+    RunOptions options = RunOptions.of(arguments, directory, disks, watchdogFire);
+    ProgramSearch.requireCommand(options.command().getFirst());
+    return new RunSession(options, terminal, guests).run();
+  }
+}

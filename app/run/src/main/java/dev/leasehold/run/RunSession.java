@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.run;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.NewLockspace;
+import dev.leasehold.console.Briefly;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Faults;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.disk.Disk;
+import dev.leasehold.console.disk.DiskMode;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.linux.process.InheritedLock;
+import dev.leasehold.run.local.LocalRuns;
+import dev.leasehold.run.local.Reaper;
+import dev.leasehold.run.local.RunEntry;
+import dev.leasehold.run.local.RunRecord;
+import dev.leasehold.storage.NewFile;
+import dev.leasehold.storage.Reason;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * One run from its start to its end. First it keeps the others on this machine off its disks. If
+ * that is all, it becomes its command then; else it takes leases, of this host's daemon or by
+ * itself.
+ */
+record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
+  /** In place of the file that a look would have found; it is none. */
+  private static final Optional<String> HANGS = Optional.of("");
+
+  /** The exit code. */
+  int run() throws Failure {
+    LeaseDirectory directory = options.directory();
+    remarkDisks();
+    LocalHolders holders = new LocalHolders(options, terminal);
+    List<Disk> disks = options.leasedDisks();
+    if (directory.isDefault()) {
+      try (RunEntry entry = holders.enter(RunRecord.local(options.commandLine(), disks))) {
+        requireNoGuest(disks);
+        return become(entry.lock());
+      }
+    }
+    boolean _ = isNew(); // what is wrong with the directory is said before anybody is waited for
+    if (!directory.store().supports(LeaseStore.Use.WITHOUT_DAEMON)) {
+      throw new Failure(
+          ExitCode.USAGE,
+          directory.shown()
+              + " is a device, where only the guests of libvirt get leases\nName a directory with"
+              + " --lease-dir; that does not keep those guests off the disks.");
+    }
+    String path = LocalRuns.realPath(directory);
+    RunRecord own = RunRecord.of(path, options.ioTimeout(), options.commandLine(), disks);
+    try (RunEntry entry = holders.enter(own)) {
+      new Reaper(LocalRuns.HERE, directory, options.watchdogFire()).reap().forEach(this::remark);
+      return withLeases(entry, isNew());
+    }
+  }
+
+  /** Guests of libvirt note down no run; a paused one would go on with memory that is too old. */
+  private void requireNoGuest(List<Disk> disks) throws Failure {
+    Set<String> hanging = new HashSet<>();
+    for (OtherWriters.GuestProcess guest : guests.find()) {
+      if (guest.pid() == ProcessHandle.current().pid()) {
+        continue; // this run is its emulator, and becomes QEMU
+      }
+      for (String path : guest.disks()) {
+        Disk used = seen(path, hanging);
+        for (Disk disk : disks) {
+          if (disk.mode() == DiskMode.EXCLUSIVE && disk.isSameAs(used)) {
+            throw new Failure(
+                ExitCode.LEASE_BUSY,
+                "disk %s is in use by guest %s on this host\nShut that down first."
+                    .formatted(disk.shown(), Printable.line(guest.name())));
+          }
+        }
+      }
+    }
+  }
+
+  /**
+   * A disk of a guest. A host may have hundreds, and each look at storage that hangs takes seconds.
+   *
+   * @param hanging directories with a disk that hangs: the others there are known by their paths
+   */
+  private static Disk seen(String path, Set<String> hanging) {
+    String directory = path.substring(0, path.lastIndexOf('/') + 1);
+    Optional<String> file =
+        hanging.contains(directory) ? HANGS : Briefly.look(() -> Disk.fileAt(path), HANGS);
+    if (file.equals(HANGS)) {
+      hanging.add(directory);
+    }
+    return new Disk(path, DiskMode.EXCLUSIVE, file);
+  }
+
+  /** Whether the lease directory has no lockspace yet: whoever was waited for may have made it. */
+  private boolean isNew() throws Failure {
+    return !LeaseDirectories.list(options.directory(), HostPorts.storage())
+        .contains(LeaseDirectory.LOCKSPACE);
+  }
+
+  /** Returns only if the command could not be started. */
+  private int become(InheritedLock lock) throws Failure {
+    terminal.flush();
+    try {
+      NewDisks.note(options, lock, ProcessHandle.current().pid());
+      lock.become(options.command());
+      return ExitCode.INTERNAL.number();
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.CANNOT_EXECUTE,
+          "command %s cannot be started: %s"
+              .formatted(Printable.line(options.command().getFirst()), Reason.of(e)),
+          e);
+    }
+  }
+
+  /**
+   * @param isNew whether the directory has no lockspace yet
+   */
+  private int withLeases(RunEntry entry, boolean isNew) throws Failure {
+    Optional<ServingDaemon> daemon =
+        isNew ? Optional.empty() : ServingDaemon.find(options, System.getenv(), terminal);
+    Optional<DaemonConnection> connection = daemon.flatMap(one -> one.connect(terminal));
+    if (connection.isPresent()) {
+      try (DaemonConnection kept = connection.get()) {
+        remark(daemon.get().words());
+        return Supervision.run(
+            options, terminal, entry, kept, run -> new DaemonLeases(run, daemon.get(), kept));
+      }
+    }
+    if (isNew) {
+
+      makeLockspace();
+    }
+    try (RunWatchdog watchdog = RunWatchdog.of(options)) {
+      remark(watchdog.remark());
+      return Supervision.run(
+          options, terminal, entry, watchdog, run -> new EngineLeases(run, watchdog));
+    }
+  }
+
+  /**
+   * Makes the lockspace of a directory that has none, complete or not at all; if another host is
+   * faster, its file stays.
+   */
+  private void makeLockspace() throws Failure {
+    LeaseDirectory directory = options.directory();
+    try {
+      Joiner.requireNew(directory);
+      int mode = directory.permissions();
+      new NewLockspace(HostPorts.system(), directory.address())
+          .make(
+              UUID.randomUUID(),
+              options.ioTimeout(), // recorded for the first join of each host id
+              image -> NewFile.of(image, mode, OptionalInt.empty(), OptionalInt.empty()));
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.words()), e);
+    } catch (StorageException e) {
+      throw Faults.of(e);
+    } catch (IOException e) {
+      boolean denied =
+          e instanceof AccessDeniedException
+              || String.valueOf(e.getMessage()).contains("Read-only");
+      throw new Failure(
+          denied ? ExitCode.NO_PERMISSION : ExitCode.CANNOT_CREATE,
+          ("lease directory %s cannot be written to: %s\nGive this user the right to write"
+                  + " there, or name another one with --lease-dir.")
+              .formatted(directory.shown(), Printable.line(Reason.of(e))),
+          e);
+    }
+  }
+
+  private void remark(String words) {
+    if (!options.quiet()) {
+      terminal.say(words);
+    }
+  }
+
+  /** What the user is to know of his disks. */
+  private void remarkDisks() {
+    if (options.directory().isDefault() && !options.leasedDisks().isEmpty()) {
+      remark(
+          "this protects from other starts on this machine; from guests that libvirt starts, and"
+              + " from other hosts, only with a --lease-dir that all of them use");
+    }
+    for (Disk disk : options.disks()) {
+      if (disk.file().isEmpty()) {
+        remark("disk " + disk.shown() + " does not exist yet: the command is to make it");
+      }
+    }
+  }
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.run;
+
+import dev.leasehold.console.Failure;
+import dev.leasehold.daemon.OwnName;
+import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.linux.NoWatchdog;
+import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.linux.watchdog.Wdmd;
+import dev.leasehold.run.local.RunRecord.Peer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/**
+ * What resets this host when a run has lost its leases and its command could still write: one test
+ * of wdmd for the whole run. Its connection is there before anything else, so that the guard can
+ * inherit it: if this process is killed, the test is not left to expire for nothing. Thread-safe.
+ *
+ * @param remark what the user is to know of it at the start, in one line
+ */
+record RunWatchdog(Watchdog watchdog, Optional<Wdmd.Connected> test, String remark)
+    implements Watchdog, KeptConnection, AutoCloseable {
+  /** Where wdmd listens, for tests. */
+  private static final String OTHER_SOCKET = "LEASEHOLD_WDMD_SOCKET";
+
+  /** wdmd looks every 10 s: a host lease that is good for hardly longer counts as lost at once. */
+  private static final int SHORTEST_IO_TIMEOUT = 3;
+
+  static final String WHAT_MAY_HAPPEN =
+      ": if this host loses its storage, a write that is already on its way may land after another"
+          + " host took the disk over";
+
+  /** wdmd, if it can be had. */
+  static RunWatchdog of(RunOptions options) throws Failure {
+    Optional<String> against = against(options);
+    if (against.isPresent()) {
+      return without(against.get());
+    }
+    Wdmd wdmd = new Wdmd(new UnixSockets(), socket(), options.watchdogFire());
+    try {
+      return new RunWatchdog(
+          wdmd,
+          Optional.of(wdmd.open("leasehold_" + OwnName.ofRun())),
+          "wdmd resets this host if the leases are lost and the command could still write");
+    } catch (WatchdogException e) {
+      return without(String.valueOf(e.getMessage()));
+    }
+  }
+
+  private static Optional<String> against(RunOptions options) throws Failure {
+    if (!options.watchdog()) {
+      return Optional.of("--no-watchdog");
+    }
+    if (options.ioTimeout() < SHORTEST_IO_TIMEOUT) {
+      return Optional.of("wdmd needs an --io-timeout of " + SHORTEST_IO_TIMEOUT + " or more");
+    }
+    Optional<String> key = WatchdogFire.keyAgainstWdmd();
+    if (key.isPresent()) {
+      return key;
+    }
+    if (!Files.exists(socket())) {
+      return Optional.of("wdmd does not run; systemctl start wdmd");
+    }
+    return Files.isWritable(socket())
+        ? Optional.empty()
+        : Optional.of("this user may not use wdmd; root and the group sanlock may");
+  }
+
+  private static Path socket() {
+    return Optional.ofNullable(System.getenv(OTHER_SOCKET)).map(Path::of).orElse(Wdmd.SOCKET);
+  }
+
+  private static RunWatchdog without(String why) {
+    return new RunWatchdog(
+        new NoWatchdog(), Optional.empty(), "no watchdog (" + why + ")" + WHAT_MAY_HAPPEN);
+  }
+
+  @Override
+  public Peer peer() {
+    return test.isPresent() ? Peer.WDMD : Peer.NOTHING;
+  }
+
+  @Override
+  public int descriptor() {
+    return test.orElseThrow().descriptor();
+  }
+
+  @Override
+  public boolean isNeeded() {
+    return armed() != 0;
+  }
+
+  @Override
+  public boolean protects() {
+    return watchdog.protects();
+  }
+
+  @Override
+  public String description() {
+    return watchdog.description();
+  }
+
+  @Override
+  public int armed() {
+    return watchdog.armed();
+  }
+
+  /** The one test: a run is in one lockspace at a time. */
+  @Override
+  public Test open(String name) throws WatchdogException {
+    return test.isPresent() ? new Borrowed(test.get()) : watchdog.open(name);
+  }
+
+  /** The connection stays for the next attempt to join. */
+  private record Borrowed(Test test) implements Test {
+    @Override
+    public void live(long renewalSeconds, long expireSeconds) throws WatchdogException {
+      test.live(renewalSeconds, expireSeconds);
+    }
+
+    @Override
+    public void clear() throws WatchdogException {
+      test.clear();
+    }
+
+    @Override
+    public void close() {
+      // close() of the whole does it.
+    }
+  }
+
+  /** To be closed last: when the guard has gone too, a test that is still armed expires. */
+  @Override
+  public void close() {
+    test.ifPresent(Test::close);
+  }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.run;
+
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.daemon.config.BadOption;
+import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.daemon.config.SanlockConf;
+import java.nio.file.Path;
+import java.util.Optional;
+
+/**
+ * W, the watchdog's time, of the hosts that this one shares leases with: what leasehold.conf says,
+ * else sanlock.conf, else 60 s. A command with an engine of its own that takes a shorter one for
+ * granted takes leases of hosts whose watchdog has not fired yet.
+ */
+public final class WatchdogFire {
+  private WatchdogFire() {}
+
+  /**
+   * By these files and this host's sanlock.conf; in seconds.
+   *
+   * @throws Failure if sanlock.conf cannot be read or has a fault
+   */
+  public static int of(ConfigFiles files) throws Failure {
+    return of(files, SanlockConf.DEFAULT);
+  }
+
+  /**
+   * By this host's leasehold.conf and sanlock.conf; libvirt's file, which says nothing of it, is
+   * left alone.
+   */
+  public static int ofThisHost() throws Failure {
+    return of(ConfigFiles.LEASEHOLD, SanlockConf.DEFAULT);
+  }
+
+  static int of(Path leasehold, Path sanlock) throws Failure {
+    return of(files(leasehold), sanlock);
+  }
+
+  /** Which key of this host's files keeps its daemon from using wdmd, if one does. */
+  public static Optional<String> keyAgainstWdmd() throws Failure {
+    return keyAgainstWdmd(ConfigFiles.LEASEHOLD, SanlockConf.DEFAULT);
+  }
+
+  static Optional<String> keyAgainstWdmd(Path leasehold, Path sanlock) throws Failure {
+    return switch (files(leasehold).config().watchdog()) {
+      case NONE -> Optional.of("watchdog = \"none\" in " + leasehold);
+      case DEVICE -> Optional.of("watchdog = \"device\" in " + leasehold);
+      case WDMD -> Optional.empty();
+      case AUTO ->
+          daemon(sanlock).useWatchdog()
+              ? Optional.empty()
+              : Optional.of("use_watchdog = 0 in " + sanlock);
+    };
+  }
+
+  private static ConfigFiles files(Path leasehold) throws Failure {
+    try {
+      ConfFile ours =
+          ConfFile.read(leasehold).orElseGet(() -> ConfFile.empty(leasehold.toString()));
+      ConfFile none = ConfFile.empty(ConfigFiles.QEMU_SANLOCK.toString());
+      return ConfigFiles.of(ours, none).withClusterSettings(StateDirectory.path());
+    } catch (ConfException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+  }
+
+  private static int of(ConfigFiles files, Path sanlock) throws Failure {
+    int daemons = daemon(sanlock).watchdogFireTimeout();
+    return files.place(Key.WATCHDOG_FIRE_TIMEOUT).isPresent()
+        ? files.config().watchdogFireTimeout()
+        : daemons;
+  }
+
+  private static DaemonOptions daemon(Path sanlock) throws Failure {
+    try {
+      DaemonOptions options = new DaemonOptions();
+      SanlockConf.read(sanlock, options);
+      return options;
+    } catch (BadOption e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+  }
+}

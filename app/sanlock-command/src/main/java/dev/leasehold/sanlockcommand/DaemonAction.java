@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.sanlockcommand;
+
+import dev.leasehold.daemon.DaemonProcess;
+import dev.leasehold.daemon.Environment;
+import dev.leasehold.daemon.SanlockService;
+import dev.leasehold.daemon.Settings;
+import dev.leasehold.daemon.config.BadOption;
+import dev.leasehold.daemon.config.DaemonOption;
+import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.daemon.config.SanlockConf;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * {@code sanlock daemon} (docs/spec/algorithms.md 7.1): serves the sanlock door and nothing else.
+ */
+final class DaemonAction {
+  private static final String OTHER_FILE = "LEASEHOLD_SANLOCK_CONF";
+  private static final int EVERYTHING = 7;
+
+  private DaemonAction() {}
+
+  static int run(Line line, Map<String, String> environment, PrintStream out) {
+    Path file = Path.of(environment.getOrDefault(OTHER_FILE, SanlockConf.DEFAULT.toString()));
+    try {
+      return DaemonProcess.run(
+          place -> {
+            DaemonOptions options = new DaemonOptions();
+            SanlockConf.read(place.apply(file), options);
+            options.put(DaemonOption.FOREGROUND, line.debug() ? 1 : 0);
+            for (char letter : line.letters()) {
+              take(line, letter, options);
+            }
+            return new Settings(
+                options, Environment.of(environment), EVERYTHING, List.of(SanlockService::new));
+          },
+          List.of(file));
+    } catch (BadOption e) {
+      out.println(e.words());
+      return 1;
+    }
+  }
+
+  /** Takes an option, unless it is one that other actions use. */
+  static void take(Line line, char letter, DaemonOptions options) throws BadOption {
+    Optional<DaemonOption> option = DaemonOption.ofLetter(letter);
+    if (option.isPresent()) {
+      options.set(option.get(), "-" + letter, line.text(letter).orElse(""));
+    }
+  }
+}

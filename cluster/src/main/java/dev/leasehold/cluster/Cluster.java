@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.port.Tasks;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/**
+ * The cluster as one daemon takes part in it: it keeps every store joined, says where a lease lies,
+ * publishes this host's record, and follows the cluster's settings. Leases themselves are acquired
+ * through the engine.
+ *
+ * <p>Thread-safe. Methods that throw a {@link LeaseFailure} may block on storage and wait for a
+ * join; the others answer from memory unless they say otherwise.
+ */
+public final class Cluster implements AutoCloseable {
+  private final ClusterServices services;
+  private final SettingsFollower settings;
+  private final StoreSet stores;
+  private final LeaseLocator locator;
+
+  /** Is asked before a free lease moves to another store, where it has forgotten its past. */
+  @FunctionalInterface
+  public interface Consent {
+    /** Leaves every lease where it is. */
+    Consent NEVER = () -> false;
+
+    /**
+     * Whether the lease may move.
+     *
+     * @throws LeaseFailure if the disk is to be refused for what its lease tells
+     */
+    boolean isGiven() throws LeaseFailure;
+  }
+
+  /**
+   * Joins nothing before {@link #start}.
+   *
+   * @param tasks the engine's
+   * @param facts what this host publishes; asked every few seconds
+   */
+  public Cluster(
+      LeaseManager manager,
+      HostSystem host,
+      Tasks tasks,
+      LeaseholdConfig config,
+      Supplier<HostFacts> facts,
+      ClusterLog log) {
+    this.services = new ClusterServices(manager, host, tasks, config, log);
+    this.settings = new SettingsFollower(services);
+    this.stores =
+        new StoreSet(
+            services, store -> new HostRegistry(services, store, facts, settings::fireTimeout));
+    this.locator = new LeaseLocator(services, stores);
+  }
+
+  /** Begins to join the stores, and returns at once. */
+  public void start() {
+    stores.start();
+    repeat("the list of stores", this::followPrimary);
+    // Storage that is gone may hang, and must not hold up the list.
+    repeat("stores that are being removed", stores::reopenAbandoned);
+    repeat("stores that were removed", stores::closeReturned);
+  }
+
+  private void repeat(String name, Runnable round) {
+    services
+        .tasks()
+        .start(
+            name,
+            () -> {
+              while (!stores.isClosed()) {
+                round.run();
+                services.tasks().sleep(services.poll());
+              }
+            });
+  }
+
+  private void followPrimary() {
+    try {
+      if (stores.primary().isWell()) {
+        stores.readList();
+        settings.follow(stores);
+      }
+    } catch (LeaseFailure e) {
+      services.log().debug(e.words()); // what was known stays the best that is known
+    }
+    stores.leaveRemoved();
+  }
+
+  // ---- where a lease lies ----
+
+  /**
+   * Returns the store in which the lease of a disk lies, or is to be created. This host has joined
+   * that store by then.
+   *
+   * @param lease its name
+   * @param disk its path; a new lease goes to the store on the same storage
+   * @throws LeaseFailure if no guest can have this lease on this host now
+   */
+  public StoreAddress locate(String lease, String disk, Consent toMove) throws LeaseFailure {
+    if (stores.all().anyMatch(member -> member.store().liesOn(disk))) {
+      throw LeaseFailure.unavailable(
+          "disk " + disk + " has the leases of the cluster; give the guest another volume");
+    }
+    if (stores.hasOnlyPrimary()) {
+      stores.primary().await(); // the list is read before the join
+    }
+    return find(lease, disk, toMove);
+  }
+
+  /** Like {@link #locate}, but in a cluster with one store it does not wait for the join. */
+  public StoreAddress find(String lease, String disk, Consent toMove) throws LeaseFailure {
+    return stores.hasOnlyPrimary()
+        ? primary()
+        : locator.locate(new LeaseLocator.Search(lease, disk, toMove));
+  }
+
+  /**
+   * Reads the list of stores anew, after the engine has found a lease of another lockspace.
+   *
+   * @return whether the lease may lie in another store than the one that was tried
+   */
+  public boolean mayLieElsewhere() throws LeaseFailure {
+    stores.readList();
+    return !stores.hasOnlyPrimary()
+        || stores.picture().list().filter(list -> !list.entries().isEmpty()).isPresent();
+  }
+
+  /** The primary store. It has the leases that belong to no disk, too. */
+  public StoreAddress primary() {
+    return stores.primary().store().address();
+  }
+
+  /** Returns when this host has joined the primary store. */
+  public void awaitPrimary() throws LeaseFailure {
+    stores.primary().await();
+  }
+
+  // ---- how this host stands ----
+
+  /** Whether the primary store is joined, and its storage has answered the last renewal. */
+  public boolean isPrimaryWell() {
+    return stores.primary().isWell();
+  }
+
+  /** Whether this host is a member of at least one store. */
+  public boolean isAnyJoined() {
+    return stores.all().anyMatch(StoreMembership::isJoined);
+  }
+
+  /** All stores that this host knows, the primary one first. */
+  public List<LeaseStore> stores() {
+    return stores.all().map(StoreMembership::store).toList();
+  }
+
+  /** The records of the hosts that have not left the primary store, as they were read last. */
+  public List<HostRecord> hosts() {
+    return stores.primary().registry().hosts();
+  }
+
+  /** What keeps this host from starting any guest that needs the primary store. */
+  public Optional<Obstacle> obstacle() {
+    Optional<String> disagreement =
+        stores.picture().disagreement().filter(_ -> stores.primary().isJoined());
+    return stores.primary().obstacle().or(() -> disagreement.map(it -> new Obstacle(it, false)));
+  }
+
+  /** When the primary store will be joined at the latest, while it is being joined. */
+  public Optional<Instant> joinedBy() {
+    return stores.primary().joinedBy();
+  }
+
+  /** What else is wrong. May read this host's own disk. */
+  public List<ClusterFault> faults() {
+    StoreSet.Picture now = stores.picture();
+    List<ClusterFault> faults = new ArrayList<>();
+    for (StoreMembership member : now.additional()) {
+      Optional<Obstacle> obstacle = member.obstacle().filter(_ -> !member.isLost());
+      if (obstacle.isPresent()) { // a loss is reported by itself, and says more
+        boolean wasMember =
+            member.phase() != StoreMembership.Phase.STORE_CLOSED
+                && member.known().hostId().isPresent();
+        faults.add(
+            new ClusterFault.StoreUnavailable(member.store().address(), obstacle.get(), wasMember));
+      }
+    }
+    if (services.config().restarts().isOn() && !now.additional().isEmpty()) {
+      faults.add(new ClusterFault.FailoverWithSeveralStores());
+    }
+    now.unremembered()
+        .map(
+            why ->
+                "the list of the cluster's stores cannot be kept in %s: %s; see that the daemon can write there"
+                    .formatted(services.host().memory(ClusterSettings.MEMORY).describe(""), why))
+        .ifPresent(words -> faults.add(new ClusterFault.RecordFails(words)));
+    stores
+        .all()
+        .filter(StoreMembership::isWell)
+        .flatMap(member -> member.registry().fault().stream())
+        .forEach(words -> faults.add(new ClusterFault.RecordFails(words)));
+    faults.addAll(settings.faults());
+    return faults;
+  }
+
+  // ---- the end ----
+
+  /**
+   * Leaves the stores in which no guest has leases, because the daemon is asked to end. Blocks on
+   * storage.
+   *
+   * @return whether this host is out of all stores
+   */
+  public boolean retire() {
+    return !stores.all().map(StoreMembership::retire).toList().contains(false);
+  }
+
+  /** Stops joining and following. Stores that are joined stay so, and guests keep their leases. */
+  @Override
+  public void close() {
+    stores.close();
+  }
+}

@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.Findings;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.LockspaceSnapshot;
+import dev.leasehold.cluster.store.NewLockspace;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.Reason;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+
+/**
+ * The part of {@code leasehold check} that is about the cluster: each store, its lockspace, and
+ * this host's standing in it. It joins nothing, and blocks on storage.
+ *
+ * @param hostName of this host
+ * @param ownHostId the host id that this host's daemon has in the primary store now; 0 for none
+ */
+public record ClusterCheck(
+    HostSystem host, LeaseholdConfig config, String hostName, LongSupplier ownHostId) {
+  private static final String NO_GUEST =
+      "until then no guest with leases can be started on this host";
+
+  /**
+   * Checks all stores.
+   *
+   * @param answers whether the storage of an additional store answers; a call to one that hangs
+   *     would hang, too
+   */
+  public List<Finding> examine(StoreAddress primary, Predicate<StoreAddress> answers) {
+    LeaseStore store = LeaseStore.at(host, primary);
+    Findings found = new Findings();
+    if (!examine(store, found, this::examineAbsentPrimary)) {
+      return found.all();
+    }
+    try {
+      List<StoreAddress> additional = StoreList.read(store).used();
+      if (!additional.isEmpty() && config.restarts().isOn()) {
+        found.warning(Topic.CONFIGURATION, LeaseholdConfig.NO_RESTARTS, "");
+      }
+      for (StoreAddress address : additional) {
+        Findings there = new Findings();
+        if (answers.test(address)) {
+          boolean _ = examine(LeaseStore.at(host, address), there, ClusterCheck::examineAbsent);
+        } else {
+          there.unsafe(Topic.DIRECTORY, "its storage does not answer", "look at that storage");
+        }
+        there.all().forEach(it -> found.add(it.about("additional store " + address.path())));
+      }
+    } catch (IOException e) {
+      found.warning(
+          Topic.DIRECTORY,
+          "the list of stores in " + primary.path() + " cannot be read: " + Reason.of(e),
+          "until then no guest can be started here");
+    }
+    return found.all();
+  }
+
+  /** Returns whether the store's storage is there. */
+  private boolean examine(
+      LeaseStore store, Findings found, BiConsumer<LeaseStore, Findings> withoutLockspace) {
+    if (!store.check(config, found)) {
+      return false;
+    }
+    try {
+      Optional<LockspaceSnapshot> lockspace = store.lockspace();
+      if (lockspace.isPresent()) {
+        examineLockspace(store, lockspace.get(), found);
+      } else {
+        withoutLockspace.accept(store, found);
+      }
+    } catch (LeaseException e) {
+      unusable(
+          found,
+          store.address().lockspacePath() + ": " + e.detail() + " (" + e.code() + ")",
+          remedy(store, e.code()));
+    } catch (LeaseFailure e) {
+      found.unsafe(Topic.LOCKSPACE, e.words(), NO_GUEST);
+    }
+    found.add(store.checkLeases());
+    return true;
+  }
+
+  private static String remedy(LeaseStore store, ErrorCode fault) {
+    return switch (fault) {
+      case LEADER_MAGIC, LEADER_CHECKSUM, LEADER_LOCKSPACE, LEADER_SECTORSIZE ->
+          "ask \"leasehold status\" on the other hosts first; only if no guest on any host has a"
+              + " lease there, "
+              + store.replacement();
+      case LEADER_VERSION, VERSION_INCOMPAT ->
+          "hosts with a later version use it: install that here too. Do not remove or wipe it";
+      default ->
+          "look at the storage, and at who may read the lockspace; other hosts may use it, so do"
+              + " not remove it";
+    };
+  }
+
+  private static void unusable(Findings found, String words, String remedy) {
+    found.unsafe(
+        Topic.LOCKSPACE, "the lockspace cannot be used: " + words, NO_GUEST + "; " + remedy);
+  }
+
+  private static void examineAbsent(LeaseStore store, Findings found) {
+    found.warning(
+        Topic.LOCKSPACE,
+        "the cluster's lockspace is not there, so no guest with a lease there can be started",
+        "mount the right storage");
+  }
+
+  private void examineAbsentPrimary(LeaseStore store, Findings found) {
+    try {
+      KnownStore known = new KnownStore(host, store);
+      requireShared(known);
+      known.requireNew();
+      new NewLockspace(host, store.address()).requireNoLeases();
+    } catch (LeaseFailure e) {
+      found.unsafe(Topic.LOCKSPACE, e.words(), NO_GUEST);
+      return;
+    } catch (StorageException e) {
+      // The check of the leases says what is wrong.
+    }
+    found.warning(
+        Topic.LOCKSPACE,
+        "there is no lockspace yet in the lease directory",
+        "the first daemon that starts makes it; if other hosts run already, this is not the"
+            + " directory that they use");
+  }
+
+  private void requireShared(KnownStore known) throws LeaseFailure {
+    new PrimaryChange(host, known, config.timing(), _ -> false).requireShared();
+  }
+
+  private void examineLockspace(LeaseStore store, LockspaceSnapshot lockspace, Findings found)
+      throws LeaseException, LeaseFailure {
+    String name = lockspace.address().lockspace();
+    if (!name.equals(store.address().lockspace()) && StoreAddress.isStore(name)) {
+      unusable(
+          found,
+          store.address().lockspacePath() + " is that of another store",
+          "do not remove it; \"leasehold stores\" on the other hosts says which is the primary"
+              + " one");
+      return;
+    }
+    lockspace.first().verifyDelta(Name.of(store.address().lockspace()));
+    if (!lockspace.isOpen()) {
+      found.warning(
+          Topic.LOCKSPACE,
+          "it is being removed, so no guest with a lease there can be started",
+          "wait until \"leasehold stores remove\" has ended");
+      return;
+    }
+    KnownStore known = new KnownStore(host, store);
+    if (store.address().equals(config.primary())) {
+      requireShared(known);
+      known.requireSame(lockspace.identity());
+      requireAgreed(store, lockspace);
+    } else {
+      known.requireSame(lockspace.identity());
+    }
+    found.add(examineHostId(lockspace));
+    found.ok(
+        Topic.LOCKSPACE,
+        "the lockspace is sound; " + lockspace.members().size() + " host ids are taken");
+    store.lockspaceFinding().ifPresent(found::add);
+    examineSettings(store, lockspace, found);
+    examineFencing(lockspace, found);
+  }
+
+  private void requireAgreed(LeaseStore primary, LockspaceSnapshot lockspace) throws LeaseFailure {
+    try {
+      StoreList.read(primary).requireAgreed(host, config, lockspace.identity());
+    } catch (IOException e) {
+      // The check of the additional stores says so.
+    }
+  }
+
+  private void examineSettings(LeaseStore store, LockspaceSnapshot lockspace, Findings found) {
+    Set<Integer> timeouts = new TreeSet<>();
+    Map<Key, Set<String>> values = new TreeMap<>();
+    for (LeaderRecord member : lockspace.members()) {
+      timeouts.add(member.ioTimeout());
+      published(store, member)
+          .values()
+          .forEach((key, value) -> values.computeIfAbsent(key, _ -> new TreeSet<>()).add(value));
+    }
+    if (timeouts.stream().anyMatch(timeout -> timeout != config.ioTimeout())) {
+      found.warning(
+          Topic.LOCKSPACE,
+          "hosts have io timeouts of %s s, this one is configured for %s"
+              .formatted(timeouts, config.ioTimeout()),
+          "set it once for all hosts: leasehold settings io_timeout SECONDS. A host takes it when"
+              + " it next joins");
+    }
+    values.remove(Key.IO_TIMEOUT);
+    values.values().removeIf(different -> different.size() == 1);
+    values.forEach(
+        (key, different) ->
+            found.warning(
+                Topic.CONFIGURATION,
+                "the hosts differ in " + key.text() + "; \"leasehold settings\" shows how",
+                "set it once for all hosts (leasehold settings %s VALUE), and restart their daemons"
+                    .formatted(key.text())));
+  }
+
+  private static ClusterSettings published(LeaseStore store, LeaderRecord member) {
+    try {
+      return HostRecord.read(store.records(), member.ownerId())
+          .filter(record -> record.member().generation() == member.ownerGeneration())
+          .map(HostRecord::settings)
+          .orElse(ClusterSettings.NONE);
+    } catch (IOException e) {
+      return ClusterSettings.NONE; // the daemon reports records that cannot be read
+    }
+  }
+
+  private void examineFencing(LockspaceSnapshot lockspace, Findings found) {
+    List<Name> others =
+        lockspace.members().stream()
+            .map(LeaderRecord::resourceName)
+            .filter(name -> !HostNames.isRun(name.toString()) && HostNames.fencer(name).isEmpty())
+            .filter(name -> !isOwn(name.toString()))
+            .toList();
+    config
+        .fenceCommand()
+        .flatMap(_ -> config.unfenced(others, hostName))
+        .ifPresent(
+            remedy ->
+                found.warning(
+                    Topic.LOCKSPACE, "fence_command does not switch off every host", remedy));
+  }
+
+  private Finding examineHostId(LockspaceSnapshot lockspace) {
+    int id = config.hostId().orElse(0);
+    if (id == 0) {
+      return Finding.ok(Topic.HOST_ID, "a free host id is found at the start");
+    }
+    if (id > lockspace.geometry().maxHosts()) {
+      return Finding.warning(
+          Topic.HOST_ID,
+          "host_id = " + id + " is beyond what the lockspace has room for",
+          "use one from 1 to " + lockspace.geometry().maxHosts());
+    }
+    Optional<String> other =
+        lockspace.members().stream()
+            .filter(member -> member.ownerId() == id)
+            .map(member -> member.resourceName().toString())
+            .filter(owner -> ownHostId.getAsLong() != id && !isOwn(owner))
+            .findFirst();
+    if (other.isEmpty()) {
+      return Finding.ok(Topic.HOST_ID, "host id " + id + " is free or this host's own");
+    }
+    return Finding.warning(
+        Topic.HOST_ID,
+        "host id %s was taken by %s: this host joins only when that one is surely gone"
+            .formatted(id, HostNames.shown(other.get()).replaceAll("\\p{Cntrl}", "?")),
+        "if that host still exists, give this one another host_id, or \"auto\"");
+  }
+
+  private boolean isOwn(String owner) {
+    return owner.equals(hostName)
+        || owner.endsWith("." + hostName)
+        || config.hostName().filter(owner::equals).isPresent();
+  }
+}

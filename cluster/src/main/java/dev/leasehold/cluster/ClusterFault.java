@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Obstacle;
+
+/** Something that is wrong with the cluster as this host sees it, apart from its primary store. */
+public sealed interface ClusterFault {
+
+  /**
+   * An additional store cannot be joined, so guests with leases there cannot be started here.
+   *
+   * @param wasMember whether this host has joined the store before, and nobody is removing it. A
+   *     host need not have all storages
+   */
+  record StoreUnavailable(StoreAddress store, Obstacle obstacle, boolean wasMember)
+      implements ClusterFault {}
+
+  /** This host has {@code restart_guests}, which does not work with additional stores. */
+  record FailoverWithSeveralStores() implements ClusterFault {}
+
+  /**
+   * A record cannot be read or written, in a store or on this host's own disk.
+   *
+   * @param cause which record, why, and what to do, in words for people
+   */
+  record RecordFails(String cause) implements ClusterFault {}
+
+  /**
+   * The cluster's settings have changed, and take effect here when the daemon is restarted.
+   *
+   * @param changed the new values of the keys that differ
+   */
+  record SettingsPending(ClusterSettings changed) implements ClusterFault {}
+}

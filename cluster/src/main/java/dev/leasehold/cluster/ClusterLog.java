@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.ondisk.Name;
+
+/** Where an administrator reads what happens in the cluster. Thread-safe. */
+@FunctionalInterface
+public interface ClusterLog {
+  /** Logs one line. */
+  void say(System.Logger.Level level, String line);
+
+  /** Logs something that needs attention. */
+  default void warn(String line) {
+    say(System.Logger.Level.WARNING, line);
+  }
+
+  /** Logs something that has happened. */
+  default void info(String line) {
+    say(System.Logger.Level.INFO, line);
+  }
+
+  /** Logs a detail for somebody who looks for a fault. */
+  default void debug(String line) {
+    say(System.Logger.Level.DEBUG, line);
+  }
+
+  /** This host cannot join a store, so guests that need it cannot start. It keeps trying. */
+  default void cannotJoin(Name lockspace, String why) {
+    warn(why + "; it is tried again and again");
+  }
+
+  /** A store was removed from the cluster, and this host has left it. */
+  default void removed(StoreAddress store) {
+    info(store.path() + " is no store of the cluster any more");
+  }
+}

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.store.DaemonsClaim;
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.lease.Clock;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.Map;
+
+/** What the parts of one daemon's {@link Cluster} have in common. */
+record ClusterServices(
+    LeaseManager manager, HostSystem host, Tasks tasks, LeaseholdConfig config, ClusterLog log) {
+  /** Storage that does not answer a call for so long counts as hanging. */
+  static final Duration CALL = Duration.ofSeconds(10);
+
+  /** The longest pause between two reads of a store's records. */
+  static final Duration LONGEST_POLL = Duration.ofSeconds(5);
+
+  /** So many calls may hang in one storage; each of them is a thread. */
+  static final int MOST_CALLS = 64;
+
+  Clock clock() {
+    return host.clock();
+  }
+
+  /** The pause between two reads of a store's records. */
+  Duration poll() {
+    return Duration.ofSeconds(Math.min(config.ioTimeout(), LONGEST_POLL.toSeconds()));
+  }
+
+  /** The watchdog fire timeout that this daemon obeys, in seconds. */
+  int fireTimeout() {
+    return manager.config().get(EngineConfig.Setting.WATCHDOG_FIRE_TIMEOUT);
+  }
+
+  /** The values with which this daemon was started, for all keys that a cluster can set. */
+  ClusterSettings settingsInEffect() {
+    return new ClusterSettings(
+        Map.of(
+            Key.IO_TIMEOUT, Integer.toString(config.ioTimeout()),
+            Key.WATCHDOG_FIRE_TIMEOUT, Integer.toString(fireTimeout()),
+            Key.LEASE_IDENTITY, config.leaseIdentity().name().toLowerCase(Locale.ROOT),
+            Key.RESTART_GUESTS, config.restarts().guests().name().toLowerCase(Locale.ROOT)));
+  }
+
+  /** Changes of the stores that the daemon makes by itself, to mend an interrupted command. */
+  StoreChange storeChange() {
+    return new StoreChange(host, config, () -> new DaemonsClaim(manager, host), tasks::sleep);
+  }
+}

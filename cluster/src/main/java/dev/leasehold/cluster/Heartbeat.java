@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.lease.FencedHost;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.LeaderRecord;
+import java.time.Duration;
+import java.util.Optional;
+
+/**
+ * What has been seen of the renewals of one host. {@link #liveness} is the one rule, outside the
+ * engine, that says whether a host is alive. It never finds a host dead earlier than the engine
+ * does (docs/spec/algorithms.md 1.3).
+ *
+ * @param mark what the host's delta lease says by itself
+ * @param silence for how long the delta lease has not changed, at least
+ * @param wasSeen whether the delta lease was ever seen to change
+ * @param timing the times that this host obeys
+ */
+public record Heartbeat(Mark mark, Duration silence, boolean wasSeen, Timing timing) {
+
+  /** What a delta lease says by itself. */
+  public enum Mark {
+    /** The host holds it, and loses it by time. */
+    HELD,
+    /** The host holds it, and loses it only when somebody confirms that it is off. */
+    HELD_UNTIL_FENCED,
+    /** Somebody has confirmed that the host is off. */
+    FENCED,
+    /** The host has given it back. */
+    FREE;
+
+    /** The mark of a delta lease. */
+    public static Mark of(LeaderRecord record) {
+      return of(
+          record.isFree(),
+          record.hasFlag(LeaderRecord.DECLARED_DEAD),
+          record.hasFlag(LeaderRecord.NO_TIMEOUT));
+    }
+
+    private static Mark of(boolean isFree, boolean isFenced, boolean neverExpires) {
+      if (isFenced) {
+        return FENCED;
+      }
+      if (isFree) {
+        return FREE;
+      }
+      return neverExpires ? HELD_UNTIL_FENCED : HELD;
+    }
+  }
+
+  /**
+   * The heartbeat of a host that this host's engine watches, assuming that its delta lease is still
+   * as the engine read it last. Before a result of {@code DEAD} is acted on, the caller must
+   * confirm that with a read that begins after {@code now}.
+   *
+   * @param ownIoTimeout in seconds, for a host that does not tell its own
+   * @param now the boot-time clock in nanoseconds
+   */
+  public static Heartbeat of(HostView host, int ownIoTimeout, long now) {
+    // The engine rounds its times down to whole seconds.
+    Duration last = Duration.ofSeconds(Math.max(host.lastLive(), host.firstCheck()) + 1);
+    Timing timing =
+        new Timing(host.ioTimeout() == 0 ? ownIoTimeout : host.ioTimeout(), host.fireTimeout());
+    Duration silence = Duration.ofNanos(now).minus(last);
+    if (host.state() == HostState.DEAD && silence.compareTo(deadAfter(timing)) < 0) {
+      silence = deadAfter(timing);
+    }
+    return new Heartbeat(
+        Mark.of(host.state() == HostState.FREE, host.declaredDead(), host.neverExpires()),
+        silence.isNegative() ? Duration.ZERO : silence,
+        host.state() == HostState.LIVE || host.lastLive() > host.firstCheck(),
+        timing);
+  }
+
+  /** Judges the host. */
+  public Liveness liveness() {
+    if (mark == Mark.FREE || mark == Mark.FENCED) {
+      return mark == Mark.FREE ? Liveness.LEFT : Liveness.FENCED;
+    }
+    if (deadAfter().filter(time -> silence.compareTo(time) >= 0).isPresent()) {
+      return Liveness.DEAD;
+    }
+    if (silence.compareTo(unresponsiveAfter()) > 0) {
+      return Liveness.UNRESPONSIVE;
+    }
+    if (silence.compareTo(FencedHost.interval(timing.ioTimeout())) > 0) {
+      return Liveness.LATE;
+    }
+    return wasSeen ? Liveness.ALIVE : Liveness.UNKNOWN;
+  }
+
+  /** The silence beyond which the host is {@link Liveness#UNRESPONSIVE}. */
+  public Duration unresponsiveAfter() {
+    return Timing.longestPause(timing.ioTimeout());
+  }
+
+  /** The silence after which the host has lost its leases, and stops its guests. */
+  public Duration lostAfter() {
+    return timing.renewalFail();
+  }
+
+  /**
+   * The silence from which on the host is {@link Liveness#DEAD}; empty if time does not do that.
+   */
+  public Optional<Duration> deadAfter() {
+    return mark == Mark.HELD_UNTIL_FENCED ? Optional.empty() : Optional.of(deadAfter(timing));
+  }
+
+  private static Duration deadAfter(Timing timing) {
+    return Duration.ofNanos(timing.deadFrom(0, 0));
+  }
+}

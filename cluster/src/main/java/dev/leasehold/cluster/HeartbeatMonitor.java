@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.LockspaceSnapshot;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Watches the hosts of a store that this program need not have joined, by reading its lockspace
+ * again and again. Not thread-safe.
+ */
+final class HeartbeatMonitor {
+  private final LeaseStore store;
+  private final HostSystem host;
+  private final Timing own;
+  private Map<Long, Change> changes = Map.of();
+
+  /**
+   * A host that has not left the store.
+   *
+   * @param renewed when its delta lease was first read as it is now, by the boot-time clock
+   */
+  record Sighting(LeaderRecord record, Heartbeat heartbeat, long renewed) {
+    Liveness liveness() {
+      return heartbeat.liveness();
+    }
+  }
+
+  /** One read of the lockspace, and the hosts that may still hold leases by it. */
+  record Poll(LockspaceSnapshot lockspace, List<Sighting> present) {}
+
+  private record Change(LeaderRecord record, long at, boolean wasSeen) {}
+
+  /**
+   * @param own the times of this host, for hosts that do not tell longer ones
+   */
+  HeartbeatMonitor(LeaseStore store, HostSystem host, Timing own) {
+    this.store = store;
+    this.host = host;
+    this.own = own;
+  }
+
+  /**
+   * Reads the lockspace once more.
+   *
+   * @throws LeaseException ENOENT if there is no lockspace; faults of the storage
+   */
+  Poll poll() throws LeaseException {
+    // A record that has not changed was so when the read began. A new one may be from its end.
+    long begun = host.clock().bootNanos();
+    LockspaceSnapshot lockspace =
+        store
+            .lockspace()
+            .orElseThrow(() -> ErrorCode.ENOENT.fault("there is no lockspace in " + store.path()));
+    long ended = host.clock().bootNanos();
+    Map<Long, Change> next = new HashMap<>();
+    List<Sighting> present = new ArrayList<>();
+    for (LeaderRecord record : lockspace.members()) {
+      Change before = changes.get(record.ownerId());
+      Change last =
+          before != null && before.record().equals(record)
+              ? before
+              : new Change(record, ended, before != null);
+      next.put(record.ownerId(), last);
+      Heartbeat heartbeat = heartbeat(last, Duration.ofNanos(Math.max(0, begun - last.at())));
+      if (!heartbeat.liveness().isGone()) {
+        present.add(new Sighting(record, heartbeat, last.at()));
+      }
+    }
+    changes = next;
+    return new Poll(lockspace, present);
+  }
+
+  private Heartbeat heartbeat(Change last, Duration silence) throws LeaseException {
+    LeaderRecord record = last.record();
+    Heartbeat.Mark mark = Heartbeat.Mark.of(record);
+    Timing timing = new Timing(own.orOwn(record.ioTimeout()), own.watchdogFire());
+    Heartbeat heartbeat = new Heartbeat(mark, silence, last.wasSeen(), timing);
+    if (heartbeat.liveness() != Liveness.DEAD) {
+      return heartbeat;
+    }
+    try {
+      int published =
+          HostRecord.read(store.records(), record.ownerId()).map(HostRecord::fireTimeout).orElse(0);
+      Timing its = new Timing(timing.ioTimeout(), Math.max(own.watchdogFire(), published));
+      return new Heartbeat(mark, silence, last.wasSeen(), its);
+    } catch (IOException e) {
+      throw ErrorCode.EIO.fault("the records in " + store.path() + ": " + Reason.of(e));
+    }
+  }
+}

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.lease.Member;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * What a host publishes about itself in each store that it has joined. The record outlives the
+ * host's membership, so its {@code member} says whether it belongs to the present delta lease.
+ *
+ * @param member the host id and the generation with which the host has joined this store
+ * @param name of the host, for people
+ * @param fireTimeout the longest time, in seconds, that its watchdog takes now or will take after
+ *     the next start of its daemon. Others wait for the host by this time
+ * @param settings the values with which its daemon was started
+ */
+public record HostRecord(
+    Member member, String name, HostFacts facts, int fireTimeout, ClusterSettings settings) {
+  private static final RecordKind KIND = new RecordKind("host", 1);
+  private static final int LONGEST_FIRE_TIMEOUT = 3600;
+
+  /**
+   * Reads the record of a host id.
+   *
+   * @return empty if there is none, as for a host with sanlock's daemon, or if it is damaged
+   * @throws IOException if the storage does not tell
+   */
+  public static Optional<HostRecord> read(Records records, long hostId) throws IOException {
+    try {
+      Optional<Fields> fields = records.read(nameOf(hostId), KIND);
+      return fields.isEmpty() ? Optional.empty() : Optional.of(of(hostId, fields.get()));
+    } catch (DamagedRecordException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static HostRecord of(long hostId, Fields fields) throws DamagedRecordException {
+    Map<Key, String> settings = new HashMap<>();
+    for (Key key : ClusterSettings.KEYS) {
+      fields.find(key.text()).ifPresent(value -> settings.put(key, value));
+    }
+    return new HostRecord(
+        new Member(hostId, fields.get("generation", Long::parseUnsignedLong)),
+        fields.text("name"),
+        new HostFacts(
+            fields.text("version"),
+            fields.get("watchdog", Boolean::parseBoolean),
+            fields.get("room", Long::parseLong)),
+        Math.min(LONGEST_FIRE_TIMEOUT, fields.get("fire_timeout", Integer::parseInt)),
+        new ClusterSettings(settings));
+  }
+
+  void write(Records records) throws IOException {
+    Fields fields =
+        new Fields()
+            .put("generation", Long.toUnsignedString(member.generation()))
+            .put("name", name)
+            .put("version", facts.version())
+            .put("watchdog", facts.hasWatchdog())
+            .put("room", facts.room())
+            .put("fire_timeout", fireTimeout);
+    settings.values().forEach((key, value) -> fields.put(key.text(), value));
+    records.replace(nameOf(member.hostId()), KIND.encode(fields));
+  }
+
+  private static String nameOf(long hostId) {
+    return "host-" + hostId;
+  }
+
+  /** This record without the one value that changes all the time. */
+  HostRecord withoutRoom() {
+    return new HostRecord(
+        member,
+        name,
+        new HostFacts(facts.version(), facts.hasWatchdog(), 0),
+        fireTimeout,
+        settings);
+  }
+}

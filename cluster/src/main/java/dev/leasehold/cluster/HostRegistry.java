@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.BoundedCalls;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.lease.FireTimeouts;
+import dev.leasehold.lease.Member;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.function.Supplier;
+
+/**
+ * The {@link HostRecord}s of one store. The registry publishes this host's record, reads those of
+ * the others, and tells the engine how long their watchdogs take (docs/decisions/0082).
+ * Thread-safe.
+ */
+final class HostRegistry implements FireTimeouts {
+  /** A change of the free memory alone is published no more often than this. */
+  private static final Duration ROOM = Duration.ofMinutes(1);
+
+  private final ClusterServices services;
+  private final LeaseStore store;
+  private final Supplier<HostFacts> facts;
+  private final Supplier<OptionalInt> clusterFireTimeout;
+  private final BoundedCalls reads;
+
+  /** One write at a time, so that an older record never follows a newer one. */
+  private final BoundedCalls writes;
+
+  /** The host ids that the engine has asked about, though it may not list them. */
+  private final Set<Long> asked = new ConcurrentSkipListSet<>();
+
+  private volatile Reading last = new Reading(Long.MIN_VALUE, Map.of());
+  private volatile Optional<Published> own = Optional.empty();
+  private volatile Optional<String> fault = Optional.empty();
+
+  /** The records by host id, from reads that began at a time of the boot-time clock. */
+  private record Reading(long begun, Map<Long, Optional<HostRecord>> records) {}
+
+  private record Published(HostRecord record, long at) {}
+
+  /**
+   * @param clusterFireTimeout what the cluster's settings say, as far as this host knows
+   */
+  HostRegistry(
+      ClusterServices services,
+      LeaseStore store,
+      Supplier<HostFacts> facts,
+      Supplier<OptionalInt> clusterFireTimeout) {
+    this.services = services;
+    this.store = store;
+    this.facts = facts;
+    this.clusterFireTimeout = clusterFireTimeout;
+    this.reads = services.host().calls(ClusterServices.CALL, 1);
+    this.writes = services.host().calls(ClusterServices.CALL, 1);
+  }
+
+  // ---- the other hosts ----
+
+  @Override
+  public int lastKnown(long hostId) {
+    int published =
+        last.records()
+            .getOrDefault(hostId, Optional.empty())
+            .map(HostRecord::fireTimeout)
+            .orElse(0);
+    return Math.max(published, clusterFireTimeout.get().orElse(0));
+  }
+
+  @Override
+  public boolean isReadSince(long hostId, long bootNanos) {
+    asked.add(hostId);
+    Reading reading = last;
+    return reading.records().containsKey(hostId) && reading.begun() >= bootNanos;
+  }
+
+  /** The records that were read last, by rising host id. */
+  List<HostRecord> hosts() {
+    return last.records().values().stream().flatMap(Optional::stream).toList();
+  }
+
+  /** Why the records could not be read or written the last time, if they could not. */
+  Optional<String> fault() {
+    return fault;
+  }
+
+  /**
+   * Reads the records of the hosts, and publishes this host's if it has changed.
+   *
+   * @param member the lockspace, if this host is a member in good standing
+   */
+  void refresh(Optional<LockspaceView> member) {
+    try {
+      read();
+      if (member.isPresent()) {
+        publish(member.get());
+      }
+      fault = Optional.empty();
+    } catch (LeaseFailure e) {
+      // Storage that hangs is reported by the renewals.
+      fault = Optional.of(e.words()).filter(_ -> e.kind() != LeaseFailure.Kind.HANGS);
+    }
+  }
+
+  private void read() throws LeaseFailure {
+    Set<Long> hostIds = new TreeSet<>(asked);
+    for (HostView host :
+        services.manager().lockspaces().hostsIfKnown(Name.of(store.address().lockspace()))) {
+      if (host.state() != HostState.FREE) {
+        hostIds.add(host.hostId());
+      }
+    }
+    long begun = services.clock().bootNanos();
+    Map<Long, Optional<HostRecord>> records = new TreeMap<>();
+    for (long hostId : hostIds) {
+      records.put(hostId, reads.get("the records in " + store.path(), () -> read(hostId)));
+    }
+    last = new Reading(begun, records);
+  }
+
+  private Optional<HostRecord> read(long hostId) throws LeaseFailure {
+    try {
+      return HostRecord.read(store.records(), hostId);
+    } catch (IOException e) {
+      throw LeaseFailure.unavailable(
+          ("the record of host id %s in %s cannot be read: %s. Until it can, the leases of a dead"
+                  + " host are not taken over")
+              .formatted(hostId, store.path(), Reason.of(e)));
+    }
+  }
+
+  // ---- this host ----
+
+  /**
+   * Checks that other hosts will wait long enough for this one, before it is granted a lease. They
+   * do so anyway if its watchdog takes no longer than is usual, so a full disk refuses nothing
+   * then.
+   */
+  void requirePublished(LockspaceView member) throws LeaseFailure {
+    int usual = Timing.DEFAULT.watchdogFire();
+    int assumed = Math.min(usual, clusterFireTimeout.get().orElse(usual));
+    if (services.fireTimeout() > assumed && !hasPublished(member, services.fireTimeout())) {
+      publish(member);
+    }
+  }
+
+  /** Whether the other hosts can know that this member's watchdog may take so many seconds. */
+  boolean hasPublished(LockspaceView member, int fireTimeout) {
+    return own.map(Published::record)
+        .filter(record -> record.member().equals(memberOf(member)))
+        .filter(record -> record.fireTimeout() >= fireTimeout)
+        .isPresent();
+  }
+
+  private static Member memberOf(LockspaceView member) {
+    return new Member(member.spec().hostId(), member.generation());
+  }
+
+  private void publish(LockspaceView member) throws LeaseFailure {
+    writes.run("the record of this host in " + store.path(), () -> publishNow(member));
+  }
+
+  /** Compares with the storage and not with memory: a late write may have replaced the record. */
+  private void publishNow(LockspaceView member) throws LeaseFailure {
+    HostRecord wanted =
+        new HostRecord(
+            memberOf(member),
+            services.manager().config().shownHostName(),
+            facts.get(),
+            Math.max(services.fireTimeout(), clusterFireTimeout.get().orElse(0)),
+            services.settingsInEffect());
+    long now = services.clock().bootNanos();
+    long lastWrite = own.map(Published::at).orElse(now);
+    Optional<HostRecord> stored = read(wanted.member().hostId());
+    own = stored.map(record -> new Published(record, lastWrite));
+    boolean isCurrent =
+        now - lastWrite < ROOM.toNanos()
+            ? stored.map(HostRecord::withoutRoom).equals(Optional.of(wanted.withoutRoom()))
+            : stored.equals(Optional.of(wanted));
+    try {
+      if (!isCurrent) {
+        wanted.write(store.records());
+        own = Optional.of(new Published(wanted, now));
+      }
+    } catch (IOException e) {
+      throw LeaseFailure.unavailable(
+          "the record of this host cannot be written in %s: %s; look at that storage"
+              .formatted(store.path(), Reason.of(e)));
+    }
+  }
+}

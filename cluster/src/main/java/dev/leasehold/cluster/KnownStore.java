@@ -1,0 +1,366 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.lease.Member;
+import dev.leasehold.lease.Predecessor;
+import dev.leasehold.linux.ConfiguredMounts;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LockspaceIdentity;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.UUID;
+
+/**
+ * What this host remembers of a store that it has joined. It knows the store again by the identity
+ * of its lockspace: if a share was not mounted at boot, the directory below the mount point is
+ * there all the same, and no other host would see leases in it. And it knows its own delta lease
+ * again after a power cut, by its host id and its signature.
+ *
+ * <p>The memory is a record on this host's own disk. If that is lost, every store is new.
+ * Thread-safe; the checks block while the store's storage hangs.
+ */
+public final class KnownStore {
+  private static final RecordKind KIND = new RecordKind("known-store", 1);
+
+  /** The stores that have been this host's primary one, by a digest of their paths. */
+  private static final String PRIMARY_TOPIC = "lease-directories";
+
+  /** The stores that are named after their identity, by that name. */
+  private static final String ADDITIONAL_TOPIC = "additional-stores";
+
+  private final HostSystem host;
+  private final LeaseStore store;
+  private final Records memory;
+  private final String name;
+
+  /**
+   * The store itself.
+   *
+   * @param cluster its hosts and its age, in words for people
+   * @param storageType empty if it is not known
+   * @param fingerprint empty if it is not known
+   */
+  private record Identified(
+      LockspaceIdentity identity, String cluster, String storageType, String fingerprint) {}
+
+  /**
+   * As whom this host has joined the store last.
+   *
+   * @param signature the name in its delta lease
+   * @param bootId of the boot in which it has joined; empty if it was only about to
+   */
+  public record Self(Member member, Name signature, String bootId, List<String> networkCards) {}
+
+  /**
+   * The whole record.
+   *
+   * @param order higher for a store that was joined later, whatever the wall clock said
+   */
+  private record Memory(String path, long order, Optional<Identified> store, Optional<Self> self) {}
+
+  /** Reads nothing yet. */
+  public KnownStore(HostSystem host, LeaseStore store) {
+    this.host = host;
+    this.store = store;
+    boolean isNamedAfterIdentity = store.address().identity().isPresent();
+    this.memory = host.memory(isNamedAfterIdentity ? ADDITIONAL_TOPIC : PRIMARY_TOPIC);
+    this.name = isNamedAfterIdentity ? store.address().lockspace() : LeaseName.ofPath(store.path());
+  }
+
+  /** Like the constructor, for the store at an address. */
+  public static KnownStore at(HostSystem host, StoreAddress address) {
+    return new KnownStore(host, LeaseStore.at(host, address));
+  }
+
+  LeaseStore store() {
+    return store;
+  }
+
+  // ---- whether the store is the right one ----
+
+  /**
+   * Checks a lockspace that exists.
+   *
+   * @param found its identity, if it has one
+   * @throws LeaseFailure if this host knows another lockspace here, or the storage is not mounted
+   */
+  public void requireSame(Optional<LockspaceIdentity> found) throws LeaseFailure {
+    Optional<Identified> known = identified();
+    if (known.isEmpty()) {
+      requireMounted();
+    } else if (!found.map(LockspaceIdentity::id).equals(Optional.of(known.get().identity().id()))) {
+      throw stranger(
+          "there is another one now"
+              + found.map(other -> ", a " + inWords(other, List.of())).orElse(""));
+    } else if (isCopy(store)) {
+      // Hosts that still use the original would not see the leases in the copy.
+      throw stranger("there is a copy of it now");
+    }
+  }
+
+  /**
+   * Checks that the store may rightly have no lockspace yet.
+   *
+   * @throws LeaseFailure if this host has joined one here, or the storage is not mounted
+   */
+  public void requireNew() throws LeaseFailure {
+    if (read(name).isPresent()) {
+      throw stranger("there is none now");
+    }
+    requireMounted();
+  }
+
+  private LeaseFailure stranger(String now) {
+    Optional<Identified> known = identified();
+    String before =
+        known.map(Identified::cluster).orElse("of which no more is known")
+            + storageType().map(type -> ", on " + type).orElse("");
+    String where =
+        store.storageType().map(type -> ", on " + type).orElse(", since the directory is not there")
+            + missingMount().map(words -> ", and " + words).orElse("");
+    return LeaseFailure.unavailable(
+        ("the lockspace in %s is not the one that this host has used (%s): %s%s. No guest is"
+                + " started here; mount the right storage. If the old one is gone for good, end all"
+                + " guests that had leases there, on all hosts, then on each: %s")
+            .formatted(store.path(), before, now, where, memory.removalCommand(name)));
+  }
+
+  private Optional<String> missingMount() {
+    return host.missingMount(store.path()).map(ConfiguredMounts.Missing::words);
+  }
+
+  private void requireMounted() throws LeaseFailure {
+    Optional<ConfiguredMounts.Missing> missing = host.missingMount(store.path());
+    if (missing.isPresent()) {
+      throw LeaseFailure.unavailable(
+          ("the lease directory %s is not where it should be: %s, and what is in the directory"
+                  + " below is seen by no other host; mount it: mount %s")
+              .formatted(store.path(), missing.get().words(), missing.get().point()));
+    }
+  }
+
+  /** Whether a lockspace with this identity is the one that this host knows, or a copy of it. */
+  boolean has(Optional<LockspaceIdentity> found) {
+    return found.isPresent() && found.equals(identity());
+  }
+
+  /** Whether a store is known to have another fingerprint than the one that this host has used. */
+  boolean isCopy(LeaseStore other) {
+    Optional<String> known = identified().map(Identified::fingerprint).filter(it -> !it.isEmpty());
+    return known.isPresent()
+        && other.fingerprint().filter(now -> !now.equals(known.get())).isPresent();
+  }
+
+  /** The identity that the store had when this host was a member. */
+  Optional<LockspaceIdentity> identity() {
+    return identified().map(Identified::identity);
+  }
+
+  /** The type of storage that the store was on when this host was a member. */
+  Optional<String> storageType() {
+    return identified().map(Identified::storageType).filter(type -> !type.isEmpty());
+  }
+
+  /** The primary store that this host has joined last, if that is another one than this. */
+  Optional<KnownStore> former() {
+    return newest()
+        .filter(last -> !last.path().equals(store.path()))
+        .map(last -> at(host, StoreAddress.primary(last.path())));
+  }
+
+  private Optional<Memory> newest() {
+    try {
+      return memory.names("").stream()
+          .flatMap(other -> read(other).stream())
+          .filter(it -> it.order() > 0)
+          .max(Comparator.comparingLong(Memory::order));
+    } catch (IOException e) {
+      return Optional.empty(); // the next write says what is wrong
+    }
+  }
+
+  /** The shell command that makes this host forget all primary stores that it has used. */
+  String forgetAllCommand() {
+    return memory.removalCommand("") + "/*";
+  }
+
+  // ---- as whom this host takes part ----
+
+  /** The host id that this host had last, if it is known. */
+  public OptionalLong hostId() {
+    return self().stream().mapToLong(self -> self.member().hostId()).findFirst();
+  }
+
+  /**
+   * As whom this host has joined since its last boot; empty if it has not joined since.
+   *
+   * @param bootId of the present boot
+   */
+  public Optional<Self> self(String bootId) {
+    return self().filter(self -> self.bootId().equals(bootId));
+  }
+
+  /**
+   * The member that this machine was before its last boot. Empty if it was not booted since, or if
+   * the memory was copied from another machine.
+   *
+   * @param bootId of the present boot
+   */
+  Optional<Predecessor> predecessor(String bootId) {
+    return self()
+        .filter(self -> !self.bootId().equals(bootId) && isThisMachine(self))
+        .map(self -> new Predecessor(self.signature(), self.member().generation()));
+  }
+
+  /** Whether this host wrote a delta lease, and not a host that it was cloned from. */
+  boolean isOwn(LeaderRecord record) {
+    return self()
+        .filter(self -> self.networkCards().isEmpty() || isThisMachine(self))
+        .map(Self::member)
+        .filter(own -> own.hostId() == record.ownerId())
+        .filter(own -> Long.compareUnsigned(record.ownerGeneration(), own.generation()) <= 0)
+        .isPresent();
+  }
+
+  private boolean isThisMachine(Self self) {
+    return !Collections.disjoint(self.networkCards(), host.networkCards());
+  }
+
+  // ---- the record ----
+
+  /**
+   * Remembers as whom this host has joined.
+   *
+   * @param signature the name in its delta lease
+   * @param bootId of the present boot; empty if the host is only about to join
+   * @return why the record could not be written, if it could not
+   */
+  public Optional<String> rememberMember(
+      long hostId, long generation, Name signature, String bootId) {
+    List<String> cards = List.copyOf(host.networkCards());
+    Self self = new Self(new Member(hostId, generation), signature, bootId, cards);
+    synchronized (this) {
+      return write(identified(), Optional.of(self));
+    }
+  }
+
+  /**
+   * Remembers which lockspace the store has, as a member has read it.
+   *
+   * @param hosts the names of the hosts that have been in it
+   * @return why the record could not be written, if it could not
+   */
+  public Optional<String> rememberIdentity(LockspaceIdentity identity, List<String> hosts) {
+    Optional<Identified> before = identified();
+    Identified now =
+        new Identified(
+            identity,
+            inWords(identity, hosts),
+            store.storageType().or(() -> before.map(Identified::storageType)).orElse(""),
+            store.fingerprint().or(() -> before.map(Identified::fingerprint)).orElse(""));
+    synchronized (this) {
+      return write(Optional.of(now), self());
+    }
+  }
+
+  /** The year is always named, because the words may be read much later. */
+  private String inWords(LockspaceIdentity identity, List<String> hosts) {
+    return identity.inWords(hosts, Instant.EPOCH, host.zone());
+  }
+
+  private Optional<Identified> identified() {
+    return read(name).flatMap(Memory::store);
+  }
+
+  private Optional<Self> self() {
+    return read(name).flatMap(Memory::self);
+  }
+
+  /** A record that is damaged still proves that the store is not new to this host. */
+  private Optional<Memory> read(String record) {
+    try {
+      Optional<Fields> fields = memory.read(record, KIND);
+      return fields.isEmpty() ? Optional.empty() : Optional.of(decode(fields.get()));
+    } catch (IOException e) {
+      return Optional.of(new Memory("", 0, Optional.empty(), Optional.empty()));
+    }
+  }
+
+  private static Memory decode(Fields fields) throws DamagedRecordException {
+    Optional<Identified> store = Optional.empty();
+    if (fields.find("identity").isPresent()) {
+      LockspaceIdentity identity =
+          new LockspaceIdentity(
+              fields.get("identity", UUID::fromString), fields.get("made", Long::parseLong));
+      store =
+          Optional.of(
+              new Identified(
+                  identity,
+                  fields.text("cluster"),
+                  fields.text("storage"),
+                  fields.text("fingerprint")));
+    }
+    Optional<Self> self = Optional.empty();
+    if (fields.find("host_id").isPresent()) {
+      Member member =
+          new Member(
+              fields.get("host_id", Long::parseLong),
+              fields.get("generation", Long::parseUnsignedLong));
+      self =
+          Optional.of(
+              new Self(
+                  member,
+                  fields.get("signature", Name::ofOwner),
+                  fields.text("boot_id"),
+                  fields.all("network_card")));
+    }
+    return new Memory(fields.text("path"), fields.get("order", Long::parseLong), store, self);
+  }
+
+  private Optional<String> write(Optional<Identified> identified, Optional<Self> self) {
+    Optional<Memory> newest = newest();
+    long order = newest.map(Memory::order).orElse(0L);
+    if (newest.equals(Optional.of(new Memory(store.path(), order, identified, self)))) {
+      return Optional.empty();
+    }
+    Fields fields = new Fields().put("path", store.path()).put("order", order + 1);
+    identified.ifPresent(
+        it ->
+            fields
+                .put("identity", it.identity().id())
+                .put("made", it.identity().madeAt())
+                .put("cluster", it.cluster())
+                .put("storage", it.storageType())
+                .put("fingerprint", it.fingerprint()));
+    self.ifPresent(
+        it ->
+            fields
+                .put("host_id", it.member().hostId())
+                .put("generation", Long.toUnsignedString(it.member().generation()))
+                .put("signature", it.signature())
+                .put("boot_id", it.bootId())
+                .putAll("network_card", it.networkCards()));
+    try {
+      memory.replace(name, KIND.encode(fields));
+      return Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(memory.describe(name) + " cannot be written: " + Reason.of(e));
+    }
+  }
+}

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.BoundedCalls;
+import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.cluster.store.DaemonsClaim;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.StorageException;
+import java.time.Duration;
+import java.util.Optional;
+
+/**
+ * Finds the store in which a lease lies, so that no disk ever has two leases. Hosts may see the
+ * storages differently, so "on the disk's own storage" is only the wish of the host that creates a
+ * lease. The {@link ForwardingRecord} decides (docs/decisions/0073).
+ *
+ * <p>Thread-safe; blocks on storage, and waits for stores that are being joined.
+ */
+final class LeaseLocator {
+  /** Other hosts may create and remove the file of a lease at the same time. */
+  private static final int TRIES = 5;
+
+  private final ClusterServices services;
+  private final StoreSet stores;
+  private final StoreMembership primary;
+  private final Duration timeout;
+  private final BoundedCalls disks;
+
+  LeaseLocator(ClusterServices services, StoreSet stores) {
+    this.services = services;
+    this.stores = stores;
+    this.primary = stores.primary();
+    this.timeout = Duration.ofSeconds(services.config().ioTimeout());
+    this.disks = services.host().calls(ClusterServices.CALL, ClusterServices.MOST_CALLS);
+  }
+
+  /** One search for the store of a lease. */
+  record Search(String lease, String disk, Cluster.Consent toMove) {}
+
+  /** Returns the store of a lease, which this host has joined and in which it may be granted. */
+  StoreAddress locate(Search search) throws LeaseFailure {
+    StoreMembership found;
+    try {
+      Optional<StoreMembership> known = primary.isAway() ? holding(search) : Optional.empty();
+      found = known.isPresent() ? known.get() : askPrimary(search);
+    } catch (LeaseFailure e) {
+      if (e.kind() == LeaseFailure.Kind.BUSY) {
+        throw e; // the primary store has answered
+      }
+      found = holding(search).orElseThrow(() -> e);
+    }
+    Optional<String> disagreement = stores.picture().disagreement();
+    if (disagreement.isPresent()) {
+      throw LeaseFailure.unavailable(disagreement.get());
+    }
+    if (!found.equals(primary) && services.config().restarts().isOn()) {
+      throw LeaseFailure.unavailable("disk " + search.disk() + ": " + LeaseholdConfig.NO_RESTARTS);
+    }
+    found.await();
+    return found.store().address();
+  }
+
+  /**
+   * The additional store that has the lease. A lease is created there only after its forwarding
+   * record, so the lease proves the record, and the primary store need not answer.
+   */
+  private Optional<StoreMembership> holding(Search search) {
+    return stores.picture().additional().stream()
+        .filter(member -> member.storage().isPresent() && !member.isAway())
+        .filter(member -> has(member.store(), search.lease()))
+        .findFirst();
+  }
+
+  private boolean has(LeaseStore store, String lease) {
+    try {
+      store.open(lease, timeout).close();
+      return true;
+    } catch (StorageException e) {
+      return false;
+    }
+  }
+
+  /** Goes by the file in the primary store, and makes that a forwarding record if it should be. */
+  private StoreMembership askPrimary(Search search) throws LeaseFailure {
+    primary.await();
+    if (stores.picture().list().isEmpty() || stores.picture().disagreement().isPresent()) {
+      stores.readList();
+    }
+    for (int i = 0; i < TRIES; i++) {
+      Optional<StoreMembership> found =
+          switch (read(search)) {
+            case ForwardingRecord.To(String lockspace) -> follow(search, lockspace);
+            case ForwardingRecord.Missing _ -> forwardIfWished(search);
+            case ForwardingRecord.Here _ -> moveIfWished(search);
+          };
+      if (found.isPresent()) {
+        return found.get();
+      }
+    }
+    throw LeaseFailure.unavailable(
+        pathInPrimary(search) + " is made and removed again and again; try again");
+  }
+
+  private ForwardingRecord read(Search search) throws LeaseFailure {
+    return ForwardingRecord.read(primary.store(), search.lease(), timeout);
+  }
+
+  private String pathInPrimary(Search search) {
+    return primary.store().address().leasePath(search.lease());
+  }
+
+  /** Returns empty if the forwarding record was out of date, and has been removed. */
+  private Optional<StoreMembership> follow(Search search, String lockspace) throws LeaseFailure {
+    // No other host sees what was read or created below a mount point.
+    Geometry _ = primary.requireMounted();
+    if (membership(lockspace).filter(StoreMembership::isJoined).isEmpty()) {
+      stores.readList(); // the store may have been added or removed a moment ago
+    }
+    Optional<StoreMembership> named = membership(lockspace);
+    if (named.isPresent()) {
+      return named;
+    }
+    Optional<StoreList.Entry> removed =
+        stores.picture().list().flatMap(list -> list.find(lockspace));
+    if (removed.isEmpty()) {
+      throw LeaseFailure.unavailable(
+          ("disk %s has its lease in a store that is not in the cluster's list (lockspace %s). Add"
+                  + " it again: leasehold stores add DIRECTORY; if it was removed, and no guest"
+                  + " uses the disk on any host: rm %s")
+              .formatted(search.disk(), lockspace, pathInPrimary(search)));
+    }
+    stores.finishRemoval(removed.get().store());
+    return Optional.empty();
+  }
+
+  private Optional<StoreMembership> membership(String lockspace) {
+    return stores.picture().additional().stream()
+        .filter(member -> member.store().address().lockspace().equals(lockspace))
+        .findFirst();
+  }
+
+  /** Returns empty if a forwarding record was created, or another host was faster. */
+  private Optional<StoreMembership> forwardIfWished(Search search) throws LeaseFailure {
+    // If the lease exists already, somebody has removed its forwarding record by hand.
+    Optional<StoreMembership> target = holding(search).or(() -> wished(search));
+    if (target.isEmpty()) {
+      return Optional.of(primary);
+    }
+    String lockspace = target.get().store().address().lockspace();
+    primary.store().create(search.lease(), lockspace, primary.requireMounted(), services.config());
+    return Optional.empty();
+  }
+
+  /** Returns empty if the lease was free, and has been removed from the primary store. */
+  private Optional<StoreMembership> moveIfWished(Search search) throws LeaseFailure {
+    Optional<StoreMembership> other = holding(search);
+    boolean isToMove = other.or(() -> wished(search)).isPresent();
+    if (isToMove && search.toMove().isGiven() && removeFromPrimary(search)) {
+      return Optional.empty();
+    }
+    if (other.isEmpty()) {
+      return Optional.of(primary);
+    }
+    if (read(search) instanceof ForwardingRecord.Here) {
+      // The primary store was put back from a backup, or the forwarding record was removed.
+      throw new LeaseFailure(
+          LeaseFailure.Kind.BUSY,
+          ("disk %s has two leases, %s and %s. End the guest that has the first, on whatever host;"
+                  + " then: leasehold cleanup --older-than 0")
+              .formatted(
+                  search.disk(),
+                  pathInPrimary(search),
+                  other.get().store().address().leasePath(search.lease())));
+    }
+    return Optional.empty();
+  }
+
+  /** The additional store on the disk's own storage, if this host can have leases there. */
+  private Optional<StoreMembership> wished(Search search) {
+    if (services.config().restarts().isOn()) {
+      return Optional.empty();
+    }
+    String disk = "disk " + search.disk();
+    try {
+      Optional<String> storage = disks.get(disk, () -> services.host().storageOf(search.disk()));
+      for (StoreMembership member : stores.picture().additional()) {
+        if (storage.isPresent() && member.storage().equals(storage)) {
+          member.await();
+          return Optional.of(member);
+        }
+      }
+    } catch (LeaseFailure e) {
+      services.log().info(disk + " has its lease in " + primary.store().path() + ": " + e.words());
+    }
+    return Optional.empty();
+  }
+
+  /** Removes a lease as a cleanup does; returns false if somebody holds it, or that has failed. */
+  private boolean removeFromPrimary(Search search) {
+    try (Claim claim = new DaemonsClaim(services.manager(), services.host())) {
+      claim.take(primary.store().address().lease(search.lease()));
+      long hostId = primary.joined().map(view -> view.spec().hostId()).orElse(0L);
+      primary.store().remover(timeout).remove(search.lease(), hostId, claim);
+      return true;
+    } catch (LeaseException | StorageException e) {
+      if (!(e instanceof LeaseException refusal && refusal.code().isInUse())) {
+        services
+            .log()
+            .info("disk " + search.disk() + ": its lease is not moved: " + e.getMessage());
+      }
+      return false;
+    }
+  }
+}

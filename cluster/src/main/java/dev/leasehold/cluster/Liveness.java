@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+/** What the {@link Heartbeat} of a host proves. The states are in the order of a host's failure. */
+public enum Liveness {
+  /** The host was seen to renew its delta lease, and the next renewal is not overdue. */
+  ALIVE,
+  /** The host has not been watched long enough to see a renewal. */
+  UNKNOWN,
+  /** A renewal is overdue. On slow storage that happens to a host that is well, too. */
+  LATE,
+  /** The host has had the time for a slow renewal and its repetition. It keeps its leases. */
+  UNRESPONSIVE,
+  /** Its watchdog has reset the host by now, so others may take its leases. */
+  DEAD,
+  /** Somebody has confirmed that the host is off, so others may take its leases. */
+  FENCED,
+  /** The host has given its host id back. */
+  LEFT;
+
+  /** Whether the host provably holds no lease any more. */
+  public boolean isGone() {
+    return this == DEAD || this == FENCED || this == LEFT;
+  }
+
+  /** Whether the host has missed a renewal, and has not left in order. */
+  public boolean hasMissedRenewal() {
+    return this != ALIVE && this != UNKNOWN && this != LEFT;
+  }
+}

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.BoundedCalls;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.stream.IntStream;
+
+/**
+ * Follows the {@link ClusterSettings} for one daemon. New settings take effect when the daemon is
+ * restarted, from this host's copy. The copy is replaced only when every store in which the host is
+ * a member has its new fire timeout, so no watchdog takes longer than the others wait
+ * (docs/decisions/0082). Thread-safe.
+ */
+final class SettingsFollower {
+  private final ClusterServices services;
+  private final BoundedCalls calls;
+  private volatile Following following;
+
+  /**
+   * @param wanted the cluster's settings as they were read last
+   * @param copy the settings from which the next daemon starts
+   * @param fault why the last round has failed
+   */
+  private record Following(ClusterSettings wanted, ClusterSettings copy, Optional<String> fault) {}
+
+  SettingsFollower(ClusterServices services) {
+    this.services = services;
+    this.calls = services.host().calls(ClusterServices.CALL, 1);
+    ClusterSettings copy =
+        ClusterSettings.remembered(
+            services.host().memory(ClusterSettings.MEMORY), services.config().primary().path());
+    this.following = new Following(copy, copy, Optional.empty());
+  }
+
+  /** The cluster's {@code watchdog_fire_timeout}, or a longer one that this host may still take. */
+  OptionalInt fireTimeout() {
+    Following now = following;
+    return IntStream.concat(now.wanted().fireTimeout().stream(), now.copy().fireTimeout().stream())
+        .max();
+  }
+
+  /** Reads the settings, and replaces this host's copy if that is safe by now. */
+  void follow(StoreSet stores) throws LeaseFailure {
+    calls.run("the cluster's settings", () -> followNow(stores));
+  }
+
+  private void followNow(StoreSet stores) throws LeaseFailure {
+    LeaseStore primary = stores.primary().store();
+    ClusterSettings copy = following.copy();
+    ClusterSettings wanted = following.wanted();
+    try {
+      ClusterSettings read = ClusterSettings.read(primary.records());
+      if (!read.equals(wanted)) {
+        Geometry _ = stores.primary().requireMounted(); // an empty mount point has no settings
+        wanted = read;
+      }
+      following = new Following(wanted, copy, Optional.empty());
+      int fireTimeout = wanted.fireTimeout().orElse(0);
+      if (!wanted.equals(copy) && stores.all().allMatch(it -> hasPublished(it, fireTimeout))) {
+        wanted.remember(services.host().memory(ClusterSettings.MEMORY), primary.path());
+        following = new Following(wanted, wanted, Optional.empty());
+      }
+    } catch (IOException e) {
+      String words =
+          "the cluster's settings (%s) cannot be read, or cannot be kept on this host: %s; \"leasehold settings\" says more"
+              .formatted(primary.records().describe(ClusterSettings.RECORD), Reason.of(e));
+      following = new Following(wanted, copy, Optional.of(words));
+    }
+  }
+
+  private boolean hasPublished(StoreMembership store, int fireTimeout) {
+    return fireTimeout <= services.fireTimeout()
+        || (!store.isLost()
+            && store.joined().stream()
+                .allMatch(it -> store.registry().hasPublished(it, fireTimeout)));
+  }
+
+  List<ClusterFault> faults() {
+    Following now = following;
+    List<ClusterFault> faults = new ArrayList<>();
+    now.fault().ifPresent(words -> faults.add(new ClusterFault.RecordFails(words)));
+    Map<Key, String> changed = new HashMap<>(now.copy().values());
+    changed.entrySet().removeAll(services.settingsInEffect().values().entrySet());
+    if (!changed.isEmpty()) {
+      faults.add(new ClusterFault.SettingsPending(new ClusterSettings(changed)));
+    }
+    return faults;
+  }
+}

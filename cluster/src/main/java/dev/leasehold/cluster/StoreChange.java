@@ -1,0 +1,588 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.HeartbeatMonitor.Sighting;
+import dev.leasehold.cluster.StoreList.Stage;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.LockspaceSnapshot;
+import dev.leasehold.lease.ValidityCheck;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.BlockStore;
+import dev.leasehold.storage.Reason;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * Adds an additional store to a cluster, or removes one. The daemons follow by themselves.
+ *
+ * <p>A change is a sequence of {@link Step}s, made while the lease {@value #LOCK} in the primary
+ * store is held. So only one change is made at a time, and the lock ends with its process. A change
+ * may be interrupted anywhere and repeated. If nobody repeats it, the daemons put the store back in
+ * use ({@link #reopen}) or finish its removal ({@link #finishRemoval}).
+ *
+ * <p>All methods block on storage. Thread-safe.
+ *
+ * @param claims where the lock is taken
+ * @param sleep waits
+ */
+public record StoreChange(
+    HostSystem host, LeaseholdConfig config, Claims claims, Consumer<Duration> sleep) {
+  private static final String LOCK = "stores";
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+  private static final Duration POLL = Duration.ofSeconds(1);
+
+  /** A daemon holds the lock for a moment when it looks whether a command has ended. */
+  private static final int LOCK_TRIES = 8;
+
+  /** Gives claims by which leases in the primary store can be taken. */
+  @FunctionalInterface
+  public interface Claims {
+    /** A new claim that holds nothing. May have to join the primary store. */
+    Claim open() throws LeaseException, LeaseFailure;
+  }
+
+  /** One step of a change. */
+  private enum Step {
+    /** Gives each lease that the store has already its forwarding record. */
+    FORWARD,
+    /** Opens the store, and lists it as in use. */
+    OPEN,
+    /** Gives hosts the time to say that a store which is said to be gone is not. */
+    CONFIRM_GONE,
+    /** Lists the store as closing, and closes it. Hosts then grant nothing more there. */
+    CLOSE,
+    /** Waits until every host has left the store or is dead. */
+    DRAIN,
+    /** Lists the store as removed. From here on there is no way back. */
+    UNLIST,
+    /** Removes the forwarding records to the store. */
+    UNLINK,
+    /** Removes the store's own files. */
+    ERASE,
+    DONE
+  }
+
+  // ---- what can be asked for ----
+
+  /**
+   * Makes a directory or a logical volume a store of the cluster. One that has been a store keeps
+   * its leases, because the primary store may have been made anew.
+   *
+   * @param path absolute
+   * @return false if it is a store of the cluster already
+   */
+  public boolean add(String path) throws LeaseFailure {
+    if (config.restarts().isOn()) {
+      throw LeaseFailure.unavailable(LeaseholdConfig.NO_RESTARTS);
+    }
+    if (!StoreList.isPath(path)) {
+      throw LeaseFailure.unavailable("a store has an absolute path without control characters");
+    }
+    try (Session session = new Session(LOCK_TRIES)) {
+      LeaseStore store = session.created(path);
+      boolean isNew = !session.isListed(store.address());
+      session.run(store, Step.FORWARD);
+      return isNew;
+    } catch (IOException | StorageException | LeaseException e) {
+      throw LeaseFailure.unavailable(path + " was not added: " + reason(e));
+    }
+  }
+
+  /**
+   * Takes a store out of the cluster, if no guest has a lease there. Its disks get new leases at
+   * their next start.
+   *
+   * @param gone whether a person has made sure that its storage is gone for good, and that no guest
+   *     runs with a lease there
+   */
+  public void remove(String path, boolean gone) throws LeaseFailure {
+    try (Session session = new Session(LOCK_TRIES)) {
+      List<StoreAddress> stores =
+          Stream.concat(session.list.in(Stage.REMOVED).stream(), session.known().stream())
+              .filter(store -> store.path().equals(path))
+              .toList();
+      if (stores.isEmpty()) {
+        throw LeaseFailure.unavailable(
+            path
+                + " is no additional store of this cluster; \"leasehold stores\" lists them, after"
+                + " the primary one");
+      }
+      for (StoreAddress address : stores) {
+        LeaseStore store = LeaseStore.at(host, address);
+        if (session.isRemoved(store)) {
+          session.run(store, isThere(store) ? Step.CLOSE : Step.UNLINK);
+        } else {
+          session.run(store, gone ? Step.CONFIRM_GONE : Step.CLOSE);
+        }
+      }
+    } catch (IOException | StorageException | LeaseException e) {
+      throw LeaseFailure.unavailable(
+          ("the removal of %s is not finished: %s; put that right and do it again, or say --gone if"
+                  + " that storage is gone for good")
+              .formatted(path, reason(e)));
+    }
+  }
+
+  /**
+   * Puts a store back in use if its removal has ended before the store was unlisted.
+   *
+   * @return whether there was such a removal
+   * @throws LeaseFailure also if the removal is still under way
+   */
+  boolean reopen(StoreAddress address) throws LeaseFailure {
+    LeaseStore store = LeaseStore.at(host, address);
+    if (!isThere(store)) {
+      return false; // a host that can reach the store does it
+    }
+    try (Session session = new Session(1)) {
+      boolean isAbandoned =
+          session.list.in(Stage.CLOSING).contains(address) && session.isListed(address);
+      if (isAbandoned) {
+        session.run(store, Step.OPEN);
+      }
+      return isAbandoned;
+    } catch (IOException | StorageException | LeaseException e) {
+      throw LeaseFailure.unavailable(address.path() + " was not opened again: " + reason(e));
+    }
+  }
+
+  /** Removes what is left of a store that is listed as removed. */
+  void finishRemoval(StoreAddress address) throws LeaseFailure {
+    try (Session session = new Session(LOCK_TRIES)) {
+      LeaseStore store = LeaseStore.at(host, address);
+      if (session.isRemoved(store)) {
+        session.run(store, isThere(store) ? Step.CLOSE : Step.UNLINK);
+      }
+    } catch (IOException | StorageException | LeaseException e) {
+      throw LeaseFailure.unavailable(
+          "the removal of %s is not finished: %s; put that right, then: leasehold stores remove %s"
+              .formatted(address.path(), reason(e), ShellWord.of(address.path())));
+    }
+  }
+
+  /**
+   * Closes a store that is listed as removed, so that it can never be added again. This needs no
+   * lock, because nobody opens such a store.
+   *
+   * @return whether the store is there
+   */
+  static boolean closeForGood(HostSystem host, LeaseStore store) throws LeaseException {
+    Optional<LockspaceSnapshot> found = ownLockspace(store);
+    if (found.filter(LockspaceSnapshot::isOpen).isPresent()) {
+      store.identify(found.get(), host.randomId(), ValidityCheck.NONE);
+    }
+    return found.isPresent();
+  }
+
+  private static Optional<LockspaceSnapshot> ownLockspace(LeaseStore store) throws LeaseException {
+    return store.lockspace().filter(found -> found.address().equals(store.address()));
+  }
+
+  private static boolean isThere(LeaseStore store) {
+    try {
+      return ownLockspace(store).isPresent();
+    } catch (LeaseException e) {
+      return false;
+    }
+  }
+
+  private static String reason(Exception e) {
+    return e instanceof LeaseException fault ? fault.detail() : Reason.of(e);
+  }
+
+  /** The identity with which a store is closed for a removal that may still be given up. */
+  private static UUID closingIdentity(StoreAddress store) {
+    return UUID.nameUUIDFromBytes(store.lockspace().getBytes(StandardCharsets.UTF_8));
+  }
+
+  /** The time in which one command or daemon holds the lock. */
+  private final class Session implements AutoCloseable {
+    private final LeaseStore primary = LeaseStore.at(host, config.primary());
+    private final Geometry geometry;
+    private final UUID cluster;
+    private final Claim lock;
+
+    /** The list as it was when the lock was taken. */
+    private final StoreList list;
+
+    /** Takes the lock. */
+    Session(int tries) throws LeaseFailure, LeaseException, IOException {
+      LockspaceSnapshot lockspace = requirePrimary();
+      this.geometry = lockspace.geometry();
+      this.cluster = lockspace.identity().orElseThrow().id();
+      primary.create(LOCK, primary.address().lockspace(), geometry, config);
+      this.lock = claims.open();
+      try {
+        takeLock(tries);
+        this.list = StoreList.read(primary);
+        if (!requirePrimary().has(cluster)) { // else the list may be that of an empty mount point
+          throw LeaseFailure.unavailable(primary.path() + " was replaced just now; try again");
+        }
+      } catch (LeaseFailure | LeaseException | IOException e) {
+        lock.close();
+        throw e;
+      }
+    }
+
+    private LockspaceSnapshot requirePrimary() throws LeaseFailure, LeaseException {
+      if (!primary.supports(LeaseStore.Use.FORWARDING) || primary.absence().isPresent()) {
+        throw LeaseFailure.unavailable(
+            "the primary store of several must be a directory, and %s is none; is its storage mounted?"
+                .formatted(primary.path()));
+      }
+      Optional<LockspaceSnapshot> found =
+          ownLockspace(primary).filter(lockspace -> lockspace.identity().isPresent());
+      if (found.isEmpty()) {
+        throw LeaseFailure.unavailable(
+            "no daemon of Leasehold has used %s as its primary store yet: systemctl start leasehold"
+                .formatted(primary.path()));
+      }
+      new KnownStore(host, primary).requireSame(found.get().identity());
+      return found.get();
+    }
+
+    private void takeLock(int tries) throws LeaseFailure, LeaseException {
+      for (int i = 1; ; i++) {
+        try {
+          lock.take(primary.address().lease(LOCK));
+          return;
+        } catch (LeaseException e) {
+          if (!e.code().isInUse()) {
+            throw e;
+          }
+          if (i == tries) {
+            throw LeaseFailure.unavailable(
+                "another command is adding or removing a store, or its host has just failed; try"
+                    + " again when it has ended");
+          }
+          sleep.accept(POLL);
+        }
+      }
+    }
+
+    @Override
+    public void close() {
+      lock.close();
+    }
+
+    // ---- the steps ----
+
+    void run(LeaseStore store, Step first)
+        throws LeaseFailure, LeaseException, StorageException, IOException {
+      for (Step step = first; step != Step.DONE; ) {
+        lock.ensureValid();
+        step = advance(store, step);
+      }
+    }
+
+    /** Takes one step, and returns the next one. */
+    private Step advance(LeaseStore store, Step step)
+        throws LeaseFailure, LeaseException, StorageException, IOException {
+      return switch (step) {
+        case FORWARD -> {
+          for (String lease : store.leases()) {
+            requireForwarded(lease, store.address());
+          }
+          yield Step.OPEN;
+        }
+        case OPEN -> {
+          open(store);
+          yield Step.DONE;
+        }
+        case CONFIRM_GONE -> {
+          requireGone(store);
+          yield Step.UNLIST;
+        }
+        case CLOSE -> {
+          close(store);
+          yield Step.DRAIN;
+        }
+        case DRAIN -> {
+          requireDeserted(store);
+          yield Step.UNLIST;
+        }
+        case UNLIST -> {
+          list(store, Stage.REMOVED);
+          yield Step.UNLINK;
+        }
+        case UNLINK -> {
+          for (String lease : primary.leases()) {
+            unlinkIfForwarded(lease, store.address());
+          }
+          yield isThere(store) ? Step.ERASE : Step.DONE;
+        }
+        case ERASE -> {
+          if (!requireOwnLockspace(store).isOpen()) {
+            store.erase();
+          }
+          yield Step.DONE;
+        }
+        case DONE -> Step.DONE;
+      };
+    }
+
+    private void requireForwarded(String lease, StoreAddress to) throws LeaseFailure {
+      if (ForwardingRecord.read(primary, lease, TIMEOUT) instanceof ForwardingRecord.Missing) {
+        primary.create(lease, to.lockspace(), geometry, config);
+      }
+      if (!ForwardingRecord.read(primary, lease, TIMEOUT)
+          .equals(new ForwardingRecord.To(to.lockspace()))) {
+        throw LeaseFailure.unavailable(
+            ("one disk has two leases, %s and %s. End the guest that has the first, on whatever"
+                    + " host; then: leasehold cleanup --older-than 0, and add the store again. If"
+                    + " the first leads to a store that is no more: leasehold stores remove --gone")
+                .formatted(primary.address().leasePath(lease), to.leasePath(lease)));
+      }
+    }
+
+    private void open(LeaseStore store) throws LeaseFailure, LeaseException, IOException {
+      LockspaceSnapshot found = requireOwnLockspace(store);
+      requireNotGivenUp(found);
+      if (!found.isOpen()) {
+        store.identify(found, store.address().identity().orElseThrow(), lock::ensureValid);
+      }
+      list(store, Stage.IN_USE);
+    }
+
+    private void close(LeaseStore store) throws LeaseFailure, LeaseException, IOException {
+      if (isRemoved(store)) {
+        boolean _ = closeForGood(host, store);
+        return;
+      }
+      if (!isListed(store.address())) { // so the primary store has no forwarding records to it
+        throw LeaseFailure.unavailable(
+            "%s is not in the cluster's list; add it first: leasehold stores add %s"
+                .formatted(store.path(), ShellWord.of(store.path())));
+      }
+      LockspaceSnapshot found = requireOwnLockspace(store);
+      requireNotGivenUp(found);
+      list(store, Stage.CLOSING);
+      store.identify(found, closingIdentity(store.address()), lock::ensureValid);
+    }
+
+    /** A host that stays has guests with leases there. Then the store is put back in use. */
+    private void requireDeserted(LeaseStore store)
+        throws LeaseFailure, LeaseException, IOException {
+      List<Sighting> staying = awaitDeserted(store);
+      if (staying.isEmpty()) {
+        return;
+      }
+      if (!isRemoved(store)) {
+        open(store);
+      }
+      String hosts =
+          String.join(
+              ", ", HostNames.ofHosts(staying.stream().map(it -> it.record().resourceName())));
+      throw LeaseFailure.unavailable(
+          staying.stream().allMatch(it -> it.liveness().hasMissedRenewal())
+              ? "%s does not respond, and its leases in %s do not expire, so the store stays. Once its power is off: leasehold fenced"
+                  .formatted(hosts, store.path())
+              : ("guests on %s have leases in %s, so it stays. Shut them down, or save them until"
+                     + " it is removed (virsh managedsave); \"leasehold status\" names them")
+                  .formatted(hosts, store.path()));
+    }
+
+    /** Waits until every host has left or is dead, or returns those that will do neither. */
+    private List<Sighting> awaitDeserted(LeaseStore store) throws LeaseFailure, LeaseException {
+      HeartbeatMonitor monitor = new HeartbeatMonitor(store, host, config.timing());
+      long begun = host.clock().bootNanos();
+      while (true) {
+        HeartbeatMonitor.Poll poll = monitor.poll();
+        if (!poll.lockspace().address().equals(store.address()) || poll.lockspace().isOpen()) {
+          throw LeaseFailure.unavailable(store.path() + " was changed by somebody else; try again");
+        }
+        List<Sighting> staying = poll.present().stream().filter(it -> stays(it, begun)).toList();
+        if (poll.present().isEmpty() || !staying.isEmpty()) {
+          return staying;
+        }
+        sleep.accept(POLL);
+        lock.ensureValid();
+      }
+    }
+
+    /** A host sees the closing at its next renewal, and leaves in its next round. It gets two. */
+    private static boolean stays(Sighting host, long begun) {
+      Heartbeat heartbeat = host.heartbeat();
+      Duration patience =
+          heartbeat.timing().renewal().plus(ClusterServices.LONGEST_POLL).multipliedBy(2);
+      boolean staysUntilFenced =
+          heartbeat.deadAfter().isEmpty() && host.liveness() == Liveness.UNRESPONSIVE;
+      return staysUntilFenced
+          || (heartbeat.wasSeen() && host.renewed() - begun > patience.toNanos());
+    }
+
+    /** The storage may be away for this host alone. Every daemon that renews there objects. */
+    private void requireGone(LeaseStore store) throws LeaseFailure, IOException {
+      Records records = primary.records();
+      String question = StoreList.questionAbout(store.address());
+      records.replace(
+          question, new RecordKind("gone", 1).encode(new Fields().put("path", store.path())));
+      long end = host.clock().bootNanos() + ClusterServices.LONGEST_POLL.multipliedBy(3).toNanos();
+      while (records.read(question).isPresent() && host.clock().bootNanos() < end) {
+        sleep.accept(POLL);
+      }
+      boolean isVetoed = records.read(question).isEmpty();
+      records.remove(question);
+      if (isVetoed) {
+        throw LeaseFailure.unavailable(
+            ("%s is not gone: a host renews its leases there. Nothing was changed; on that host"
+                    + " (\"leasehold status\" tells): leasehold stores remove %s")
+                .formatted(store.path(), ShellWord.of(store.path())));
+      }
+      if (isThere(store)) {
+        throw LeaseFailure.unavailable(
+            store.path()
+                + " is not gone: this host can read it. Nothing was changed; leave --gone out, or"
+                + " unmount it");
+      }
+    }
+
+    /** The lock keeps two from doing this at once: one could remove a lease that took the name. */
+    private void unlinkIfForwarded(String lease, StoreAddress to) throws LeaseException {
+      try (BlockStore area = primary.open(lease, TIMEOUT)) {
+        if (ForwardingRecord.of(primary.address(), area, lease, TIMEOUT)
+            .equals(new ForwardingRecord.To(to.lockspace()))) {
+          primary.unlink(lease, area, lock::ensureValid);
+        }
+      } catch (StorageException e) {
+        if (e.toLeaseException().code() != ErrorCode.ENOENT) {
+          throw e.toLeaseException();
+        }
+      }
+    }
+
+    private void list(LeaseStore store, Stage stage) throws LeaseException, IOException {
+      lock.ensureValid();
+      new StoreList.Entry(store.address(), cluster, stage).write(primary.records());
+    }
+
+    // ---- a new store ----
+
+    /** The store at a path, whose lockspace is created if it has none. */
+    LeaseStore created(String path) throws LeaseFailure, LeaseException {
+      LeaseStore unnamed = LeaseStore.at(host, StoreAddress.primary(path));
+      Optional<LockspaceSnapshot> found = unnamed.lockspace();
+      requireNoRival(path, found.map(LockspaceSnapshot::address));
+      if (found.isEmpty()) {
+        // A store that was removed and wiped must not come back under its old name.
+        UUID id = unnamed.newIdentity(cluster + " " + list.in(Stage.REMOVED).size());
+        LeaseStore fresh = LeaseStore.at(host, StoreAddress.additional(path, id));
+        fresh.prepare(id, config, _ -> {});
+        fresh.createLockspace(id, config);
+        found = fresh.lockspace();
+      }
+      LockspaceSnapshot lockspace =
+          found.orElseThrow(() -> LeaseFailure.unavailable(path + " has lost its lockspace"));
+      requireAddable(lockspace.address());
+      requireNotGivenUp(lockspace);
+      return LeaseStore.at(host, lockspace.address());
+    }
+
+    /** Checks that no other store has this path, or is on this storage. */
+    private void requireNoRival(String path, Optional<StoreAddress> found) throws LeaseFailure {
+      Optional<String> storage = host.storageOf(path);
+      if (storage.isEmpty()) {
+        throw LeaseFailure.unavailable(
+            path + " is neither a directory nor a logical volume; is its storage mounted?");
+      }
+      if (known().stream()
+          .anyMatch(it -> it.path().equals(path) && !found.equals(Optional.of(it)))) {
+        throw LeaseFailure.unavailable(
+            ("%s is a store already, and its lockspace is not there. Mount the right storage; if"
+                    + " it is gone for good: leasehold stores remove --gone %s")
+                .formatted(path, ShellWord.of(path)));
+      }
+      Stream<String> others =
+          list.used().stream().map(StoreAddress::path).filter(other -> !other.equals(path));
+      for (String other : Stream.concat(Stream.of(primary.path()), others).toList()) {
+        if (host.storageOf(other).equals(storage)) {
+          throw LeaseFailure.unavailable(
+              "%s is on the storage of the store %s; a storage has one store"
+                  .formatted(path, other));
+        }
+      }
+    }
+
+    private void requireAddable(StoreAddress store) throws LeaseFailure {
+      if (store.identity().isEmpty()) {
+        throw LeaseFailure.unavailable(
+            "%s has the lockspace %s, which other hosts may use; take an empty directory"
+                .formatted(store.path(), store.lockspace()));
+      }
+      Optional<StoreList.Entry> namesake =
+          list.find(store.lockspace())
+              .filter(it -> it.stage() == Stage.REMOVED || !it.store().equals(store));
+      if (namesake.isPresent()) {
+        throw LeaseFailure.unavailable(
+            "%s has the files of the store %s%s, or a copy of them; take an empty directory, or a volume that is all zero"
+                .formatted(
+                    store.path(),
+                    namesake.get().store().path(),
+                    namesake.get().stage() == Stage.REMOVED ? " that was removed" : ""));
+      }
+    }
+
+    // ---- questions ----
+
+    /** The list may be from a backup, or new. Then only the store itself tells of its removal. */
+    private static void requireNotGivenUp(LockspaceSnapshot found) throws LeaseFailure {
+      if (!found.isOpen() && !found.has(closingIdentity(found.address()))) {
+        throw LeaseFailure.unavailable(
+            ("%s was said to be gone, and guests may have their leases elsewhere. On a host that"
+                 + " has seen that, \"leasehold status\" says what to do")
+                .formatted(found.address().path()));
+      }
+    }
+
+    private static LockspaceSnapshot requireOwnLockspace(LeaseStore store)
+        throws LeaseFailure, LeaseException {
+      return ownLockspace(store)
+          .orElseThrow(
+              () ->
+                  LeaseFailure.unavailable(
+                      ("the cluster's lockspace is not in %s. Mount the right storage; if it is"
+                           + " gone for good: leasehold stores remove --gone %s")
+                          .formatted(store.path(), ShellWord.of(store.path()))));
+    }
+
+    /**
+     * The stores in use: those of the list, and those that this host has had and the list lacks.
+     */
+    List<StoreAddress> known() {
+      Stream<StoreAddress> lost =
+          StoreList.Copy.of(host).stores().stream()
+              .filter(store -> list.find(store.lockspace()).isEmpty());
+      return Stream.concat(list.used().stream(), lost).toList();
+    }
+
+    /** Whether this primary store, and not an earlier one, has listed the store. */
+    boolean isListed(StoreAddress store) {
+      return list.find(store.lockspace())
+          .filter(entry -> entry.store().equals(store) && entry.primary().equals(cluster))
+          .isPresent();
+    }
+
+    boolean isRemoved(LeaseStore store) {
+      return list.in(Stage.REMOVED).contains(store.address());
+    }
+  }
+}

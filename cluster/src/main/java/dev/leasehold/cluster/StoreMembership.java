@@ -1,0 +1,694 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.cluster.host.BoundedCalls;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.engine.AutoHostId;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.JoinOptions;
+import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.engine.LockspaceState;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.Lockspaces;
+import dev.leasehold.engine.LossReason;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.lease.Member;
+import dev.leasehold.lease.Predecessor;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.LockspaceIdentity;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.ShellWord;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+
+/**
+ * This host's membership of one store. It joins the store's lockspace, and joins it again whenever
+ * the delta lease was lost, for as long as that takes (docs/spec/libvirt-sanlock.md 8, rows 1, 5
+ * and 6). Whoever needs a lease in the store waits for the join here.
+ *
+ * <p>The life of a membership is a {@link Phase}, which {@link #advance} moves on. Thread-safe.
+ */
+final class StoreMembership implements AutoCloseable {
+  /** How often a member looks after its membership. A loss is noticed at once. */
+  private static final Duration MAINTENANCE = Duration.ofSeconds(5);
+
+  private static final Duration FIRST_PAUSE = Duration.ofMillis(250);
+  private static final int RETIRE_TRIES = 20;
+
+  /** Where this host stands with the store. */
+  enum Phase {
+    /** The host is joining, and nothing has stood in its way yet. */
+    JOINING,
+    /** The last attempt has failed before the lockspace was asked for a host id. */
+    BLOCKED,
+    /** The lockspace has refused the last attempt, and will probably refuse the next one. */
+    REFUSED,
+    /** The store is being removed from the cluster, so the host leaves it and stays out. */
+    STORE_CLOSED,
+    /** The host has joined. */
+    MEMBER,
+    /** The daemon is asked to end, and joins again only if a guest needs the store. */
+    RETIRED,
+    /** The daemon ends, or the store is not the cluster's any more. */
+    ENDED
+  }
+
+  /**
+   * @param since when the present join began
+   * @param obstacle why the last attempt has failed
+   * @param failures how many attempts have failed since the daemon started
+   */
+  private record State(Phase phase, Instant since, Optional<Obstacle> obstacle, long failures) {}
+
+  /** The conditions of a join that depend on the part which the store plays in the cluster. */
+  @FunctionalInterface
+  interface Admission {
+    /**
+     * Checks that the store may be joined, and creates its lockspace if that is due.
+     *
+     * @return what is to be done once the store is joined
+     */
+    Consumer<LockspaceView> admit() throws LeaseFailure;
+  }
+
+  private final ClusterServices services;
+  private final Lockspaces lockspaces;
+  private final LeaseStore store;
+  private final Name name;
+  private final KnownStore known;
+  private final HostRegistry registry;
+  private final BoundedCalls calls;
+  private final AtomicReference<State> state;
+  private final Tasks.Signal changed;
+  private final Tasks.Signal wanted;
+  private final LeaseListener listener = new Listener();
+
+  /** What {@link HostSystem#storageOf} has said of the store, once its lockspace was found. */
+  private volatile Optional<String> storage = Optional.empty();
+
+  /** What was last written to this host's memory. Only the membership's own task uses it. */
+  private Optional<Remembered> remembered = Optional.empty();
+
+  /**
+   * @param fault why it could not be written
+   */
+  private record Remembered(
+      LockspaceIdentity identity, List<String> hosts, Optional<String> fault) {}
+
+  StoreMembership(ClusterServices services, LeaseStore store, HostRegistry registry) {
+    this.services = services;
+    this.lockspaces = services.manager().lockspaces();
+    this.store = store;
+    this.name = Name.of(store.address().lockspace());
+    this.known = new KnownStore(services.host(), store);
+    this.registry = registry;
+    this.calls = services.host().calls(ClusterServices.CALL, ClusterServices.MOST_CALLS);
+    this.state =
+        new AtomicReference<>(
+            new State(Phase.JOINING, services.clock().wallTime(), Optional.empty(), 0));
+    this.changed = services.tasks().newSignal();
+    this.wanted = services.tasks().newSignal();
+  }
+
+  /** Begins to join, and returns at once. */
+  void start(Admission admission) {
+    lockspaces.waitBy(name, lockspacePath(), registry);
+    services.manager().addListener(listener);
+    services.tasks().start("membership of " + store.path(), () -> run(admission));
+    services.tasks().start("host records in " + store.path(), this::keepRecords);
+  }
+
+  // ---- the life of a membership ----
+
+  private void run(Admission admission) {
+    Duration pause = FIRST_PAUSE;
+    while (phase() != Phase.ENDED) {
+      long seen = wanted.version();
+      long failures = state().failures();
+      advance(admission);
+      if (state().failures() > failures) {
+        wanted.await(seen, pause);
+        pause = Collections.min(List.of(pause.multipliedBy(2), MAINTENANCE));
+      } else {
+        pause = FIRST_PAUSE;
+        wanted.await(seen, isJoined() || phase() == Phase.RETIRED ? MAINTENANCE : FIRST_PAUSE);
+      }
+    }
+  }
+
+  /** Takes one step. The engine knows whether the lockspace is joined, and the phase follows it. */
+  private void advance(Admission admission) {
+    Optional<LockspaceView> joined = joined();
+    switch (phase()) {
+      case JOINING, BLOCKED, REFUSED, STORE_CLOSED, MEMBER -> {
+        if (joined.isPresent()) {
+          maintain(joined.get());
+        } else {
+          enterFrom(Phase.MEMBER, Phase.JOINING);
+          attempt(admission);
+        }
+      }
+      case RETIRED, ENDED -> {}
+    }
+  }
+
+  private State state() {
+    return Objects.requireNonNull(state.get());
+  }
+
+  Phase phase() {
+    return state().phase();
+  }
+
+  /** Moves to a phase without an obstacle, but only from the given one. */
+  private void enterFrom(Phase from, Phase to) {
+    Instant now = services.clock().wallTime();
+    state.updateAndGet(
+        it -> it.phase() == from ? new State(to, now, Optional.empty(), it.failures()) : it);
+    changed.raise();
+  }
+
+  /** Moves to a phase, unless the daemon is ending. Returns the state before. */
+  private State enter(Phase phase, Optional<Obstacle> obstacle) {
+    State before =
+        state.getAndUpdate(
+            it ->
+                it.phase() == Phase.RETIRED || it.phase() == Phase.ENDED
+                    ? it
+                    : new State(
+                        phase, it.since(), obstacle, it.failures() + (obstacle.isEmpty() ? 0 : 1)));
+    changed.raise();
+    return before;
+  }
+
+  private void attempt(Admission admission) {
+    try {
+      join(admission);
+    } catch (LeaseFailure e) {
+      fail(e.kind() == LeaseFailure.Kind.CLOSED ? Phase.STORE_CLOSED : Phase.BLOCKED, e);
+    } catch (LeaseException e) {
+      fail(e.code() == ErrorCode.AIO_TIMEOUT ? Phase.BLOCKED : Phase.REFUSED, unjoinable(e));
+    } catch (RuntimeException e) {
+      // A fault of ours must not keep this host out until somebody restarts the daemon.
+      String words = "the lockspace " + lockspacePath() + " cannot be joined: internal error " + e;
+      fail(Phase.BLOCKED, LeaseFailure.unavailable(words));
+    }
+  }
+
+  private void fail(Phase phase, LeaseFailure why) {
+    Obstacle obstacle = new Obstacle(why.words(), why.kind() == LeaseFailure.Kind.HANGS);
+    State before = enter(phase, Optional.of(obstacle));
+    if (before.obstacle().equals(Optional.of(obstacle)) || phase() != phase) {
+      return;
+    }
+    if (phase == Phase.STORE_CLOSED) {
+      services.log().info(why.words()); // somebody wants it so, and needs no alarm
+    } else if (!isLost()) { // a loss has been reported already
+      services.log().cannotJoin(name, why.words());
+    }
+  }
+
+  private LeaseFailure unjoinable(LeaseException e) {
+    return LeaseFailure.unavailable("the lockspace " + lockspacePath() + " cannot be joined", e);
+  }
+
+  // ---- joining ----
+
+  /** Returns without having joined if a client of the sanlock socket is joining or leaving. */
+  private void join(Admission admission) throws LeaseFailure, LeaseException {
+    Optional<LockspaceView> other = inEngine();
+    if (other.isPresent()) {
+      if (other.get().spec().path().equals(lockspacePath())) {
+        awaitEngine(other.get());
+      } else {
+        leaveOtherPath(other.get());
+      }
+      return;
+    }
+    store.requireAnswer();
+    Consumer<LockspaceView> whenJoined = admission.admit();
+    findStorage();
+    // What kept the host out is over. But a lockspace that has refused it will do so again.
+    enterFrom(Phase.BLOCKED, Phase.JOINING);
+    enterFrom(Phase.STORE_CLOSED, Phase.JOINING);
+    try {
+      whenJoined.accept(addLockspace());
+      wanted.raise();
+    } catch (LeaseException e) {
+      if (!Set.of(ErrorCode.EEXIST, ErrorCode.EINPROGRESS, ErrorCode.EAGAIN).contains(e.code())) {
+        throw e;
+      }
+    }
+  }
+
+  private LockspaceView addLockspace() throws LeaseException {
+    LeaseholdConfig config = services.config();
+    JoinOptions usual = JoinOptions.DEFAULT.withIoTimeout(config.ioTimeout());
+    JoinOptions options = predecessor().map(usual::withPredecessor).orElse(usual);
+    if (config.hostId().isPresent()) {
+      return lockspaces.addLockspace(
+          new LockspaceSpec(name, config.hostId().getAsInt(), lockspacePath(), 0), options);
+    }
+    AutoHostId choice = AutoHostId.ANY.preferring(known.hostId());
+    return lockspaces.addLockspace(name, lockspacePath(), 0, choice, options);
+  }
+
+  /**
+   * The member that this machine was before its last boot. A virtual machine cannot know that: it
+   * may have been started a second time, while the first copy is unresponsive but alive.
+   */
+  private Optional<Predecessor> predecessor() {
+    return services.clock().mayStandStill()
+        ? Optional.empty()
+        : known.predecessor(services.manager().state().bootId());
+  }
+
+  /** The engine is still busy with the lockspace: it is joining it, leaving it, or has lost it. */
+  private void awaitEngine(LockspaceView view) throws LeaseFailure {
+    try {
+      lockspaces.awaitLockspace(view.spec().withHostId(0), Duration.ofSeconds(1));
+    } catch (LeaseException e) {
+      return;
+    }
+    if (!isJoined()) {
+      boolean hangs = view.lastResult().filter(ErrorCode.AIO_TIMEOUT::equals).isPresent();
+      throw new LeaseFailure(
+          hangs ? LeaseFailure.Kind.HANGS : LeaseFailure.Kind.UNAVAILABLE,
+          ("this host has lost its lease in %s; it is joined again as soon as every guest that held"
+                  + " leases there is gone")
+              .formatted(lockspacePath()));
+    }
+  }
+
+  /** The daemon before this one had another {@code disk_lease_dir}. */
+  private void leaveOtherPath(LockspaceView other) throws LeaseFailure {
+    if (other.state() == LockspaceState.REMOVING) {
+      throw LeaseFailure.unavailable(
+          ("this host is still leaving %s: what it wrote there may still arrive; if that storage is"
+                  + " gone for good, unmount it (umount -f), or restart this host")
+              .formatted(other.spec().path()));
+    }
+    if (leave().isPresent()) {
+      throw LeaseFailure.unavailable(
+          ("lockspace %s is joined at %s, the configuration has it at %s: this host changes over"
+                  + " when all guests that have leases there have ended; start them on no host"
+                  + " that has changed over before, since it does not see these leases")
+              .formatted(name, other.spec().path(), lockspacePath()));
+    }
+  }
+
+  private void findStorage() throws LeaseFailure {
+    storage = calls.get(store.path(), () -> services.host().storageOf(store.path()));
+  }
+
+  // ---- while the host is a member ----
+
+  /**
+   * A member leaves a store that is closed or has lost its lockspace, as soon as no guest has a
+   * lease there. Then the storage can be unmounted, and the next attempt says what is wrong.
+   */
+  private void maintain(LockspaceView view) {
+    boolean isOpen = view.identity().isEmpty() || store.address().isOpen(view.identity());
+    State _ = enter(isOpen ? Phase.MEMBER : Phase.STORE_CLOSED, Optional.empty());
+    if (view.missing() || !isOpen) {
+      Optional<LeaseException> _ = leave();
+      return;
+    }
+    try {
+      if (storage.isEmpty()) {
+        findStorage(); // the daemon before this one has joined
+      }
+      if (view.identity().isPresent()) {
+        remember(view, view.identity().get());
+      }
+    } catch (LeaseException | LeaseFailure e) {
+      // The lockspace is being left, or its storage hangs. The next round tries again.
+    }
+  }
+
+  /** The identity is the right one, because it was read together with this host's delta lease. */
+  private void remember(LockspaceView view, LockspaceIdentity identity)
+      throws LeaseException, LeaseFailure {
+    List<String> hosts =
+        HostNames.ofHosts(lockspaces.hostStatus(name).stream().map(HostView::ownerName));
+    if (remembered.equals(Optional.of(new Remembered(identity, hosts, Optional.empty())))) {
+      return;
+    }
+    Optional<String> fault =
+        calls.get(
+            store.path(),
+            () -> rememberMember(view).or(() -> known.rememberIdentity(identity, hosts)));
+    if (fault.isPresent() && !fault.equals(remembered.flatMap(Remembered::fault))) {
+      services
+          .log()
+          .warn(
+              "%s; without it this host does not notice if another directory is at %s after its next boot"
+                  .formatted(fault.get(), store.path()));
+    }
+    if (remembered.isEmpty()) {
+      calls
+          .get(store.path(), store::lockspaceFinding)
+          .ifPresent(found -> services.log().info(found.words() + "; " + found.remedy()));
+    }
+    remembered = Optional.of(new Remembered(identity, hosts, fault));
+  }
+
+  private Optional<String> rememberMember(LockspaceView view) {
+    LeaseManager manager = services.manager();
+    return known.rememberMember(
+        view.spec().hostId(),
+        view.generation(),
+        manager.config().hostName(),
+        manager.state().bootId());
+  }
+
+  /** This has a task of its own, because a join may wait for a dead host by that host's record. */
+  private void keepRecords() {
+    while (phase() != Phase.ENDED) {
+      long seen = changed.version();
+      Optional<LockspaceView> member = inGoodStanding().filter(_ -> phase() == Phase.MEMBER);
+      if (inEngine().isPresent()) {
+        registry.refresh(member);
+      }
+      if (member.isPresent()) {
+        services.tasks().sleep(services.poll());
+      } else {
+        changed.await(seen, services.poll()); // so the record is published right after the join
+      }
+    }
+  }
+
+  // ---- for those who need a lease ----
+
+  /**
+   * Returns when leases may be granted in the store. While it is being joined, this waits for as
+   * long as a join may rightly take.
+   *
+   * @throws LeaseFailure why an attempt has failed that ended after this call began
+   */
+  void await() throws LeaseFailure {
+    LockspaceView member = awaitJoin();
+    if (store.address().identity().isPresent()) {
+      requireOpen();
+    }
+    registry.requirePublished(member);
+  }
+
+  private LockspaceView awaitJoin() throws LeaseFailure {
+    Optional<LockspaceView> member = joined();
+    if (member.isPresent()) {
+      return member.get();
+    }
+    // Something else may keep a daemon running that was asked to end. Then it goes on serving.
+    enterFrom(Phase.RETIRED, Phase.JOINING);
+    long failures = state().failures();
+    wanted.raise();
+    Duration limit = longestJoin(0);
+    long end = services.clock().bootNanos() + limit.toNanos();
+    while (true) {
+      long seen = changed.version();
+      member = joined();
+      State now = state();
+      Duration left = Duration.ofNanos(end - services.clock().bootNanos());
+      if (member.isPresent()) {
+        return member.get();
+      } else if (now.phase() == Phase.ENDED) {
+        throw LeaseFailure.unavailable("the lock daemon is ending; try again when it runs");
+      } else if (now.failures() > failures && now.obstacle().isPresent()) {
+        throw LeaseFailure.unavailable(now.obstacle().get().words());
+      } else if (!left.isPositive()) {
+        throw LeaseFailure.unavailable(
+            ("the lockspace %s is still being joined after %s s (a host id that was not given back"
+                    + " is waited for); try again later")
+                .formatted(lockspacePath(), limit.toSeconds()));
+      }
+      changed.await(seen, Collections.min(List.of(left, MAINTENANCE)));
+    }
+  }
+
+  /**
+   * The longest time that a join rightly takes: until the last user of the host id is dead.
+   *
+   * @param before the io timeout of that user; 0 for this host's own
+   */
+  private Duration longestJoin(int before) {
+    Timing timing = new Timing(services.config().ioTimeout(), services.fireTimeout());
+    return timing
+        .hostDead(before)
+        .plus(timing.deltaShortDelay(before))
+        .plus(timing.renewal())
+        .plusSeconds(10);
+  }
+
+  /**
+   * Checks that the store is there, and is not being removed. Whoever removes a store closes it
+   * first, and then waits for all members. So a member that finds it open is waited for.
+   */
+  void requireOpen() throws LeaseFailure {
+    String path = ShellWord.of(store.path());
+    Optional<LockspaceIdentity> found;
+    try {
+      found = readIdentity();
+    } catch (LeaseException e) {
+      if (e.code() == ErrorCode.AIO_TIMEOUT) {
+        throw unjoinable(e);
+      }
+      throw LeaseFailure.unavailable(
+          ("the cluster's lockspace is not found in %s: %s. Mount the right storage there; if it is"
+                  + " gone for good: leasehold stores remove --gone %s")
+              .formatted(store.path(), e.detail(), path));
+    }
+    if (!store.address().isOpen(found)) {
+      throw new LeaseFailure(
+          LeaseFailure.Kind.CLOSED,
+          store.path()
+              + " is being removed from the cluster; try again when that command has ended");
+    }
+  }
+
+  /** The identity of the lockspace that is at the store's path now. */
+  Optional<LockspaceIdentity> identity() throws LeaseFailure {
+    try {
+      return readIdentity();
+    } catch (LeaseException e) {
+      throw unjoinable(e);
+    }
+  }
+
+  private Optional<LockspaceIdentity> readIdentity() throws LeaseException {
+    return lockspaces.readLockspace(lockspacePath(), 0, 0, Optional.of(name)).identity();
+  }
+
+  /** Checks that the store's path still leads to the joined lockspace, and returns its sizes. */
+  Geometry requireMounted() throws LeaseFailure {
+    Optional<LockspaceIdentity> there = identity();
+    return joined()
+        .filter(view -> !view.missing())
+        .filter(view -> view.identity().isEmpty() || view.identity().equals(there))
+        .flatMap(LockspaceView::geometry)
+        .orElseThrow(
+            () ->
+                LeaseFailure.unavailable(
+                    "the lockspace that this host has joined is not in %s any more; mount the right storage"
+                        .formatted(store.path())));
+  }
+
+  // ---- questions, which are answered from memory ----
+
+  LeaseStore store() {
+    return store;
+  }
+
+  KnownStore known() {
+    return known;
+  }
+
+  HostRegistry registry() {
+    return registry;
+  }
+
+  /** For calls that may hang in this store's storage. */
+  BoundedCalls calls() {
+    return calls;
+  }
+
+  /** The file system or volume group of the store, once its lockspace was found. */
+  Optional<String> storage() {
+    return storage;
+  }
+
+  private String lockspacePath() {
+    return store.address().lockspacePath();
+  }
+
+  /** The lockspace of this name in the engine, in whatever state and at whatever path. */
+  private Optional<LockspaceView> inEngine() {
+    return lockspaces.all().stream().filter(view -> view.spec().name().sameName(name)).findFirst();
+  }
+
+  /** The lockspace, if it is joined at the store's path and is not lost. */
+  Optional<LockspaceView> joined() {
+    return lockspaces
+        .find(name)
+        .filter(view -> !view.dead() && view.spec().path().equals(lockspacePath()));
+  }
+
+  boolean isJoined() {
+    return joined().isPresent();
+  }
+
+  private Optional<LockspaceView> inGoodStanding() {
+    return joined().filter(view -> !view.missing() && view.lastResult().isEmpty());
+  }
+
+  /** Whether the store is joined, and its storage has answered the last renewal. */
+  boolean isWell() {
+    return inGoodStanding().isPresent();
+  }
+
+  /** Whether the store is known to be out of reach; false while it is being joined. */
+  boolean isAway() {
+    return isJoined() ? !isWell() : isLost() || obstacle().isPresent();
+  }
+
+  /** Whether this host has lost its delta lease, and is still stopping the holders of leases. */
+  boolean isLost() {
+    return lockspaces.find(name).filter(LockspaceView::dead).isPresent();
+  }
+
+  /** What keeps this host out, if it has not joined and an attempt has failed. */
+  Optional<Obstacle> obstacle() {
+    return isJoined() ? Optional.empty() : state().obstacle();
+  }
+
+  /** When the host will have joined at the latest, if it is joining and nothing has failed. */
+  Optional<Instant> joinedBy() {
+    State now = state();
+    boolean isJoining = now.phase() == Phase.JOINING || now.phase() == Phase.MEMBER;
+    if (!isJoining || isJoined()) {
+      return Optional.empty();
+    }
+    Instant since = now.phase() == Phase.MEMBER ? services.clock().wallTime() : now.since();
+    return Optional.of(since.plus(longestJoin(inEngine().map(LockspaceView::ioTimeout).orElse(0))));
+  }
+
+  // ---- leaving ----
+
+  /** Leaves the lockspace unless a lease is held there; returns whether the host is out of it. */
+  boolean leaveIfUnused() {
+    return leave().isEmpty();
+  }
+
+  /** Begins to leave, and to kill the holders of leases; false if there is nothing new to do. */
+  boolean abandon() {
+    Optional<LockspaceView> view = joined().filter(_ -> hasHolders());
+    try {
+      if (view.isPresent()) {
+        lockspaces.startRemoveLockspace(view.get().spec(), false);
+      }
+      return view.isPresent();
+    } catch (LeaseException e) {
+      return false;
+    }
+  }
+
+  /**
+   * Leaves the lockspace if nobody uses it, because the daemon is asked to end.
+   *
+   * @return whether the host is out of it
+   */
+  boolean retire() {
+    State _ = enter(Phase.RETIRED, Optional.empty());
+    Optional<LeaseException> refusal = leave();
+    for (int i = 0; i < RETIRE_TRIES && refusal.isPresent() && !hasHolders(); i++) {
+      services.tasks().sleep(FIRST_PAUSE); // a guest has just ended, and its leases are released
+      refusal = leave();
+    }
+    if (refusal.isPresent()) {
+      services
+          .log()
+          .info("the lockspace " + lockspacePath() + " is kept: " + refusal.get().detail());
+      enterFrom(Phase.RETIRED, Phase.JOINING);
+      wanted.raise();
+    }
+    return refusal.isEmpty();
+  }
+
+  /** Returns why the lockspace was not left, if it was not. */
+  private Optional<LeaseException> leave() {
+    Optional<LockspaceView> view = inEngine();
+    try {
+      if (view.isPresent()) {
+        lockspaces.removeLockspace(view.get().spec(), true);
+      }
+      return Optional.empty();
+    } catch (LeaseException e) {
+      return Optional.of(e).filter(_ -> e.code() != ErrorCode.ENOENT);
+    }
+  }
+
+  private boolean hasHolders() {
+    return services.manager().state().resources().leases().stream()
+        .anyMatch(it -> it.where().id().lockspace().sameName(name) && !it.holders().isEmpty());
+  }
+
+  /** Stops joining. A lockspace that is joined stays so, and guests keep their leases. */
+  @Override
+  public void close() {
+    state.updateAndGet(it -> new State(Phase.ENDED, it.since(), it.obstacle(), it.failures()));
+    services.manager().removeListener(listener);
+    wanted.raise();
+    changed.raise();
+  }
+
+  /** Reacts at once to what the membership's task would notice only in its next round. */
+  private final class Listener implements LeaseListener {
+    /** If the host fails before it has joined, it still knows its delta lease at the next boot. */
+    @Override
+    public void joining(LockspaceSpec lockspace, Member member) {
+      if (lockspace.path().equals(lockspacePath())) {
+        Name signature = services.manager().config().hostName();
+        Optional<String> _ =
+            known.rememberMember(member.hostId(), member.generation(), signature, "");
+      }
+    }
+
+    /** A client of the sanlock socket may have joined, and guests may have leases at once. */
+    @Override
+    public void joined(LockspaceView lockspace) {
+      if (lockspace.spec().path().equals(lockspacePath())) {
+        Optional<String> _ = rememberMember(lockspace);
+        wanted.raise();
+      }
+    }
+
+    @Override
+    public void lost(Name lockspace, LossReason reason, String words) {
+      gone(lockspace);
+    }
+
+    @Override
+    public void gone(Name lockspace) {
+      if (lockspace.sameName(name)) {
+        wanted.raise();
+      }
+    }
+  }
+}

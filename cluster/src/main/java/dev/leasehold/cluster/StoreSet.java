@@ -1,0 +1,352 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.StoreList.Stage;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.BoundedCalls;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.LockspaceIdentity;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * The stores of one daemon: a membership of the primary store, and one of each additional store
+ * that the {@link StoreList} names. This class knows what it means to be the primary store: it is
+ * the one that {@code disk_lease_dir} names, a daemon may create it, and it keeps the list, the
+ * settings and the forwarding records. Thread-safe.
+ */
+final class StoreSet implements AutoCloseable {
+  /** To create a lockspace takes three steps of a minute at the most. */
+  private static final Duration CREATION = Duration.ofMinutes(4);
+
+  private final ClusterServices services;
+  private final Function<LeaseStore, HostRegistry> registries;
+  private final StoreMembership primary;
+
+  /** One read at a time, so that an older list never follows a newer one. */
+  private final BoundedCalls lists;
+
+  private final BoundedCalls creations;
+
+  /** The memberships of removed stores that this host has not left yet. */
+  private final List<StoreMembership> leaving = new CopyOnWriteArrayList<>();
+
+  /** The removed stores that this daemon has seen closed. Only the cluster's task uses it. */
+  private final Set<StoreAddress> closedStores = new HashSet<>();
+
+  /** Each has a limit of one hanging read. Only the cluster's task uses it. */
+  private final Map<StoreAddress, LeaseStore> removedStores = new HashMap<>();
+
+  private volatile Picture picture =
+      new Picture(List.of(), Optional.empty(), Optional.empty(), Optional.empty());
+
+  /**
+   * What this host knows of the additional stores.
+   *
+   * @param list the last one that this daemon has read and could go by
+   * @param disagreement why this host cannot go by the list that it has read since
+   * @param unremembered why the list could not be written to this host's memory
+   */
+  record Picture(
+      List<StoreMembership> additional,
+      Optional<StoreList> list,
+      Optional<String> disagreement,
+      Optional<String> unremembered) {}
+
+  StoreSet(ClusterServices services, Function<LeaseStore, HostRegistry> registries) {
+    this.services = services;
+    this.registries = registries;
+    this.primary = membershipOf(services.config().primary());
+    this.lists = services.host().calls(ClusterServices.CALL, 1);
+    this.creations = services.host().calls(CREATION, ClusterServices.MOST_CALLS);
+  }
+
+  private StoreMembership membershipOf(StoreAddress address) {
+    LeaseStore store = LeaseStore.at(services.host(), address);
+    return new StoreMembership(services, store, registries.apply(store));
+  }
+
+  /** Begins to join. Stores that this host remembers are joined also while the primary is away. */
+  void start() {
+    List<StoreMembership> remembered = keep(StoreList.Copy.of(services.host()).stores());
+    picture = new Picture(remembered, Optional.empty(), Optional.empty(), Optional.empty());
+    primary.start(this::admitToPrimary);
+  }
+
+  StoreMembership primary() {
+    return primary;
+  }
+
+  Picture picture() {
+    return picture;
+  }
+
+  /** All memberships, the one of the primary store first. */
+  Stream<StoreMembership> all() {
+    return Stream.concat(Stream.of(primary), picture.additional().stream());
+  }
+
+  /** Whether nothing suggests that the cluster has, or should have, an additional store. */
+  boolean hasOnlyPrimary() {
+    Picture now = picture;
+    return now.additional().isEmpty()
+        && now.disagreement().isEmpty()
+        && services.config().additionalStores().isEmpty();
+  }
+
+  boolean isClosed() {
+    return primary.phase() == StoreMembership.Phase.ENDED;
+  }
+
+  // ---- the conditions of a join ----
+
+  private Consumer<LockspaceView> admitToPrimary() throws LeaseFailure {
+    LeaseStore store = primary.store();
+    KnownStore known = primary.known();
+    Timing timing = new Timing(services.config().ioTimeout(), services.fireTimeout());
+    PrimaryChange change = new PrimaryChange(services.host(), known, timing, this::sleep);
+    String lockspace = "the lockspace " + store.address().lockspacePath();
+    boolean exists =
+        primary
+            .calls()
+            .get(
+                lockspace,
+                () -> {
+                  change.requireShared();
+                  boolean isReady = store.isReady(services.config());
+                  if (isReady) {
+                    known.requireSame(primary.identity());
+                  } else {
+                    known.requireNew();
+                  }
+                  return isReady;
+                });
+    if (!exists) {
+      creations.run(
+          lockspace, () -> store.createLockspace(services.host().randomId(), services.config()));
+    }
+    change.requireFormerDeserted(); // only now, so that a fault of the new store is told first
+    primary.calls().run(store.path(), change::requireNotLeft);
+    readList();
+    Optional<KnownStore> former = known.former();
+    return joined -> {
+      former.ifPresent(last -> announce(change, last, joined));
+      if (joined.identity().isEmpty()) {
+        identify(joined);
+      }
+    };
+  }
+
+  private boolean sleep(Duration duration) {
+    services.tasks().sleep(duration);
+    return !isClosed();
+  }
+
+  private void announce(PrimaryChange change, KnownStore former, LockspaceView joined) {
+    String path = former.store().path();
+    try {
+      primary.calls().run(path, () -> change.announceIn(former, joined.identity()));
+    } catch (LeaseFailure e) {
+      services.log().warn("hosts that come back to " + path + " are not told: " + e.words());
+    }
+  }
+
+  /** A lockspace that sanlock has made has no identity. The next renewal reads the new one. */
+  private void identify(LockspaceView joined) {
+    try {
+      services.manager().lockspaces().identify(joined.spec().name());
+    } catch (LeaseException e) {
+      services.log().info(joined.spec().path() + " has no identity yet: " + e.getMessage());
+    }
+  }
+
+  /** A daemon never creates an additional store: an empty mount point would become one. */
+  private Consumer<LockspaceView> admitToAdditional(StoreMembership member) throws LeaseFailure {
+    member.requireOpen();
+    member
+        .calls()
+        .run(
+            "the lockspace " + member.store().address().lockspacePath(),
+            () -> {
+              boolean _ = member.store().isReady(services.config());
+              member.known().requireSame(member.identity());
+            });
+    return _ -> {};
+  }
+
+  // ---- following the list ----
+
+  /**
+   * Reads the list, and joins and leaves stores accordingly.
+   *
+   * @throws LeaseFailure if it cannot be read, or this host cannot go by it
+   */
+  void readList() throws LeaseFailure {
+    String what = "the list of stores in " + primary.store().path();
+    lists.run(
+        what,
+        () -> {
+          try {
+            StoreList list = StoreList.read(primary.store());
+            contradictRumours();
+            follow(list);
+          } catch (IOException e) {
+            throw LeaseFailure.unavailable(what + " cannot be read: " + Reason.of(e));
+          }
+        });
+  }
+
+  /** Vetoes the removal of a store that is said to be gone, if this host still renews there. */
+  private void contradictRumours() {
+    Records records = primary.store().records();
+    for (StoreMembership member : picture.additional()) {
+      String question = StoreList.questionAbout(member.store().address());
+      String path = member.store().path();
+      try {
+        if (member.isWell() && records.read(question).isPresent()) {
+          records.remove(question);
+          services.log().warn(path + " was said to be gone, but this host renews there");
+        }
+      } catch (IOException e) {
+        services
+            .log()
+            .warn(path + " is not gone, but " + records.describe(question) + ": " + Reason.of(e));
+      }
+    }
+  }
+
+  private void follow(StoreList list) throws LeaseFailure {
+    if (hasOnlyPrimary() && list.entries().isEmpty()) {
+      return;
+    }
+    // This fails where the storage was unmounted, and the list only seems to be empty.
+    Optional<LockspaceIdentity> identity = primary.identity();
+    Picture before = picture;
+    try {
+      list.requireAgreed(services.host(), services.config(), identity);
+    } catch (LeaseFailure e) {
+      picture =
+          new Picture(
+              before.additional(), before.list(), Optional.of(e.words()), before.unremembered());
+      throw e;
+    }
+    Optional<String> unremembered = Optional.empty();
+    try {
+      new StoreList.Copy(primary.store().path(), list.used()).keep(services.host());
+    } catch (IOException e) {
+      unremembered = Optional.of(Reason.of(e));
+    }
+    picture = new Picture(keep(list.used()), Optional.of(list), Optional.empty(), unremembered);
+    if (isClosed()) {
+      close(); // the daemon has ended meanwhile, and has missed the new memberships
+    }
+  }
+
+  /** Ends the memberships of all other stores, and returns one for each of these. */
+  private List<StoreMembership> keep(List<StoreAddress> stores) {
+    List<StoreMembership> kept = new ArrayList<>();
+    for (StoreMembership member : picture.additional()) {
+      if (stores.contains(member.store().address())) {
+        kept.add(member);
+      } else {
+        member.close();
+        leaving.add(member);
+      }
+    }
+    for (StoreAddress store : stores) {
+      if (kept.stream().noneMatch(member -> member.store().address().equals(store))) {
+        StoreMembership member = membershipOf(store);
+        member.start(() -> admitToAdditional(member));
+        kept.add(member);
+      }
+    }
+    return List.copyOf(kept);
+  }
+
+  private List<StoreAddress> listed(Stage stage) {
+    return picture.list().map(list -> list.in(stage)).orElse(List.of());
+  }
+
+  /** Leaves the stores that were removed. Guests that still have leases there are killed. */
+  void leaveRemoved() {
+    for (StoreMembership member : List.copyOf(leaving)) {
+      StoreAddress store = member.store().address();
+      if (member.leaveIfUnused()) {
+        leaving.remove(member);
+        services.log().removed(store);
+      } else if (listed(Stage.REMOVED).contains(store) && member.abandon()) {
+        services
+            .log()
+            .warn(
+                store.path()
+                    + " was said to be gone, and other hosts can have its disks: guests that have"
+                    + " leases there are killed");
+      }
+    }
+  }
+
+  /** Opens the stores again whose removal was interrupted, so that their guests can start. */
+  void reopenAbandoned() {
+    for (StoreMembership member : picture.additional()) {
+      StoreAddress store = member.store().address();
+      try {
+        if (listed(Stage.CLOSING).contains(store) && primary.isWell()) {
+          member.store().requireAnswer();
+          if (creations.get(store.path(), () -> services.storeChange().reopen(store))) {
+            services.log().warn("the removal of " + store.path() + " was interrupted, so it stays");
+          }
+        }
+      } catch (LeaseFailure e) {
+        services.log().debug(e.words()); // as a rule the command is still at work
+      }
+    }
+  }
+
+  /**
+   * Closes the stores that were said to be gone and have come back. A host that was off, and cannot
+   * reach the primary store, would else use the old leases there.
+   */
+  void closeReturned() {
+    for (StoreAddress address : listed(Stage.REMOVED)) {
+      try {
+        if (!closedStores.contains(address)) {
+          LeaseStore store =
+              removedStores.computeIfAbsent(address, _ -> LeaseStore.at(services.host(), address));
+          store.requireAnswer();
+          if (StoreChange.closeForGood(services.host(), store)) {
+            closedStores.add(address);
+          }
+        }
+      } catch (LeaseFailure | LeaseException e) {
+        // The store is still gone.
+      }
+    }
+  }
+
+  /** Ends the removal of a store whose command was interrupted before it had removed everything. */
+  void finishRemoval(StoreAddress store) throws LeaseFailure {
+    creations.run(store.path(), () -> services.storeChange().finishRemoval(store));
+  }
+
+  @Override
+  public void close() {
+    all().forEach(StoreMembership::close);
+  }
+}

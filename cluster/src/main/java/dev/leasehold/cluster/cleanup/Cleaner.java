@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.cleanup;
+
+import dev.leasehold.cluster.cleanup.Item.DiskState;
+import dev.leasehold.cluster.cleanup.Item.Outcome;
+import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.cluster.store.LeaseRemover;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.StoreEntry;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.Reason;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.IntConsumer;
+
+/** Looks through one lease store, and removes what nobody uses. For one cleanup. */
+public final class Cleaner {
+  /** How many entries are inspected or removed at once, at the most. */
+  public static final int WIDTH = 32;
+
+  private final LeaseStore store;
+  private final CleanupOptions options;
+  private final KnownDisks disks;
+  private final Clock clock;
+  private final LeaseRemover remover;
+  private final List<Item> items = Collections.synchronizedList(new ArrayList<>());
+  private final List<Surveyed> candidates = Collections.synchronizedList(new ArrayList<>());
+
+  /**
+   * An entry of the store.
+   *
+   * @param disk whose lease it is, if that is known
+   */
+  private record Surveyed(StoreEntry entry, Optional<String> disk, DiskState state) {
+    String name() {
+      return entry.name();
+    }
+  }
+
+  /**
+   * Looks at nothing yet.
+   *
+   * @param ioTimeout of each transfer
+   * @param clock the wall clock, for the age of entries
+   */
+  public Cleaner(
+      LeaseStore store, CleanupOptions options, KnownDisks disks, Duration ioTimeout, Clock clock) {
+    this.store = store;
+    this.options = options;
+    this.disks = disks;
+    this.clock = clock;
+    this.remover = store.remover(ioTimeout);
+  }
+
+  /**
+   * Inspects every entry, and removes the leftovers that nobody can hold.
+   *
+   * @return how many leases may be removed; if there are none, no lease has to be taken
+   * @throws StorageException if the store cannot be listed
+   */
+  public int survey() throws StorageException {
+    inParallel(store.names(), Collections.nCopies(WIDTH, this::survey));
+    return candidates.size();
+  }
+
+  private void survey(String name) {
+    try {
+      store.inspect(name).ifPresent(this::survey);
+    } catch (IOException e) {
+      String words = "cannot be looked at: " + Reason.of(e);
+      items.add(new Item(name, Outcome.FAILED, Optional.empty(), DiskState.UNKNOWN, 0, words));
+    }
+  }
+
+  private void survey(StoreEntry entry) {
+    Optional<String> disk = disks.of(entry.name(), entry.notedDisk());
+    Surveyed found = new Surveyed(entry, disk, KnownDisks.state(disk));
+    switch (entry.content()) {
+      case FORWARDING -> {} // it stays for as long as the store that it names
+      case LEASE, HALF_REMOVED -> surveyLease(found);
+      case TEMPORARY -> removeLeftover(found, "left of a file that was being made");
+      case UNFINISHED -> removeLeftover(found, "empty: its making was interrupted");
+      case CLEARED -> {
+        if (isYounger(found, CleanupOptions.LEFTOVER_AGE)) {
+          tell(found, Outcome.RECENT, "about to be removed by another cleanup");
+        } else {
+          removeLeftover(found, "cleared, and its removal was interrupted");
+        }
+      }
+      case OTHER ->
+          tell(
+              found,
+              Outcome.FAILED,
+              "not a lease; look at it with leasehold dump, and remove it if no host uses it");
+    }
+  }
+
+  private void surveyLease(Surveyed lease) {
+    boolean owned = lease.entry().owned();
+    if (isYounger(lease, options.olderThan())) {
+      tell(lease, owned ? Outcome.IN_USE : Outcome.RECENT, "last written " + age(lease));
+    } else if (options.onlyGone() && lease.state() != DiskState.GONE) {
+      tell(lease, Outcome.KEPT, "nobody need use it, but its disk may exist");
+    } else if (options.dryRun() && owned) {
+      tell(lease, Outcome.IN_USE, "held, as far as its file says");
+    } else if (options.dryRun()) {
+      tell(lease, Outcome.REMOVED, "");
+    } else {
+      candidates.add(lease);
+    }
+  }
+
+  private void removeLeftover(Surveyed file, String words) {
+    if (isYounger(file, options.olderThan()) || isYounger(file, CleanupOptions.LEFTOVER_AGE)) {
+      tell(file, Outcome.RECENT, words + ", " + age(file));
+      return;
+    }
+    try {
+      if (options.dryRun() || store.removeLeftover(file.entry())) {
+        tell(file, Outcome.LEFTOVER_REMOVED, words);
+      }
+    } catch (StorageException e) {
+      if (e.toLeaseException().code() != ErrorCode.ENOENT) {
+        tell(file, Outcome.FAILED, String.valueOf(e.getMessage()));
+      }
+    } catch (IOException e) {
+      tell(file, Outcome.FAILED, "cannot be removed: " + Reason.of(e));
+    }
+  }
+
+  private void tell(Surveyed file, Outcome outcome, String words) {
+    items.add(
+        new Item(file.name(), outcome, file.disk(), file.state(), file.entry().bytes(), words));
+  }
+
+  private boolean isYounger(Surveyed file, Duration age) {
+    return !age.isZero() && sinceWritten(file).compareTo(age) < 0;
+  }
+
+  private Duration sinceWritten(Surveyed file) {
+    return Duration.between(file.entry().written(), Instant.now(clock));
+  }
+
+  private String age(Surveyed file) {
+    return Math.max(0, sinceWritten(file).toSeconds()) + " s ago";
+  }
+
+  /**
+   * Removes the leases that {@link #survey()} has found, unless somebody holds them.
+   *
+   * @param hostId with which the leases are taken
+   * @param claims one for each lease that may be removed at the same time; closed at the end
+   * @param done is told after each lease how many have been dealt with
+   */
+  public void remove(long hostId, List<? extends Claim> claims, IntConsumer done) {
+    AtomicInteger count = new AtomicInteger();
+    List<Consumer<Surveyed>> workers = new ArrayList<>();
+    for (Claim claim : claims.subList(0, Math.min(claims.size(), remover.width()))) {
+      workers.add(
+          lease -> {
+            remove(lease, hostId, claim);
+            done.accept(count.incrementAndGet());
+          });
+    }
+    inParallel(List.copyOf(candidates), workers);
+    claims.forEach(Claim::close);
+  }
+
+  private void remove(Surveyed lease, long hostId, Claim claim) {
+    try {
+      if (lease.entry().content() == StoreEntry.Content.HALF_REMOVED
+          && !remover.revive(lease.name(), claim)) {
+        tell(lease, Outcome.FAILED, "its slot has another lease; ask leasehold check");
+        return;
+      }
+    } catch (LeaseException | StorageException e) {
+      tell(lease, Outcome.FAILED, String.valueOf(e.getMessage()));
+      return;
+    }
+    try {
+      claim.take(store.address().lease(lease.name()));
+    } catch (LeaseException e) {
+      if (e.code().isInUse()) {
+        tell(lease, Outcome.IN_USE, e.detail());
+      } else if (e.code() != ErrorCode.ENOENT) {
+        tell(lease, Outcome.FAILED, e.detail() + " (" + e.code() + ")");
+      }
+      return;
+    }
+    try {
+      remover.remove(lease.name(), hostId, claim);
+      tell(lease, Outcome.REMOVED, "");
+    } catch (LeaseException e) {
+      tell(lease, Outcome.FAILED, e.detail() + " (" + e.code() + ")");
+    } catch (StorageException e) {
+      tell(lease, Outcome.FAILED, String.valueOf(e.getMessage()));
+    } finally {
+      claim.drop();
+    }
+  }
+
+  /** What has become of every entry; to be asked at the end. */
+  public CleanupReport report() {
+    List<Item> sorted = new ArrayList<>(items);
+    sorted.sort(Comparator.comparing(Item::name));
+    return new CleanupReport(sorted);
+  }
+
+  private static <T> void inParallel(List<T> work, List<Consumer<T>> workers) {
+    AtomicInteger next = new AtomicInteger();
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (Consumer<T> worker : workers) {
+        threads.execute(
+            () -> {
+              for (int at = next.getAndIncrement(); at < work.size(); at = next.getAndIncrement()) {
+                worker.accept(work.get(at));
+              }
+            });
+      }
+    }
+  }
+}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.cleanup;
+
+import java.time.Duration;
+
+/**
+ * Which leases a cleanup removes.
+ *
+ * @param olderThan only leases that were last taken, released or made at least so long ago
+ * @param onlyGone only leases whose disk is known and does not exist any more
+ * @param dryRun only say what would be done
+ */
+public record CleanupOptions(Duration olderThan, boolean onlyGone, boolean dryRun) {
+  /** Every lease that nobody holds. */
+  public static final CleanupOptions ALL = new CleanupOptions(Duration.ZERO, false, false);
+
+  /**
+   * Leftovers of files that were being made are kept at least so long. Whoever makes a file takes
+   * seconds; one whose storage has hung for that long finds the file gone, and fails.
+   */
+  public static final Duration LEFTOVER_AGE = Duration.ofHours(1);
+}

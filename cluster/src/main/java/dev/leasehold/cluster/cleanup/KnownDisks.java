@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.cleanup;
+
+import dev.leasehold.cluster.config.LastStart;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.LocalDisks;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Which disk a lease is for. Its name is a digest, which cannot be turned round; but whoever says a
+ * path can be checked by it.
+ */
+public final class KnownDisks {
+  private final Map<String, String> byLease = new HashMap<>();
+
+  /** Only this host's own local disks count: those of other hosts would look deleted from here. */
+  private final String host = LastStart.localDisks().host();
+
+  private KnownDisks() {}
+
+  /** The disks that have these paths, and those that leases name themselves. */
+  public static KnownDisks of(Collection<String> paths) {
+    KnownDisks known = new KnownDisks();
+    for (String path : paths) {
+      known.byLease.put(LeaseName.ofPath(path), path);
+      known.byLease.put(LocalDisks.leaseNameOn(known.host, path), path);
+    }
+    return known;
+  }
+
+  /**
+   * The disk of a lease.
+   *
+   * @param noted what the last holder's note says, empty if it says nothing
+   */
+  Optional<String> of(String leaseName, String noted) {
+    boolean right =
+        !noted.isEmpty()
+            && (LeaseName.of(noted.getBytes(StandardCharsets.UTF_8)).equals(leaseName)
+                || LocalDisks.leaseNameOn(host, noted).equals(leaseName));
+    return right ? Optional.of(noted) : Optional.ofNullable(byLease.get(leaseName));
+  }
+
+  /**
+   * Whether a directory is that of the disks, as far as can be seen. A disk on storage that is not
+   * mounted looks like a deleted one, and a mount point with nothing mounted on it is empty.
+   */
+  private static boolean isMounted(Path directory) {
+    try (Stream<Path> files = Files.list(directory)) {
+      return files.findAny().isPresent();
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  static Item.DiskState state(Optional<String> disk) {
+    if (disk.isEmpty()) {
+      return Item.DiskState.UNKNOWN;
+    }
+    try {
+      Path path = Path.of(disk.get());
+      if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
+        return Item.DiskState.EXISTS;
+      }
+      Path parent = path.getParent();
+      // A device may only be inactive.
+      boolean seen = parent != null && !path.startsWith("/dev") && isMounted(parent);
+      return seen && Files.notExists(path) ? Item.DiskState.GONE : Item.DiskState.UNKNOWN;
+    } catch (InvalidPathException e) {
+      return Item.DiskState.UNKNOWN;
+    }
+  }
+}

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.config;
+
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
+import java.io.IOException;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/**
+ * The settings that must be the same on all hosts. They are kept once, as a record in the primary
+ * store, and count before a host's own files (docs/configuration.md). Each host keeps a copy, from
+ * which its daemon starts: a daemon must be able to start while the storage hangs.
+ *
+ * @param values by their keys, as a person writes them, without quotes
+ */
+public record ClusterSettings(Map<Key, String> values) {
+  /** The keys that a cluster can set. */
+  public static final List<Key> KEYS =
+      List.of(Key.IO_TIMEOUT, Key.WATCHDOG_FIRE_TIMEOUT, Key.LEASE_IDENTITY, Key.RESTART_GUESTS);
+
+  /** The settings of a cluster that sets nothing. */
+  public static final ClusterSettings NONE = new ClusterSettings(Map.of());
+
+  /** The name of the record. */
+  public static final String RECORD = "settings";
+
+  /** The topic of a host's memory under which it keeps what it knows of its cluster. */
+  public static final String MEMORY = "cluster";
+
+  /** Where a value comes from, in messages that would else name a file and a line. */
+  static final String SOURCE = "the cluster's settings";
+
+  private static final RecordKind KIND = new RecordKind("settings", 1);
+  private static final String PRIMARY = "primary_store";
+
+  /** Copies the map. */
+  public ClusterSettings {
+    values = Collections.unmodifiableMap(new TreeMap<>(values));
+  }
+
+  /**
+   * Reads the settings from the records of the primary store.
+   *
+   * @throws DamagedRecordException also if a value is not one that its key takes
+   */
+  public static ClusterSettings read(Records primary) throws IOException {
+    Optional<Fields> record = primary.read(RECORD, KIND);
+    return record.isEmpty() ? NONE : of(record.get());
+  }
+
+  private static ClusterSettings of(Fields fields) throws DamagedRecordException {
+    ClusterSettings settings = NONE;
+    for (Key key : KEYS) {
+      try {
+        settings = settings.with(key, fields.find(key.text()));
+      } catch (ConfException e) {
+        throw new DamagedRecordException(e.words());
+      }
+    }
+    return settings;
+  }
+
+  /** Replaces the settings in the records of the primary store. */
+  public void write(Records primary) throws IOException {
+    primary.replace(RECORD, KIND.encode(fields()));
+  }
+
+  private Fields fields() {
+    Fields fields = new Fields();
+    values.forEach((key, value) -> fields.put(key.text(), value));
+    return fields;
+  }
+
+  /** This host's copy; {@link #NONE} if it has none of the cluster with this primary store. */
+  public static ClusterSettings remembered(Records memory, String primary) {
+    try {
+      Optional<Fields> copy =
+          memory.read(RECORD, KIND).filter(it -> it.all(PRIMARY).contains(primary));
+      return copy.isEmpty() ? NONE : of(copy.get());
+    } catch (IOException e) {
+      return NONE; // the daemon writes the copy anew, or says why it cannot
+    }
+  }
+
+  /** Makes these settings the ones from which this host's daemon starts next. */
+  public void remember(Records memory, String primary) throws IOException {
+    if (!equals(remembered(memory, primary))) {
+      memory.replace(RECORD, KIND.encode(fields().put(PRIMARY, primary)));
+    }
+  }
+
+  /**
+   * These settings with one value changed.
+   *
+   * @param value empty: the cluster does not set the key
+   * @throws ConfException if the key does not take that value
+   */
+  public ClusterSettings with(Key key, Optional<String> value) throws ConfException {
+    Map<Key, String> next = new HashMap<>(values);
+    next.remove(key);
+    if (value.isPresent()) {
+      ConfValue parsed = parsed(value.get());
+      if (!key.type().accepts().test(parsed)) {
+        throw new ConfException(
+            SOURCE, key.text() + " = " + parsed.shown() + ": expected " + key.type().accepted());
+      }
+      next.put(key, value.get());
+    }
+    return new ClusterSettings(next);
+  }
+
+  static ConfValue parsed(String value) {
+    return value.matches("[0-9]{1,9}")
+        ? new ConfValue.Whole(Long.parseLong(value), false)
+        : new ConfValue.Text(value);
+  }
+
+  /** The cluster's {@code watchdog_fire_timeout} in seconds, if it sets one. */
+  public OptionalInt fireTimeout() {
+    return Stream.ofNullable(values.get(Key.WATCHDOG_FIRE_TIMEOUT))
+        .mapToInt(Integer::parseInt)
+        .findFirst();
+  }
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.config;
+
+import java.util.List;
+
+/** A value of a {@code .conf} file. */
+public sealed interface ConfValue {
+  /** For messages. */
+  default String shown() {
+    return switch (this) {
+      case Whole(long value, boolean _) -> Long.toString(value);
+      case Text(String value) -> "\"" + value + "\"";
+      case Items _ -> "a list";
+    };
+  }
+
+  /**
+   * A whole number.
+   *
+   * @param value as written
+   * @param negative whether it was written with a minus: libvirt then never takes it for an
+   *     unsigned number, not even {@code -0} (docs/spec/libvirt-sanlock.md 2.2)
+   */
+  record Whole(long value, boolean negative) implements ConfValue {}
+
+  /** A string; there are no escapes. */
+  record Text(String value) implements ConfValue {}
+
+  /** A list. */
+  record Items(List<ConfValue> values) implements ConfValue {}
+}

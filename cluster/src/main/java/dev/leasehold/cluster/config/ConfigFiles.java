@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.config;
+
+import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.Records;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * The two files: a key that the first does not set is looked up in the second. Read once; what was
+ * read is kept here with where it stood.
+ */
+public final class ConfigFiles {
+  /** Ours. */
+  public static final Path LEASEHOLD =
+      Path.of(System.getenv().getOrDefault("LEASEHOLD_CONF", "/etc/leasehold/leasehold.conf"));
+
+  /** Where libvirt has its configuration and its guests; tests have another one. */
+  public static final Path LIBVIRT =
+      Path.of(System.getenv().getOrDefault("LEASEHOLD_LIBVIRT_DIR", "/etc/libvirt"));
+
+  /** Where libvirt notes which guests run. */
+  public static final Path RUNNING_GUESTS =
+      System.getenv().containsKey("LEASEHOLD_LIBVIRT_DIR")
+          ? LIBVIRT.resolve("running")
+          : Path.of("/run/libvirt/qemu");
+
+  /** That of libvirt's plugin. */
+  public static final Path QEMU_SANLOCK = LIBVIRT.resolve("qemu-sanlock.conf");
+
+  /**
+   * A value, and where it was set.
+   *
+   * @param place {@code FILE:LINE}
+   */
+  record Found(String place, ConfValue value) {}
+
+  private final Map<Key, Found> found = new EnumMap<>(Key.class);
+  private final List<String> remarks = new ArrayList<>();
+  private final LeaseholdConfig config;
+
+  /** The files with the cluster's settings in the place of their own. */
+  private ConfigFiles(ConfigFiles files, ClusterSettings cluster) {
+    found.putAll(files.found);
+    remarks.addAll(files.remarks);
+    cluster.values().forEach(this::override);
+    LeaseholdConfig merged = files.config;
+    try {
+      merged = new ConfigValues(found).config();
+    } catch (ConfException e) {
+      found.clear();
+      found.putAll(files.found);
+      remarks.add("the cluster's settings do not count on this host: " + e.words());
+    }
+    config = merged;
+  }
+
+  private void override(Key key, String text) {
+    ConfValue value = ClusterSettings.parsed(text);
+    Found own = found.put(key, new Found(ClusterSettings.SOURCE, value));
+    if (own != null && !own.value().equals(value)) {
+      remarks.add(
+          "%s: %s does not count: the cluster has set it to %s (leasehold settings); remove the line"
+              .formatted(own.place(), key.text(), text));
+    }
+  }
+
+  private ConfigFiles(ConfFile ours, ConfFile original) throws ConfException {
+    take(ours, false);
+    take(original, true);
+    config = new ConfigValues(found).config();
+  }
+
+  /**
+   * Reads both; either may be missing.
+   *
+   * @throws ConfException with file, line, key and what is accepted
+   */
+  public static ConfigFiles read(Path ours, Path original) throws ConfException {
+    return of(ConfFile.readOrEmpty(ours), ConfFile.readOrEmpty(original));
+  }
+
+  /** Reads a file that was named, which must exist, and the original. */
+  public static ConfigFiles readNamed(Path ours, Path original) throws ConfException {
+    if (ConfFile.read(ours).isEmpty()) {
+      throw new ConfException(ours.toString(), "there is no such file");
+    }
+    return read(ours, original);
+  }
+
+  /** Reads the files at their usual places. */
+  public static ConfigFiles readUsual() throws ConfException {
+    return read(LEASEHOLD, QEMU_SANLOCK);
+  }
+
+  /** Takes files that were parsed already. */
+  public static ConfigFiles of(ConfFile ours, ConfFile original) throws ConfException {
+    return new ConfigFiles(ours, original);
+  }
+
+  /**
+   * These files together with this host's copy of the cluster's settings, which count first.
+   *
+   * @param state the directory in which this host keeps its memory
+   */
+  public ConfigFiles withClusterSettings(Path state) {
+    Records memory = RecordDirectory.readableByAll(state.resolve(ClusterSettings.MEMORY));
+    return new ConfigFiles(this, ClusterSettings.remembered(memory, config.diskLeaseDir()));
+  }
+
+  /** What the files say. */
+  public LeaseholdConfig config() {
+    return config;
+  }
+
+  /** Whether any key is set: files of nothing but comments configure nothing. */
+  public boolean setAnything() {
+    return !found.isEmpty();
+  }
+
+  /** What is odd but no error, a sentence each. */
+  public List<String> remarks() {
+    return List.copyOf(remarks);
+  }
+
+  /** {@code FILE:LINE} where a key was set; empty: nowhere, the default holds. */
+  public Optional<String> place(Key key) {
+    return Optional.ofNullable(found.get(key)).map(Found::place);
+  }
+
+  /**
+   * Our file is to be right. What libvirt lives with in its own is remarked: it takes the first of
+   * several, and a later version may know keys that we do not.
+   */
+  private void take(ConfFile file, boolean original) throws ConfException {
+    Map<String, Integer> lines = new HashMap<>();
+    for (ConfFile.Setting setting : file.settings()) {
+      String name = setting.key();
+      String place = file.name() + ":" + setting.line();
+      Integer before = lines.putIfAbsent(name, setting.line());
+      Optional<Key> key = Key.of(name).filter(known -> !original || known.ofTheOriginal());
+      if (before != null && !original) {
+        throw new ConfException(
+            place, name + " is set already in line " + before + "; remove one of the two");
+      } else if (before != null) {
+        remarks.add(
+            place + ": " + name + " does not count: the key is set already in line " + before);
+      } else if (key.isPresent() && original && found.containsKey(key.get())) {
+        remarks.add(
+            place + ": " + name + " does not count: " + place(key.get()).orElse("") + " does");
+      } else if (original
+          && name.equals(Key.DISK_LEASE_DIR.text())
+          && setting.value() instanceof ConfValue.Items) {
+        throw new ConfException(
+            place,
+            name + " = a list: libvirt's plugin knows one store; a list belongs in leasehold.conf");
+      } else if (key.isPresent()) {
+        found.put(key.get(), new Found(place, setting.value()));
+      } else if (!original) {
+        throw new ConfException(place, unknown(name, false));
+      } else if (name.equals(Key.OBSOLETE)) {
+        remarks.add(place + ": " + name + " is obsolete and has no effect; remove the line");
+      } else if (!Key.OF_THE_PLUGIN.contains(name)) {
+        remarks.add(place + ": it has no effect here: " + unknown(name, true));
+      }
+    }
+  }
+
+  /** Words for a key that does not exist there: the nearest one, else all of them. */
+  private static String unknown(String text, boolean original) {
+    if (Key.of(text).isPresent()) {
+      return "the key " + text + " belongs in leasehold.conf: libvirt's plugin has no such key";
+    }
+    List<String> keys =
+        Arrays.stream(Key.values())
+            .filter(key -> !original || key.ofTheOriginal())
+            .map(Key::text)
+            .toList();
+    return "unknown key "
+        + text
+        + Nearest.of(text, keys)
+            .map(key -> "; did you mean " + key + "?")
+            .orElseGet(() -> "; the keys are " + String.join(", ", keys));
+  }
+}

@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.config;
+
+import dev.leasehold.cluster.naming.LeaseIdentity;
+import dev.leasehold.linux.Account;
+import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** Checks the values and fills in the defaults. */
+final class ConfigValues {
+  private static final int USUAL_IO_TIMEOUT = 10;
+  private static final int USUAL_MIN_HOSTS = 14;
+
+  /**
+   * What a text must be like. Empty is as good as not set.
+   *
+   * @param longest bytes
+   * @param pattern of it
+   * @param expected for messages
+   */
+  private record Form(int longest, String pattern, String expected) {}
+
+  /** A socket's path has 107 bytes and a NUL; one on disk 1023, with the name of a lockspace. */
+  private static final Map<Key, Form> FORMS =
+      Map.of(
+          Key.DISK_LEASE_DIR,
+          new Form(1023 - 1 - 32, "/.*", "an absolute path of at most 990 bytes"),
+          Key.HOST_NAME,
+          new Form(47, "\\P{Cntrl}*", "at most 47 bytes without control characters"),
+          Key.VIRTLOCKD_SOCKET,
+          new Form(107, "/.*", "an absolute path of at most 107 bytes, or \"\" for none"),
+          Key.SANLOCK_SOCKET,
+          new Form(
+              107,
+              "/(.*/)?sanlock\\.sock",
+              "an absolute path of at most 107 bytes that ends in /sanlock.sock, where clients"
+                  + " look, or \"\" for none"),
+          Key.METRICS_LISTEN,
+          new Form(
+              Integer.MAX_VALUE, "unix:/.+|.+:[0-9]{1,5}", "\"HOST:PORT\", \"unix:PATH\" or \"\""));
+
+  private final Map<Key, ConfigFiles.Found> found;
+
+  ConfigValues(Map<Key, ConfigFiles.Found> found) {
+    this.found = new HashMap<>(found);
+  }
+
+  LeaseholdConfig config() throws ConfException {
+    rejectRemovedLostLeaseAction();
+    for (Map.Entry<Key, ConfigFiles.Found> one : found.entrySet()) {
+      ConfValue value = one.getValue().value();
+      KeyType type = one.getKey().type();
+      if (!type.accepts().test(value)) {
+        throw fault(one.getKey(), value.shown() + ": expected " + type.accepted());
+      }
+    }
+    for (Map.Entry<Key, Form> one : FORMS.entrySet()) {
+      Form form = one.getValue();
+      for (String text : texts(one.getKey())) {
+        if (!text.isEmpty()
+            && (text.getBytes(StandardCharsets.UTF_8).length > form.longest()
+                || !Pattern.compile(form.pattern(), Pattern.DOTALL).matcher(text).matches())) {
+          throw fault(one.getKey(), "\"" + text + "\": expected " + form.expected());
+        }
+      }
+    }
+    List<String> stores = stores();
+    boolean auto = flag(Key.AUTO_DISK_LEASES, true);
+    int fire = number(Key.WATCHDOG_FIRE_TIMEOUT).orElse(60);
+    int maxHosts = number(Key.MAX_HOSTS).orElse(2000);
+    return new LeaseholdConfig(
+        auto,
+        stores.getFirst(),
+        set(Key.HOST_ID),
+        flag(Key.REQUIRE_LEASE_FOR_DISKS, !auto),
+        set(Key.IO_TIMEOUT).orElse(USUAL_IO_TIMEOUT),
+        account(Key.USER, name -> Account.ofUser(name).map(Account::uid)),
+        account(Key.GROUP, name -> Account.group(name).stream().boxed().findFirst()),
+        LeaseIdentity.valueOf(word(Key.LEASE_IDENTITY, "path")),
+        flag(Key.PROTECT_BACKING_FILES, true),
+        LostLeaseAction.valueOf(word(Key.LOST_LEASE_ACTION, "poweroff")),
+        gracePeriod(fire),
+        WatchdogChoice.valueOf(word(Key.WATCHDOG, "auto")),
+        text(Key.WATCHDOG_DEVICE).orElse("/dev/watchdog"),
+        fire,
+        text(Key.HOST_NAME).filter(name -> !name.isEmpty()),
+        minHosts(maxHosts),
+        maxHosts,
+        served(Key.SANLOCK_SOCKET, "/run/sanlock/sanlock.sock"),
+        served(Key.VIRTLOCKD_SOCKET, "/run/libvirt/virtlockd-sock"),
+        text(Key.LIBVIRT_URI).orElse("qemu:///system"),
+        text(Key.FENCE_COMMAND).filter(command -> !command.isBlank()),
+        words(Key.FENCE_HOSTS),
+        text(Key.NOTIFY_COMMAND).filter(command -> !command.isBlank()),
+        served(Key.METRICS_LISTEN, ""),
+        words(Key.METRICS_NAMES),
+        new RestartPolicy(
+            RestartPolicy.Which.valueOf(word(Key.RESTART_GUESTS, "none")),
+            words(Key.RESTART_FIRST),
+            number(Key.RESTART_RESERVE).orElse(RestartPolicy.USUAL.reserve())),
+        stores.subList(1, stores.size()),
+        localDirectories());
+  }
+
+  /**
+   * Explains why the values "pause" and "guest" of version 0.1.0 are no longer accepted.
+   *
+   * <p>In the copy that the previous daemon has left ({@link LastStart}), they count as the default
+   * instead. After an upgrade the new daemon must be able to start from that copy, or the running
+   * guests would lose their leases.
+   */
+  private void rejectRemovedLostLeaseAction() throws ConfException {
+    String action = text(Key.LOST_LEASE_ACTION).orElse("");
+    ConfigFiles.Found setting = found.get(Key.LOST_LEASE_ACTION);
+    if (setting == null || !Set.of("pause", "guest").contains(action)) {
+      return;
+    }
+    if (!setting.place().startsWith(LastStart.directory() + "/")) {
+      throw fault(
+          Key.LOST_LEASE_ACTION,
+          ("\"%s\" is no longer supported: a guest whose leases are lost is never paused, because a"
+                  + " paused QEMU writes to its images when it is ended, and another host may be"
+                  + " using them by then; set \"poweroff\" (the default) or \"kill\"")
+              .formatted(action));
+    }
+    found.remove(Key.LOST_LEASE_ACTION);
+  }
+
+  private int gracePeriod(int fire) throws ConfException {
+    int seconds = number(Key.GRACE_PERIOD).orElse(Math.min(40, fire));
+    ConfigFiles.Found timeout = found.get(Key.WATCHDOG_FIRE_TIMEOUT);
+    if (timeout != null && timeout.place().equals(ClusterSettings.SOURCE)) {
+      return Math.min(seconds, fire); // a change of the cluster must not make this file wrong
+    }
+    if (seconds > fire) {
+      throw fault(
+          Key.GRACE_PERIOD,
+          "%s is longer than watchdog_fire_timeout, %s: the host would be reset first"
+              .formatted(seconds, fire));
+    }
+    return seconds;
+  }
+
+  private int minHosts(int maxHosts) throws ConfException {
+    int hosts = number(Key.MIN_HOSTS).orElse(Math.min(USUAL_MIN_HOSTS, maxHosts));
+    if (hosts > maxHosts) {
+      throw fault(Key.MIN_HOSTS, hosts + " is more than max_hosts, " + maxHosts);
+    }
+    return hosts;
+  }
+
+  private List<String> stores() throws ConfException {
+    List<String> stores =
+        texts(Key.DISK_LEASE_DIR).stream().map(path -> path.replaceAll("(?<=.)/+$", "")).toList();
+    if (Set.copyOf(stores).size() < stores.size()) {
+      throw fault(Key.DISK_LEASE_DIR, "a list that names a store twice; name each once");
+    }
+    if (stores.size() > 1 && !word(Key.RESTART_GUESTS, "none").equals("NONE")) {
+      throw fault(
+          Key.RESTART_GUESTS,
+          "\"%s\" does not work with several stores in disk_lease_dir; set it to \"none\", or keep to one store"
+              .formatted(text(Key.RESTART_GUESTS).orElse("")));
+    }
+    return stores.isEmpty() ? List.of(LeaseholdConfig.USUAL_DIRECTORY) : stores;
+  }
+
+  /** The one that it is set to, or those of its list. */
+  private List<String> texts(Key key) {
+    return Stream.concat(
+            value(key, ConfValue.Text.class),
+            value(key, ConfValue.Items.class)
+                .flatMap(list -> list.values().stream())
+                .map(ConfValue.Text.class::cast))
+        .map(ConfValue.Text::value)
+        .toList();
+  }
+
+  /** Where something is served; "" for nowhere. */
+  private Optional<String> served(Key key, String usual) {
+    return Optional.of(text(key).orElse(usual)).filter(place -> !place.isEmpty());
+  }
+
+  /** Splits at white space only. Unlike the words of other keys, a path may contain a comma. */
+  private List<String> localDirectories() {
+    return Stream.of(text(Key.LOCAL_DIRECTORIES).orElse("").split("\\s+", -1))
+        .filter(path -> !path.isEmpty())
+        .toList();
+  }
+
+  private List<String> words(Key key) {
+    return Pattern.compile("[\\s,]+")
+        .splitAsStream(text(key).orElse(""))
+        .filter(word -> !word.isEmpty())
+        .toList();
+  }
+
+  /** A name, then digits as a number, as libvirt has it; "+" says that it is a number. */
+  private OptionalInt account(Key key, Function<String, Optional<Integer>> lookUp)
+      throws ConfException {
+    Optional<String> name = text(key);
+    if (name.isEmpty()) {
+      return OptionalInt.empty();
+    }
+    Optional<Integer> known = name.filter(text -> !text.startsWith("+")).flatMap(lookUp);
+    try {
+      int id = known.isPresent() ? known.get() : Integer.parseInt(name.get());
+      if (id >= 0) {
+        return OptionalInt.of(id);
+      }
+    } catch (NumberFormatException e) {
+      // Said below.
+    }
+    throw fault(
+        key,
+        "\"%s\": this host has no such %s; expected a name, \"+NUMBER\" or a number in quotes"
+            .formatted(name.get(), key.text()));
+  }
+
+  private boolean flag(Key key, boolean usual) {
+    return number(key).orElse(usual ? 1 : 0) == 1;
+  }
+
+  /** Where 0 stands for what is usual. */
+  private OptionalInt set(Key key) {
+    return number(key).orElse(0) == 0 ? OptionalInt.empty() : number(key);
+  }
+
+  private OptionalInt number(Key key) {
+    return value(key, ConfValue.Whole.class).mapToInt(number -> (int) number.value()).findFirst();
+  }
+
+  private Optional<String> text(Key key) {
+    return value(key, ConfValue.Text.class).map(ConfValue.Text::value).findFirst();
+  }
+
+  /** The name of the constant that a word stands for. */
+  private String word(Key key, String usual) {
+    return text(key).orElse(usual).toUpperCase(Locale.ROOT);
+  }
+
+  private <V extends ConfValue> Stream<V> value(Key key, Class<V> kind) {
+    return Optional.ofNullable(found.get(key)).stream()
+        .map(place -> place.value())
+        .filter(kind::isInstance)
+        .map(kind::cast);
+  }
+
+  private ConfException fault(Key key, String message) {
+    ConfigFiles.Found place = found.get(key);
+    if (place == null) {
+      throw new IllegalStateException("the default of " + key + " is refused: " + message);
+    }
+    return new ConfException(place.place(), key.text() + " = " + message);
+  }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.config;
+
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * What a key takes.
+ *
+ * @param accepted that in words, for messages and tables
+ */
+record KeyType(String accepted, Predicate<ConfValue> accepts) {
+
+  static final KeyType BOOL = new KeyType("0 or 1", whole(0, 1).accepts());
+  static final KeyType TEXT = text("a string", _ -> true);
+  static final KeyType PATH = text("an absolute path", path -> path.startsWith("/"));
+  static final KeyType ABSOLUTE_PATH_WORDS =
+      text(
+          "a string of absolute paths with spaces between them",
+          paths ->
+              Stream.of(paths.split("\\s+", -1))
+                  .allMatch(path -> path.isEmpty() || path.startsWith("/")));
+  static final KeyType PATHS =
+      PATH.or(
+          "a list of them",
+          value ->
+              value instanceof ConfValue.Items(List<ConfValue> paths)
+                  && !paths.isEmpty()
+                  && paths.stream().allMatch(PATH.accepts()));
+
+  /** A whole number from {@code least} to {@code most}. */
+  static KeyType whole(long least, long most) {
+    return new KeyType(
+        "a number from " + least + " to " + most,
+        value ->
+            value instanceof ConfValue.Whole(long number, boolean negative)
+                && !negative
+                && number >= least
+                && number <= most);
+  }
+
+  /** One of some words. */
+  static KeyType choice(String... words) {
+    return text("\"" + String.join("\", \"", words) + "\"", List.of(words)::contains);
+  }
+
+  private static KeyType text(String accepted, Predicate<String> accepts) {
+    return new KeyType(
+        accepted,
+        value ->
+            value instanceof ConfValue.Text(String text)
+                && text.indexOf('\0') < 0
+                && accepts.test(text));
+  }
+
+  /** The same, or a word in quotes. */
+  KeyType or(String word) {
+    return or("\"" + word + "\"", new ConfValue.Text(word)::equals);
+  }
+
+  private KeyType or(String other, Predicate<ConfValue> acceptsToo) {
+    return new KeyType(accepted + ", or " + other, accepts.or(acceptsToo));
+  }
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.config;
+
+import dev.leasehold.cluster.naming.DiskFacts;
+import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.linux.HostName;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Copies of the configuration files with which this host's daemon was started last. It goes on with
+ * them while guests need it and there is a mistake in the files.
+ */
+public final class LastStart {
+  private LastStart() {}
+
+  /** Only the daemon may write there. Its place is known without a configuration. */
+  public static Path directory() {
+    return Path.of(System.getenv().getOrDefault("LEASEHOLD_RUNTIME_DIR", "/run/leasehold"))
+        .resolve("daemon");
+  }
+
+  /** Where the copy of a file is, if there is one. */
+  public static Path copyOf(Path file) {
+    return directory().resolve(URLEncoder.encode(file.toString(), StandardCharsets.UTF_8));
+  }
+
+  /**
+   * Returns the rule by which this host's daemon names the leases of local disks. The copy of
+   * {@code leasehold.conf} counts before the file, because an edit takes effect only when the
+   * daemon is restarted. If neither can be read, no disk is local.
+   */
+  public static LocalDisks localDisks() {
+    return readUsual()
+        .or(LastStart::readCurrentFile)
+        .map(files -> files.config().localDisks())
+        .orElseGet(() -> new LocalDisks(HostName.current(), List.of(), new DiskFacts()));
+  }
+
+  /**
+   * Leaves libvirt's file out, which has no key for local disks and may be readable by root only.
+   */
+  private static Optional<ConfigFiles> readCurrentFile() {
+    try {
+      return Optional.of(
+          ConfigFiles.of(
+              ConfFile.readOrEmpty(ConfigFiles.LEASEHOLD),
+              ConfFile.empty(ConfigFiles.QEMU_SANLOCK.toString())));
+    } catch (ConfException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** What the files at their usual places said then; empty if that is not known. */
+  public static Optional<ConfigFiles> readUsual() {
+    Path ours = copyOf(ConfigFiles.LEASEHOLD);
+    Path original = copyOf(ConfigFiles.QEMU_SANLOCK);
+    try {
+      return Files.exists(ours) || Files.exists(original)
+          ? Optional.of(ConfigFiles.read(ours, original))
+          : Optional.empty();
+    } catch (ConfException e) {
+      return Optional.empty();
+    }
+  }
+}

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.config;
+
+import dev.leasehold.cluster.naming.DiskFacts;
+import dev.leasehold.cluster.naming.LeaseIdentity;
+import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.engine.resource.CreatePolicy;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.ShellWord;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/**
+ * What {@code leasehold.conf} and {@code qemu-sanlock.conf} say, checked and with every default
+ * filled in. The meanings are in {@link Key} and docs/configuration.md.
+ *
+ * @param autoDiskLeases every disk has a lease by itself
+ * @param diskLeaseDir absolute path of the lease directory, the first if several are named
+ * @param hostId 1 to 2000; empty: find one
+ * @param requireLeaseForDisks refuse guests with exclusively written disks and no lease
+ * @param ioTimeout seconds, 1 to 255
+ * @param uid owner of new files, if set
+ * @param gid group of new files, if set
+ * @param leaseIdentity what makes two paths one disk
+ * @param protectBackingFiles shared leases on backing files
+ * @param lostLeaseAction how a guest is ended when its leases are lost
+ * @param gracePeriod seconds from that to SIGKILL, at most {@code watchdogFireTimeout}
+ * @param watchdog which watchdog
+ * @param watchdogDevice path of its device
+ * @param watchdogFireTimeout seconds
+ * @param hostName if set
+ * @param minHosts fewest host ids that a new lease has room for
+ * @param maxHosts most host ids that a new lease has room for
+ * @param sanlockSocket path, empty: not served
+ * @param virtlockdSocket path, empty: not served
+ * @param libvirtUri the libvirt that is asked to power off guests
+ * @param fenceCommand switches a silent host off whose disks are wanted
+ * @param fenceHosts the hosts that it may switch off, if they are named
+ * @param notifyCommand tells people of events
+ * @param metricsListen {@code HOST:PORT} or {@code unix:PATH}, empty: not served
+ * @param metricsNames by which this host is called there, beside those it has by itself
+ * @param restarts which lost guests are started again
+ * @param additionalStores what {@code disk_lease_dir} names behind the primary store
+ * @param localDirectories absolute paths of the directories whose disks belong to this host alone
+ */
+public record LeaseholdConfig(
+    boolean autoDiskLeases,
+    String diskLeaseDir,
+    OptionalInt hostId,
+    boolean requireLeaseForDisks,
+    int ioTimeout,
+    OptionalInt uid,
+    OptionalInt gid,
+    LeaseIdentity leaseIdentity,
+    boolean protectBackingFiles,
+    LostLeaseAction lostLeaseAction,
+    int gracePeriod,
+    WatchdogChoice watchdog,
+    String watchdogDevice,
+    int watchdogFireTimeout,
+    Optional<String> hostName,
+    int minHosts,
+    int maxHosts,
+    Optional<String> sanlockSocket,
+    Optional<String> virtlockdSocket,
+    String libvirtUri,
+    Optional<String> fenceCommand,
+    List<String> fenceHosts,
+    Optional<String> notifyCommand,
+    Optional<String> metricsListen,
+    List<String> metricsNames,
+    RestartPolicy restarts,
+    List<String> additionalStores,
+    List<String> localDirectories) {
+
+  /** Name of the lockspace, and of its file in the lease directory. */
+  public static final String LOCKSPACE = "__LIBVIRT__DISKS__";
+
+  /** The lease directory if none is named. */
+  public static final String USUAL_DIRECTORY = "/var/lib/libvirt/sanlock";
+
+  /** Why a host with {@code restart_guests} has no leases in additional stores. */
+  public static final String NO_RESTARTS =
+      "restart_guests does not work with several stores, so a host that has it starts no guest"
+          + " with a lease in an additional store; set restart_guests to \"none\", or keep to one"
+          + " store";
+
+  private static final int OWNER_ONLY = 0600;
+  private static final int OWNER_AND_GROUP = 0660;
+
+  /** The two times that this configuration sets. */
+  public Timing timing() {
+    return new Timing(ioTimeout, watchdogFireTimeout);
+  }
+
+  /** The primary lease store. The cluster, and not this host, says which others there are. */
+  public StoreAddress primary() {
+    return StoreAddress.primary(diskLeaseDir);
+  }
+
+  /** Returns the rule that decides which disks are leased for this host alone. */
+  public LocalDisks localDisks() {
+    return new LocalDisks(hostName.orElseGet(HostName::current), localDirectories, new DiskFacts());
+  }
+
+  /** Path of the lockspace. */
+  public String lockspacePath() {
+    return primary().lockspacePath();
+  }
+
+  /** Path of a lease by its name. */
+  public String leasePath(String leaseName) {
+    return primary().leasePath(leaseName);
+  }
+
+  /**
+   * Which of these hosts {@code fence_command} may not switch off, and what is to be done. What a
+   * record is signed with is only what somebody wrote there, so this site must have named the host.
+   *
+   * @param signed the names in their records
+   * @param here how this host calls itself
+   */
+  public Optional<String> unfenced(List<Name> signed, String here) {
+    List<String> cut = HostNames.ofHosts(signed.stream().filter(HostNames::isCut));
+    if (!cut.isEmpty()) {
+      return Optional.of(
+          String.join(", ", cut)
+              + "… has a name that does not fit into its record: give it a shorter one, with"
+              + " host_name in leasehold.conf, or our_host_name in sanlock.conf");
+    }
+    List<String> named =
+        fenceHosts.isEmpty()
+            ? List.of(hostName.orElse(here).replaceAll("\\G([^0-9.]*)[0-9]+", "$1*"))
+            : fenceHosts;
+    Pattern pattern =
+        Pattern.compile(
+            named.stream()
+                .map(word -> "\\Q" + word.replace("*", "\\E[0-9]+\\Q") + "\\E")
+                .collect(Collectors.joining("|")),
+            Pattern.CASE_INSENSITIVE);
+    List<String> others =
+        HostNames.ofHosts(
+            signed.stream().filter(name -> !pattern.matcher(HostNames.shown(name)).matches()));
+    return others.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            "fence_hosts does not name "
+                + String.join(", ", others)
+                + "; if this cluster has such a host, "
+                + (others.stream().allMatch(ShellWord::isHost)
+                    ? "set fence_hosts = '%s %s' in leasehold.conf on all hosts"
+                        .formatted(String.join(" ", named), String.join(" ", others))
+                    : "give it a name of letters and digits, with host_name in leasehold.conf"));
+  }
+
+  /**
+   * Permission bits of new files: with a group set, it may use them. The original makes leases 0600
+   * even then, and a daemon that has only the group cannot open them (libvirt-sanlock.md 8, row
+   * 13).
+   */
+  public int fileMode() {
+    return gid.isPresent() ? OWNER_AND_GROUP : OWNER_ONLY;
+  }
+
+  /** How new leases are made. */
+  public CreatePolicy creation() {
+    return CreatePolicy.DEFAULT
+        .withMaxHosts(maxHosts)
+        .withMinHosts(minHosts)
+        .owned(fileMode(), uid, gid);
+  }
+}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.fault;
+
+import dev.leasehold.cluster.fault.Finding.Topic;
+import java.util.ArrayList;
+import java.util.List;
+
+/** What was found so far, in the order in which it is best put right. */
+public final class Findings {
+  private final List<Finding> all = new ArrayList<>();
+
+  /** Adds something that is as it should be. */
+  public void ok(Topic topic, String words) {
+    all.add(Finding.ok(topic, words));
+  }
+
+  /** Adds something that does not work, or could be better. */
+  public void warning(Topic topic, String words, String remedy) {
+    all.add(Finding.warning(topic, words, remedy));
+  }
+
+  /** Adds something that may cost a disk. */
+  public void unsafe(Topic topic, String words, String remedy) {
+    all.add(Finding.unsafe(topic, words, remedy));
+  }
+
+  /** Adds a finding. */
+  public void add(Finding finding) {
+    all.add(finding);
+  }
+
+  /** All findings, in the order in which they were added. */
+  public List<Finding> all() {
+    return all;
+  }
+}

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.fault;
+
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.LeaseException;
+import java.io.Serial;
+import java.util.regex.Pattern;
+
+/** Something could not be done with a lease or a store. The message says why, and what to do. */
+public final class LeaseFailure extends Exception {
+  @Serial private static final long serialVersionUID = 1L;
+
+  /** How the storage's own messages look. They have their remedy in them. */
+  private static final Pattern OF_STORAGE = Pattern.compile("\\(E[A-Z0-9]+, [^)]*\\): \\w");
+
+  /** What a caller can make of a failure. */
+  public enum Kind {
+    /** Somebody else holds the lease. */
+    BUSY,
+    /** It cannot be done as things are set up, or not at the moment. */
+    UNAVAILABLE,
+    /** The storage does not answer. */
+    HANGS,
+    /** The lease belongs to another lockspace, so it may have moved to another store. */
+    ELSEWHERE,
+    /** The store is being removed from the cluster. */
+    CLOSED,
+    /** A directory that a person has named does not exist. */
+    MISSING
+  }
+
+  private final Kind kind;
+
+  /** Creates a failure with a message for people. */
+  public LeaseFailure(Kind kind, String message) {
+    super(message);
+    this.kind = kind;
+  }
+
+  /** A failure of the kind {@link Kind#UNAVAILABLE}. */
+  public static LeaseFailure unavailable(String message) {
+    return new LeaseFailure(Kind.UNAVAILABLE, message);
+  }
+
+  /**
+   * A fault of the engine or the storage, with its remedy.
+   *
+   * @param subject what the message begins with
+   */
+  public static LeaseFailure unavailable(String subject, LeaseException e) {
+    return new LeaseFailure(
+        e.code() == ErrorCode.AIO_TIMEOUT ? Kind.HANGS : Kind.UNAVAILABLE,
+        withRemedy(inWords(subject, e), e.code()));
+  }
+
+  /** A subject, a colon, and what a fault says. */
+  public static String inWords(String subject, LeaseException e) {
+    return subject + ": " + (e.detail().isEmpty() ? e.code().sentence() : e.detail());
+  }
+
+  /** Appends the general remedy of an error code to a message that has none of its own. */
+  public static String withRemedy(String words, ErrorCode code) {
+    boolean hasRemedy = words.contains(";") || OF_STORAGE.matcher(words).find();
+    return hasRemedy ? words : words + "; " + asClause(code.remedy());
+  }
+
+  /** Turns a sentence into the end of another one. */
+  public static String asClause(String sentence) {
+    String text = sentence.endsWith(".") ? sentence.substring(0, sentence.length() - 1) : sentence;
+    boolean isPlainWord = text.length() > 1 && Character.isLowerCase(text.charAt(1));
+    return isPlainWord ? Character.toLowerCase(text.charAt(0)) + text.substring(1) : text;
+  }
+
+  /** What a caller can make of this failure. */
+  public Kind kind() {
+    return kind;
+  }
+
+  /** The message. */
+  public String words() {
+    return String.valueOf(getMessage());
+  }
+}

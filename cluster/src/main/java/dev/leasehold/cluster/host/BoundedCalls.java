@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.host;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+
+/** Runs calls that may hang in a file system, and waits for them only for a time. Thread-safe. */
+public interface BoundedCalls {
+
+  /** A call that has a result. */
+  @FunctionalInterface
+  interface Query<T> {
+    /** Makes the call. */
+    T get() throws LeaseFailure;
+  }
+
+  /** A call that has no result. */
+  @FunctionalInterface
+  interface Work {
+    /** Makes the call. */
+    void run() throws LeaseFailure;
+  }
+
+  /**
+   * Returns the result of a call.
+   *
+   * @param what the file or the thing that the call is about, for messages
+   * @throws LeaseFailure that of the call; or of the kind {@code HANGS} if the call takes too long,
+   *     in which case it may still take effect later
+   */
+  <T> T get(String what, Query<T> query) throws LeaseFailure;
+
+  /** Like {@link #get}, for a call without a result. */
+  default void run(String what, Work work) throws LeaseFailure {
+    boolean _ =
+        get(
+            what,
+            () -> {
+              work.run();
+              return true;
+            });
+  }
+}

@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.host;
+
+import dev.leasehold.cluster.naming.DiskFacts;
+import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.ConfiguredMounts;
+import dev.leasehold.linux.Target;
+import dev.leasehold.linux.io.LeaseFile;
+import dev.leasehold.storage.BlockStore;
+import dev.leasehold.storage.Storage;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.ZoneId;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * This host, as Linux shows it. Thread-safe.
+ *
+ * @param state the directory in which this host keeps its memory
+ * @param root what {@code /etc}, {@code /proc} and {@code /sys} are below: {@code /} outside of
+ *     tests
+ */
+public record LinuxHost(Storage storage, Clock clock, Path state, Path root) implements HostSystem {
+  /** How the names of files begin that only find out what a file system can do. */
+  public static final String PROBE = ".leasehold-probe-";
+
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+  private static final int GROUP_READS_AND_WRITES = 0060;
+  private static final int UNCHANGED = -1;
+
+  /** The host that this program runs on. */
+  public LinuxHost(Storage storage, Clock clock, Path state) {
+    this(storage, clock, state, Path.of("/"));
+  }
+
+  @Override
+  public ZoneId zone() {
+    return ZoneId.systemDefault();
+  }
+
+  @Override
+  public UUID randomId() {
+    return UUID.randomUUID();
+  }
+
+  @Override
+  public BoundedCalls calls(Duration limit, int most) {
+    return new TimedCalls(limit, most);
+  }
+
+  @Override
+  public Records memory(String topic) {
+    return RecordDirectory.readableByAll(state.resolve(topic));
+  }
+
+  @Override
+  public Records records(String directory) {
+    return RecordDirectory.readableByAll(Path.of(directory));
+  }
+
+  @Override
+  public FileType typeOf(String path) {
+    try {
+      return switch (Target.of(Path.of(path))) {
+        case Target.Block _ -> FileType.BLOCK_DEVICE;
+        case Target.Regular _ -> FileType.FILE;
+        case Target.Other _ ->
+            Files.isDirectory(Path.of(path)) ? FileType.DIRECTORY : FileType.FILE;
+      };
+    } catch (IOException | InvalidPathException e) {
+      return FileType.MISSING;
+    }
+  }
+
+  @Override
+  public void removeIfEmpty(String directory) {
+    try {
+      Files.deleteIfExists(Path.of(directory));
+    } catch (IOException e) {
+      // It is not empty, and does no harm.
+    }
+  }
+
+  @Override
+  public long sizeOf(String path) throws IOException {
+    try (FileChannel channel = FileChannel.open(Path.of(path))) {
+      return channel.size();
+    }
+  }
+
+  @Override
+  public boolean isSameDevice(String one, String other) {
+    return isBelowDev(one) && isBelowDev(other) && isSameBlockDevice(one, other);
+  }
+
+  /** Whether a path can only be meant as that of a device, whether the device is there or not. */
+  public static boolean isBelowDev(String path) {
+    return path.startsWith("/dev/") && !(path + "/").startsWith("/dev/shm/");
+  }
+
+  private static boolean isSameBlockDevice(String one, String other) {
+    try {
+      return Target.of(Path.of(one)) instanceof Target.Block device
+          && device.equals(Target.of(Path.of(other)));
+    } catch (IOException | InvalidPathException e) {
+      return false;
+    }
+  }
+
+  @Override
+  public Optional<String> storageOf(String path) {
+    return new DiskFacts().storage(path);
+  }
+
+  @Override
+  public Optional<String> fileSystemType(String path) {
+    try {
+      return Optional.of(Files.getFileStore(Path.of(path)).type());
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  @Override
+  public Optional<String> inodeOf(String file) {
+    try {
+      return Optional.of(Files.getAttribute(Path.of(file), "unix:ino").toString());
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  @Override
+  public Optional<String> deviceIdOf(String device) {
+    return new DiskFacts().key(device);
+  }
+
+  @Override
+  public Optional<ConfiguredMounts.Missing> missingMount(String path) {
+    String real;
+    try {
+      real = Path.of(path).toRealPath().toString();
+    } catch (IOException e) {
+      real = path;
+    }
+    return new ConfiguredMounts(root).missingAbove(real);
+  }
+
+  @Override
+  public int ioUnitIn(String directory) throws IOException, StorageException {
+    Path probe = Files.createTempFile(Path.of(directory), PROBE, "");
+    try (BlockStore store = storage.openReadOnly(probe.toString(), TIMEOUT)) {
+      return store.ioUnit();
+    } finally {
+      Files.deleteIfExists(probe);
+    }
+  }
+
+  /** Follows no link: whoever may write to the directory could have any file given away by one. */
+  @Override
+  public void giveAway(String file, OptionalInt uid, OptionalInt gid)
+      throws IOException, StorageException {
+    if (!Files.isRegularFile(Path.of(file), LinkOption.NOFOLLOW_LINKS)) {
+      return;
+    }
+    int rights = gid.isPresent() ? GROUP_READS_AND_WRITES : 0;
+    Map<String, Object> now =
+        Files.readAttributes(Path.of(file), "unix:uid,gid,mode", LinkOption.NOFOLLOW_LINKS);
+    boolean isRight =
+        uid.stream().allMatch(id -> Objects.equals(now.get("uid"), id))
+            && gid.stream().allMatch(id -> Objects.equals(now.get("gid"), id))
+            && now.get("mode") instanceof Integer mode
+            && (mode & rights) == rights;
+    if (!isRight) {
+      LeaseFile.give(file, uid.orElse(UNCHANGED), gid.orElse(UNCHANGED), rights);
+    }
+  }
+
+  /**
+   * Counts the cards that are hardware, or that a hypervisor gave. Cards on USB are left out: many
+   * servers have one to their management controller, with the same address for a whole model.
+   */
+  @Override
+  public Set<String> networkCards() {
+    try (Stream<Path> cards = Files.list(root.resolve("sys/class/net"))) {
+      return cards
+          .filter(card -> Files.exists(card.resolve("device")) && !isOnUsb(card))
+          .map(LinuxHost::addressOf)
+          .filter(address -> !address.isEmpty())
+          .collect(Collectors.toCollection(TreeSet::new));
+    } catch (IOException | UncheckedIOException e) {
+      return Set.of();
+    }
+  }
+
+  private static boolean isOnUsb(Path card) {
+    try {
+      return card.resolve("device/subsystem").toRealPath().endsWith("usb");
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static String addressOf(Path card) {
+    try {
+      return Files.readString(card.resolve("address")).strip();
+    } catch (IOException e) {
+      return "";
+    }
+  }
+
+  @Override
+  public Placeholder startPlaceholder() throws IOException {
+    Process process = new ProcessBuilder("/bin/sh", "-c", "read -r end").start();
+    return new Placeholder(Math.toIntExact(process.pid()), process::destroyForcibly);
+  }
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.host;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import java.time.Duration;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * Makes file calls on platform threads, and waits for them only for a time. The JDK's file calls
+ * hold the carrier of a virtual thread, and there are only as many carriers as processors. So the
+ * starts of a few guests on storage that hangs would else stop the renewal of every lease.
+ * Thread-safe.
+ */
+public final class TimedCalls implements BoundedCalls {
+  /** So many calls may be under way. Each is a thread for as long as its storage hangs. */
+  static final int MOST = 64;
+
+  /** The daemon's memory is locked, stacks too. */
+  private static final long STACK = 256 << 10;
+
+  private final Duration limit;
+  private final int most;
+  private final Semaphore free;
+
+  /** A thread serves the next call, too, if that comes within a second: a guest has many disks. */
+  private final Executor threads =
+      new ThreadPoolExecutor(
+          0,
+          Integer.MAX_VALUE,
+          1,
+          TimeUnit.SECONDS,
+          new SynchronousQueue<>(),
+          Thread.ofPlatform().daemon().name("look at files").stackSize(STACK).factory());
+
+  /** Calls with a time limit for each, of which many may be under way. */
+  public TimedCalls(Duration limit) {
+    this(limit, MOST);
+  }
+
+  TimedCalls(Duration limit, int most) {
+    this.limit = limit;
+    this.most = most;
+    this.free = new Semaphore(most);
+  }
+
+  @Override
+  public <T> T get(String what, Query<T> call) throws LeaseFailure {
+    try {
+      if (!free.tryAcquire(limit.toNanos(), TimeUnit.NANOSECONDS)) {
+        throw new LeaseFailure(
+            LeaseFailure.Kind.HANGS,
+            ("%s: not looked at, since %s earlier looks at files hang in their storage; look at"
+                    + " that storage")
+                .formatted(what, most));
+      }
+      return begun(what, call).get(limit.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (TimeoutException e) {
+      throw late(what);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw late(what);
+    } catch (ExecutionException e) {
+      if (e.getCause() instanceof LeaseFailure failure) {
+        throw failure;
+      }
+      throw new IllegalStateException(what, e.getCause());
+    }
+  }
+
+  private <T> FutureTask<T> begun(String what, Query<T> call) throws LeaseFailure {
+    FutureTask<T> task =
+        new FutureTask<>(
+            () -> {
+              try {
+                return call.get();
+              } finally {
+                free.release();
+              }
+            });
+    try {
+      threads.execute(task);
+      return task;
+    } catch (OutOfMemoryError e) {
+      free.release();
+      throw LeaseFailure.unavailable(what + ": the system gives no further thread");
+    }
+  }
+
+  private LeaseFailure late(String what) {
+    return new LeaseFailure(
+        LeaseFailure.Kind.HANGS,
+        "%s: its storage did not answer within %s s; look at the storage, then try again"
+            .formatted(what, limit.toSeconds()));
+  }
+}

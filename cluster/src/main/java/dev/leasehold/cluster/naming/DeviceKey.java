@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.naming;
+
+import dev.leasehold.linux.Target;
+import dev.leasehold.linux.Target.Device;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * What identifies a device or file on every host alike. Where hosts may come to different answers
+ * there is none: two names for one disk would be two leases.
+ */
+record DeviceKey(DiskFacts facts) {
+  private static final Pattern LVM = Pattern.compile("LVM-([0-9A-Za-z]{32})([0-9A-Za-z]{32})");
+  private static final Pattern MULTIPATH =
+      Pattern.compile("(?:part([0-9]+)-)?mpath-([23])(\\p{XDigit}+)");
+  private static final Pattern WORLD_WIDE = Pattern.compile("(naa|eui|uuid)\\.([0-9A-Fa-f-]+)");
+
+  /** One UUID wherever they are mounted. */
+  private static final Set<String> WITH_UUID =
+      Set.of("ext2", "ext3", "ext4", "xfs", "gfs2", "ocfs2");
+
+  /**
+   * The key.
+   *
+   * @throws UnsafeIdentityException if there is none, with the reason alone
+   */
+  String of(Target target) throws UnsafeIdentityException {
+    return switch (target) {
+      case Target.Block(Device device) -> block(device);
+      case Target.Regular file -> file(file);
+      case Target.Other _ ->
+          throw new UnsafeIdentityException("it is neither a block device nor a regular file");
+    };
+  }
+
+  /** The volume group of a logical volume, by the uuid that the device mapper has for it. */
+  static Optional<String> volumeGroup(String uuid) {
+    Matcher lvm = LVM.matcher(uuid);
+    return lvm.lookingAt() ? Optional.of("volume group " + lvm.group(1)) : Optional.empty();
+  }
+
+  private String block(Device device) throws UnsafeIdentityException {
+    Optional<String> mapped = facts.ofBlock(device, "dm/uuid");
+    if (mapped.isPresent()) {
+      return deviceMapper(mapped.get());
+    }
+    Optional<String> partition = facts.ofBlock(device, "partition");
+    String disk = partition.isPresent() ? "../" : ""; // a partition lies below its disk
+    Optional<String> name =
+        facts.ofBlock(device, disk + "wwid").or(() -> facts.ofBlock(device, disk + "device/wwid"));
+    if (name.isEmpty()) {
+      throw new UnsafeIdentityException("the kernel knows no world-wide name of the device");
+    }
+    Matcher matcher = WORLD_WIDE.matcher(name.get());
+    if (!matcher.matches()) {
+      throw new UnsafeIdentityException(
+          "its name \"" + name.get() + "\" is not of a kind that is unique (naa, eui, uuid)");
+    }
+    return worldWide(matcher.group(1), matcher.group(2), partition);
+  }
+
+  private static String worldWide(String kind, String digits, Optional<String> partition) {
+    return "wwn:"
+        + kind
+        + "."
+        + digits.toLowerCase(Locale.ROOT)
+        + partition.map(number -> ":" + number).orElse("");
+  }
+
+  /**
+   * A path of a multipath device has the same name as the whole (scsi_id puts a type before it).
+   */
+  private static String deviceMapper(String uuid) throws UnsafeIdentityException {
+    Matcher lvm = LVM.matcher(uuid);
+    if (lvm.matches()) {
+      return "lvm:" + lvm.group(1) + ":" + lvm.group(2);
+    }
+    Matcher multipath = MULTIPATH.matcher(uuid);
+    if (multipath.matches()) {
+      return worldWide(
+          multipath.group(2).equals("3") ? "naa" : "eui",
+          multipath.group(3),
+          Optional.ofNullable(multipath.group(1)));
+    }
+    throw new UnsafeIdentityException(
+        "the device mapper's \"" + uuid + "\" is neither an LVM volume nor a multipath disk");
+  }
+
+  private String file(Target.Regular file) throws UnsafeIdentityException {
+    Optional<String> type = facts.fileSystemType(file.fileSystem());
+    if (type.isEmpty()) {
+      throw new UnsafeIdentityException("its file system is not in /proc/self/mountinfo");
+    }
+    Optional<String> id = fileSystem(type.get(), file.fileSystem());
+    if (id.isEmpty()) {
+      throw new UnsafeIdentityException(
+          "its file system (" + type.get() + ") has no identifier that is the same on all hosts");
+    }
+    return "file:" + id.get() + ":" + Long.toUnsignedString(file.inode());
+  }
+
+  private Optional<String> fileSystem(String type, Device device) {
+    if (type.equals("nfs") || type.equals("nfs4")) {
+      // Of the server's making; its address is left out, a server may have several. It may differ
+      // between NFS versions (docs/configuration.md).
+      return facts.nfsExport(device).map(id -> "nfs:" + id);
+    }
+    return WITH_UUID.contains(type)
+        ? facts.fileSystemUuid(device).map(id -> "uuid:" + id.toLowerCase(Locale.ROOT))
+        : Optional.empty();
+  }
+}

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.naming;
+
+import dev.leasehold.linux.Mounts;
+import dev.leasehold.linux.ProcFile;
+import dev.leasehold.linux.Target;
+import dev.leasehold.linux.Target.Device;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * What the kernel says about disks.
+ *
+ * @param root what {@code /sys} and {@code /proc} are below, {@code /} outside of tests
+ */
+public record DiskFacts(Path root) {
+  /** In the device mapper's uuid of such a disk; that of a partition has its number before it. */
+  private static final String MULTIPATH = "mpath-";
+
+  /** Of this host. */
+  public DiskFacts() {
+    this(Path.of("/"));
+  }
+
+  /** The path without symbolic links; the last name need not exist yet. */
+  public String canonical(String path) throws IOException {
+    Path given = Path.of(path);
+    try {
+      return given.toRealPath().toString();
+    } catch (NoSuchFileException e) {
+      Path parent = given.getParent();
+      Path name = given.getFileName();
+      if (parent == null || name == null || Files.isSymbolicLink(given)) {
+        throw e;
+      }
+      return parent.toRealPath().resolve(name).toString();
+    }
+  }
+
+  /** What every host calls a device or file, and no copy of it; empty if it has no such name. */
+  public Optional<String> key(String path) {
+    try {
+      return Optional.of(new DeviceKey(this).of(Target.of(Path.of(path))));
+    } catch (IOException | UnsafeIdentityException e) {
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * The storage that a path leads to: its file system, or the volume group of a logical volume. For
+   * comparing on this host only. Blocks while that storage hangs.
+   *
+   * @return empty if there is no such file, or it is a device in no volume group
+   */
+  public Optional<String> storage(String path) {
+    try {
+      return switch (Target.of(Path.of(path))) {
+        case Target.Regular file -> Optional.of("file system " + file.fileSystem());
+        case Target.Other other -> Optional.of("file system " + other.fileSystem());
+        case Target.Block(Device device) ->
+            ofBlock(device, "dm/uuid").flatMap(DeviceKey::volumeGroup);
+      };
+    } catch (IOException | InvalidPathException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** A file below {@code /sys/dev/block/MAJOR:MINOR}, without white space at its ends. */
+  Optional<String> ofBlock(Device device, String name) {
+    try {
+      String text = Files.readString(root.resolve("sys/dev/block/" + device + "/" + name));
+      return Optional.of(text.strip()).filter(value -> !value.isEmpty());
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** What a disk is called by all hosts that reach it by several paths; empty for other disks. */
+  public Optional<String> multipathId(Device device) {
+    return ofBlock(device, "dm/uuid")
+        .filter(uuid -> uuid.contains(MULTIPATH))
+        .map(uuid -> uuid.substring(uuid.indexOf(MULTIPATH) + MULTIPATH.length()));
+  }
+
+  /** Reads the mount table. The result has no mounts if the table cannot be read. */
+  Mounts mounts() {
+    return Mounts.parse(lines("proc/self/mountinfo"));
+  }
+
+  /** The type of a mounted file system, e.g. {@code nfs4}. */
+  Optional<String> fileSystemType(Device device) {
+    return mounts().ofDevice(device.toString()).map(Mounts.Mount::type);
+  }
+
+  /** The server's identifier of a mounted NFS export, the same on all clients. */
+  Optional<String> nfsExport(Device device) {
+    return lines("proc/fs/nfsfs/volumes").stream()
+        .map(line -> List.of(line.strip().split(" +", -1)))
+        .filter(fields -> fields.size() > 4 && fields.get(3).equals(device.toString()))
+        .map(fields -> fields.get(4))
+        .findFirst();
+  }
+
+  /** The UUID of the file system on a block device. */
+  Optional<String> fileSystemUuid(Device device) {
+    try (var links = Files.list(root.resolve("dev/disk/by-uuid"))) {
+      return links
+          .filter(link -> leadsTo(link, device))
+          .map(link -> String.valueOf(link.getFileName()))
+          .findFirst();
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  private boolean leadsTo(Path link, Device device) {
+    try {
+      return Target.of(link).equals(new Target.Block(device));
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private List<String> lines(String file) {
+    try {
+      return ProcFile.lines(root.resolve(file));
+    } catch (IOException e) {
+      return List.of();
+    }
+  }
+}

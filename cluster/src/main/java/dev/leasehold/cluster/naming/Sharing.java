@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.naming;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.Set;
+
+/** Whether several hosts see one file system, as far as its type tells. */
+public enum Sharing {
+  /** Hosts share file systems of this type. */
+  SHARED("which hosts share"),
+  /** No other host sees a file system of this type. */
+  LOCAL("which no other host sees"),
+  /** Some file systems of this type are shared and others are not, as with FUSE. */
+  UNKNOWN("which does not tell whether other hosts see it");
+
+  private static final Set<String> SHARED_TYPES =
+      Set.of("nfs", "nfs4", "gfs2", "ocfs2", "ceph", "fuse.glusterfs", "lustre", "gpfs", "beegfs");
+
+  private static final Set<String> LOCAL_TYPES =
+      Set.of(
+          "btrfs",
+          "ext2",
+          "ext3",
+          "ext4",
+          "f2fs",
+          "overlay",
+          "ramfs",
+          "squashfs",
+          "tmpfs",
+          "xfs",
+          "zfs");
+
+  private final String words;
+
+  Sharing(String words) {
+    this.words = words;
+  }
+
+  /** The sharing of a type of file system, such as {@code nfs4}. */
+  public static Sharing of(String type) {
+    if (SHARED_TYPES.contains(type)) {
+      return SHARED;
+    }
+    return LOCAL_TYPES.contains(type) ? LOCAL : UNKNOWN;
+  }
+
+  /** The sharing of the file system that a file is on. Blocks while that file system hangs. */
+  public static Sharing ofFile(String path) {
+    try {
+      return of(Files.getFileStore(Path.of(path)).type());
+    } catch (IOException | InvalidPathException e) {
+      return UNKNOWN;
+    }
+  }
+
+  /** A clause for messages, to stand behind the type and a comma. */
+  public String words() {
+    return words;
+  }
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.store;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.Findings;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.lease.DeviceStorage;
+import dev.leasehold.lease.LeaseDisk;
+import dev.leasehold.lease.LeaseOwners;
+import dev.leasehold.ondisk.DeviceLayout;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.BlockStore;
+import dev.leasehold.storage.StorageException;
+import java.util.List;
+import java.util.Optional;
+
+/** Checks that a device is formatted, has room, and has sound leases. It only reads. */
+record DeviceCheck(DeviceStore device) {
+  private static final String NO_GUEST = "until then no guest can be started on this host";
+
+  /** Returns whether the lockspace can be checked next. */
+  boolean look(LeaseholdConfig config, Findings found) {
+    Optional<String> absence = device.absence();
+    if (absence.isPresent()) {
+      found.warning(Topic.DIRECTORY, absence.get(), "until then no guest can be started");
+      return false;
+    }
+    try {
+      Optional<DeviceLayout> layout = device.layout();
+      if (layout.isEmpty()) {
+        found.warning(Topic.DIRECTORY, DeviceStorage.unformatted(device.path()), NO_GUEST);
+        return false;
+      }
+      long needed = DeviceRecords.start(layout.get()) + DeviceRecords.BYTES;
+      if (device.size() < needed) {
+        found.warning(
+            Topic.DIRECTORY,
+            "the lease device %s has shrunk: it was formatted for %s MiB"
+                .formatted(device.path(), needed >> 20),
+            "guests whose leases were cut off cannot be started; " + device.replacement());
+        return true;
+      }
+      found.ok(
+          Topic.DIRECTORY,
+          "the lease device %s is there, with room for %s leases"
+              .formatted(device.path(), layout.get().slots()));
+      device.full().ifPresent(found::add);
+      if (config.hostId().orElse(0) > DeviceLayout.HOSTS) {
+        found.warning(
+            Topic.HOST_ID,
+            "host_id is beyond what the leases on a device have room for",
+            "use one from 1 to " + DeviceLayout.HOSTS);
+      }
+      return true;
+    } catch (LeaseFailure e) {
+      found.warning(Topic.DIRECTORY, e.words(), NO_GUEST);
+      return false;
+    }
+  }
+
+  /** The first lease that cannot be used, or that all are sound. */
+  Finding leases() {
+    try {
+      List<String> leases = device.leases();
+      for (String name : leases) {
+        Optional<Finding> fault = faultOf(name);
+        if (fault.isPresent()) {
+          return fault.get();
+        }
+      }
+      return Finding.ok(Topic.LEASES, leases.size() + " leases, all of them sound");
+    } catch (StorageException e) {
+      return Finding.warning(Topic.LEASES, String.valueOf(e.getMessage()), NO_GUEST);
+    }
+  }
+
+  private Optional<Finding> faultOf(String name) throws StorageException {
+    String lockspace = device.address().lockspace();
+    try (BlockStore slot = device.open(name, LeaseStore.TIMEOUT)) {
+      try {
+        LeaseOwners.readLeader(
+            new LeaseDisk(slot, 0), Name.of(lockspace), Name.of(name), LeaseStore.TIMEOUT);
+        return Optional.empty();
+      } catch (LeaseException e) {
+        return Optional.of(
+            Finding.warning(
+                Topic.LEASES,
+                "a lease cannot be used, and blocks the start of its disk's guest: " + e.detail(),
+                "look at the storage; if it is well, and no host uses the lease: sanlock direct"
+                    + " init -r %s:%s:%s:%s -n %s -Z %s -A 1M"
+                        .formatted(
+                            lockspace,
+                            name,
+                            device.path(),
+                            slot.origin(),
+                            DeviceLayout.HOSTS,
+                            slot.ioUnit())));
+      }
+    } catch (StorageException e) {
+      if (e.toLeaseException().code() != ErrorCode.ENOENT) {
+        throw e;
+      }
+    }
+    if (!device.leases().contains(name)) {
+      return Optional.empty(); // a cleanup has just removed it
+    }
+    return Optional.of(
+        Finding.warning(
+            Topic.LEASES,
+            "the index of %s names the lease %s, and its slot has it no more"
+                .formatted(device.path(), name),
+            "\"leasehold cleanup\" finishes a removal that was interrupted. If that fails, a write"
+                + " has landed late: "
+                + device.replacement()));
+  }
+}

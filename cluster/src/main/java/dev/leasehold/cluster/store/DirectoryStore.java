@@ -1,0 +1,429 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.store;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Findings;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.host.HostSystem.FileType;
+import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.StoreEntry.Content;
+import dev.leasehold.lease.LeaseDisk;
+import dev.leasehold.lease.LeaseOwners;
+import dev.leasehold.lease.LeaseRemoval;
+import dev.leasehold.linux.ConfiguredMounts;
+import dev.leasehold.ondisk.AreaImage;
+import dev.leasehold.ondisk.AreaImages;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.BlockStore;
+import dev.leasehold.storage.NewFile;
+import dev.leasehold.storage.Publication;
+import dev.leasehold.storage.Reason;
+import dev.leasehold.storage.StorageException;
+import dev.leasehold.storage.TemporaryName;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.LongConsumer;
+
+/**
+ * A store that is a directory on a shared file system. Each lease is a file, and the records are
+ * files in the hidden directory {@code .leasehold} (docs/spec/libvirt-sanlock.md 3).
+ */
+final class DirectoryStore extends LeaseStore {
+  private static final String RECORDS = ".leasehold";
+  private static final int SET_GROUP_ID = 02000;
+
+  /** How many removals at once keep the storage busy. */
+  private static final int WIDTH = 32;
+
+  DirectoryStore(HostSystem host, StoreAddress address) {
+    super(host, address);
+  }
+
+  @Override
+  public boolean supports(Use use) {
+    return true;
+  }
+
+  @Override
+  public String noun() {
+    return "directory";
+  }
+
+  // ---- the storage ----
+
+  @Override
+  public Optional<String> absence() {
+    return switch (host.typeOf(path())) {
+      case DIRECTORY -> Optional.empty();
+      // While such a link is away, nobody could tell that it has been a device.
+      case BLOCK_DEVICE ->
+          Optional.of(path() + " leads to a block device; name that by its path below /dev");
+      case MISSING, FILE ->
+          Optional.of(
+              ("the lease directory %s does not exist or is no directory; mount the shared storage"
+                      + " there, or set disk_lease_dir")
+                  .formatted(path()));
+    };
+  }
+
+  @Override
+  public Optional<Detachment> detachment() {
+    return host.missingMount(path())
+        .map(mount -> new Detachment(mount.words(), "mount it: mount " + mount.point()));
+  }
+
+  @Override
+  public Optional<String> storageType() {
+    return host.fileSystemType(path());
+  }
+
+  @Override
+  public Optional<String> fingerprint() {
+    return host.inodeOf(address.lockspacePath());
+  }
+
+  @Override
+  public boolean isAlsoAt(String otherPath) {
+    try (BlockStore file = storage.openReadOnly(address.lockspacePath(), TIMEOUT)) {
+      return storage.leadsTo(StoreAddress.primary(otherPath).lockspacePath(), file, TIMEOUT);
+    } catch (StorageException e) {
+      return false;
+    }
+  }
+
+  @Override
+  public boolean liesOn(String disk) {
+    return false;
+  }
+
+  // ---- the lockspace ----
+
+  @Override
+  public Plan plan(LeaseholdConfig config) throws LeaseFailure {
+    Optional<ConfiguredMounts.Missing> mount = host.missingMount(path());
+    if (mount.isPresent()) {
+      throw LeaseFailure.unavailable(
+          mount.get().words() + "; mount it first: mount " + mount.get().point());
+    }
+    if (host.typeOf(path()) == FileType.BLOCK_DEVICE) {
+      throw LeaseFailure.unavailable(absence().orElse(path()));
+    }
+    Findings found = new Findings();
+    if (absence().isEmpty()) {
+      boolean _ = check(config, found);
+      return new Plan(found.all(), Optional.empty());
+    }
+    String above = Path.of(path()).resolveSibling(".").normalize().toString();
+    if (host.typeOf(above) != FileType.DIRECTORY) {
+      throw new LeaseFailure(
+          LeaseFailure.Kind.MISSING,
+          "%s cannot be made, since there is no %s: is the storage mounted?"
+              .formatted(path(), above));
+    }
+    boolean _ = new DirectoryCheck(storage, config, above, found).look();
+    return new Plan(
+        found.all().stream().filter(it -> it.topic() != Finding.Topic.PERMISSIONS).toList(),
+        Optional.of("make " + path()));
+  }
+
+  @Override
+  public void prepare(UUID identity, LeaseholdConfig config, LongConsumer progress)
+      throws LeaseFailure {
+    try {
+      if (absence().isPresent()) {
+        Files.createDirectories(Path.of(path()));
+      }
+    } catch (IOException e) {
+      throw LeaseFailure.unavailable(path() + " cannot be made: " + withRemedy(Reason.of(e)));
+    }
+  }
+
+  @Override
+  public UUID newIdentity(String occasion) {
+    return host.randomId();
+  }
+
+  /** Corrects owner, group and mode as libvirt's sanlock plugin does. */
+  @Override
+  public boolean isReady(LeaseholdConfig config) throws LeaseFailure {
+    Optional<String> absence = absence();
+    if (absence.isPresent() && host.typeOf(path()) != FileType.MISSING) {
+      throw LeaseFailure.unavailable(absence.get());
+    }
+    if (host.typeOf(address.lockspacePath()) == FileType.MISSING) {
+      return false;
+    }
+    try {
+      host.giveAway(address.lockspacePath(), config.uid(), config.gid());
+      return true;
+    } catch (StorageException | IOException e) {
+      throw LeaseFailure.unavailable(
+          e.getMessage() + "; or remove the keys user and group from leasehold.conf");
+    }
+  }
+
+  @Override
+  public void createLockspace(UUID identity, LeaseholdConfig config) throws LeaseFailure {
+    Optional<String> absence = absence();
+    if (absence.isPresent()) {
+      throw LeaseFailure.unavailable(absence.get());
+    }
+    try {
+      new NewLockspace(host, address)
+          .make(identity, config.ioTimeout(), image -> fileOf(image, config));
+    } catch (StorageException e) {
+      throw LeaseFailure.unavailable("the lockspace cannot be made: " + e.getMessage());
+    } catch (IOException e) {
+      throw LeaseFailure.unavailable(
+          "the lease directory " + path() + " cannot be written to: " + withRemedy(Reason.of(e)));
+    }
+  }
+
+  private static NewFile fileOf(AreaImage image, LeaseholdConfig config) {
+    return NewFile.of(image, config.fileMode(), config.uid(), config.gid());
+  }
+
+  /** The JDK tells these errors apart only by the system's text for them. */
+  private static String withRemedy(String reason) {
+    return switch (reason) {
+      case "Read-only file system" -> reason + "; mount it read-write";
+      case "No space left on device", "Disk quota exceeded" -> reason + "; free some space there";
+      default ->
+          reason + "; give the daemon's user the right to write there (on NFS: no_root_squash)";
+    };
+  }
+
+  @Override
+  public void erase() throws StorageException, IOException {
+    for (String lease : leases()) {
+      try (BlockStore file = open(lease, TIMEOUT)) {
+        // An image may have a name like that of a lease, too.
+        if (isOwnLease(file, lease)) {
+          boolean _ = storage.unlink(address.leasePath(lease), file, TIMEOUT);
+        }
+      }
+    }
+    Records records = records();
+    for (String record : records.names("")) {
+      records.remove(record);
+    }
+    try (BlockStore file = storage.openReadOnly(address.lockspacePath(), TIMEOUT)) {
+      boolean _ = storage.unlink(address.lockspacePath(), file, TIMEOUT);
+    }
+    host.removeIfEmpty(address.leasePath(RECORDS));
+  }
+
+  private boolean isOwnLease(BlockStore file, String lease) {
+    try {
+      LeaseOwners.readLeader(
+          new LeaseDisk(file, 0), Name.of(address.lockspace()), Name.of(lease), TIMEOUT);
+      return true;
+    } catch (LeaseException e) {
+      return false;
+    }
+  }
+
+  // ---- leases ----
+
+  @Override
+  public void create(String lease, String lockspace, Geometry geometry, LeaseholdConfig config)
+      throws LeaseFailure {
+    AreaImage image =
+        AreaImages.resource(Name.of(lockspace), Name.of(lease), geometry, geometry.maxHosts());
+    String file = address.leasePath(lease);
+    Duration timeout = Duration.ofSeconds(2L * config.ioTimeout());
+    switch (storage.publish(file, fileOf(image, config), timeout)) {
+      case Publication.Created created -> created.store().close();
+      case Publication.NameTaken _ -> {}
+      case Publication.Failed failed ->
+          throw LeaseFailure.unavailable(
+              "no file can be made in " + path(), failed.error().toLeaseException());
+      case Publication.Unknown _ ->
+          throw new LeaseFailure(
+              LeaseFailure.Kind.HANGS,
+              file + ": the storage did not answer in time; look at it, then try again");
+    }
+  }
+
+  @Override
+  public Optional<StoreEntry> inspect(String name) throws IOException {
+    boolean isTemporary = TemporaryName.is(name) || name.startsWith(LinuxHost.PROBE);
+    if (!isTemporary && !LeaseName.is(name)) {
+      return Optional.empty();
+    }
+    Path file = Path.of(address.leasePath(name));
+    try {
+      BasicFileAttributes status =
+          Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+      if (!status.isRegularFile()) {
+        return Optional.empty();
+      }
+      LeasePeek peek =
+          isTemporary ? new LeasePeek(Content.TEMPORARY, false, "", "") : LeasePeek.at(file);
+      Instant written = status.lastModifiedTime().toInstant();
+      return Optional.of(
+          new StoreEntry(name, contentOf(peek), peek.owned(), peek.disk(), status.size(), written));
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
+  private Content contentOf(LeasePeek peek) {
+    if (address.forwardsTo(peek.lockspace())) {
+      return Content.FORWARDING;
+    }
+    // In a directory without a lockspace, an empty file may be the new image of a disk.
+    return peek.content() == Content.UNFINISHED
+            && host.typeOf(address.lockspacePath()) != FileType.FILE
+        ? Content.OTHER
+        : peek.content();
+  }
+
+  /** Whoever was making the file has long given up, so no lease protects its removal. */
+  @Override
+  public boolean removeLeftover(StoreEntry entry) throws IOException, StorageException {
+    String path = address.leasePath(entry.name());
+    if (entry.content() == Content.TEMPORARY) {
+      return Files.deleteIfExists(Path.of(path));
+    }
+    try (BlockStore file = storage.open(path, TIMEOUT)) {
+      return inspect(entry.name()).equals(Optional.of(entry))
+          && storage.unlink(path, file, TIMEOUT);
+    }
+  }
+
+  @Override
+  public LeaseRemover remover(Duration timeout) {
+    LeaseRemoval removal = new LeaseRemoval(storage, Name.of(address.lockspace()), timeout);
+    return new LeaseRemover() {
+      @Override
+      public int width() {
+        return WIDTH;
+      }
+
+      @Override
+      public void remove(String name, long hostId, Claim claim)
+          throws LeaseException, StorageException {
+        removal.remove(address.leasePath(name), Name.of(name), hostId, claim::ensureValid);
+      }
+    };
+  }
+
+  @Override
+  public Optional<String> creationLease() {
+    return Optional.empty();
+  }
+
+  // ---- records and checks ----
+
+  @Override
+  public Records records() {
+    Records files = host.records(address.leasePath(RECORDS));
+    return new Records() {
+      @Override
+      public Optional<byte[]> read(String name) throws IOException {
+        return files.read(name);
+      }
+
+      /** Below a mount point whose mount is gone, no other host would see the record. */
+      @Override
+      public void replace(String name, byte[] content) throws IOException {
+        if (host.typeOf(address.lockspacePath()) == FileType.MISSING) {
+          throw new IOException("there is no lockspace in " + path());
+        }
+        files.replace(name, content);
+      }
+
+      @Override
+      public void remove(String name) throws IOException {
+        files.remove(name);
+      }
+
+      @Override
+      public List<String> names(String prefix) throws IOException {
+        return files.names(prefix);
+      }
+
+      @Override
+      public String describe(String name) {
+        return files.describe(name);
+      }
+
+      @Override
+      public String removalCommand(String name) {
+        return files.removalCommand(name);
+      }
+    };
+  }
+
+  @Override
+  public Optional<Finding> full() {
+    return DirectoryCheck.full(path());
+  }
+
+  @Override
+  public List<Finding> storageFindings() {
+    return DirectoryCheck.fileSystem(path());
+  }
+
+  /** Each daemon that may do so sets the bit when it opens the lockspace. */
+  @Override
+  public Optional<Finding> lockspaceFinding() {
+    return storageType().flatMap(this::withoutSharingBit);
+  }
+
+  Optional<Finding> withoutSharingBit(String fileSystemType) {
+    String lockspace = address.lockspacePath();
+    try {
+      if (!fileSystemType.startsWith("nfs")
+          || ((int) Files.getAttribute(Path.of(lockspace), "unix:mode") & SET_GROUP_ID) != 0) {
+        return Optional.empty();
+      }
+    } catch (IOException e) {
+      return Optional.empty(); // whoever uses the lockspace says what is wrong with it
+    }
+    return Optional.of(
+        Finding.warning(
+            Finding.Topic.LOCKSPACE,
+            lockspace
+                + " has no set-group-ID bit, so hosts can lose their leases when the NFS service is"
+                + " restarted",
+            "on the NFS server, run chmod a-x,g+s on all files in the lease directory"));
+  }
+
+  @Override
+  public boolean check(LeaseholdConfig config, Findings found) {
+    if (host.typeOf(path()) == FileType.BLOCK_DEVICE) {
+      found.warning(
+          Finding.Topic.DIRECTORY, absence().orElse(path()), "until then no guest can be started");
+      return false;
+    }
+    return new DirectoryCheck(storage, config, path(), found).look();
+  }
+
+  @Override
+  public Finding checkLeases() {
+    return LeasesCheck.of(path());
+  }
+
+  @Override
+  public String replacement() {
+    return "remove the file and all leases, and they are made anew";
+  }
+}

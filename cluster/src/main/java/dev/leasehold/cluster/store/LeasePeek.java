@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.store;
+
+import dev.leasehold.cluster.store.StoreEntry.Content;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.Arrays;
+import java.util.Set;
+
+/**
+ * A look at a lease file through the page cache, which may be stale: for words, and for telling
+ * what is worth a closer look. Nothing is removed on its account alone.
+ *
+ * @param content what it seems to be
+ * @param owned whether the leader names an owner
+ * @param lockspace that its leader names, empty if it has none
+ * @param disk the path in the last exclusive holder's note, empty if there is none
+ */
+record LeasePeek(Content content, boolean owned, String lockspace, String disk) {
+  private static final int SECTOR = 4096;
+  private static final int PART = 1 << 16;
+
+  /** 1, 2, 4 and 8 MiB (docs/spec/ondisk.md 2). */
+  private static final Set<Long> LEASE_SIZES = Set.of(1L << 20, 2L << 20, 4L << 20, 8L << 20);
+
+  /** Looks at a file. */
+  static LeasePeek at(Path file) throws IOException {
+    // Looked at first: merely opening a device can have effects, such as arming a watchdog.
+    if (!Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS)
+        .isRegularFile()) {
+      return new LeasePeek(Content.OTHER, false, "", "");
+    }
+    try (FileChannel channel =
+        FileChannel.open(file, StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS)) {
+      byte[] head = read(channel, 0, SECTOR);
+      if (head.length == SECTOR) {
+        LeaderRecord leader = LeaderRecord.decode(MemorySegment.ofArray(head), 0);
+        if (leader.magic() == LeaderRecord.PAXOS_MAGIC) {
+          return new LeasePeek(
+              Content.LEASE,
+              !leader.isFree(),
+              leader.spaceName().toString(),
+              noted(channel, leader));
+        }
+        if (leader.isCleared()) {
+          return new LeasePeek(
+              Content.CLEARED, false, leader.spaceName().toString(), noted(channel, leader));
+        }
+      }
+      return new LeasePeek(
+          isUnfinished(channel) ? Content.UNFINISHED : Content.OTHER, false, "", "");
+    }
+  }
+
+  private static String noted(FileChannel channel, LeaderRecord leader) throws IOException {
+    try {
+      Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());
+      byte[] note = read(channel, geometry.noteOffset(), HolderNote.SIZE);
+      return note.length < HolderNote.SIZE
+          ? ""
+          : HolderNote.decode(MemorySegment.ofArray(note), 0).map(HolderNote::diskPath).orElse("");
+    } catch (LeaseException e) {
+      return "";
+    }
+  }
+
+  private static boolean isUnfinished(FileChannel channel) throws IOException {
+    long size = channel.size();
+    boolean zero = size == 0 || LEASE_SIZES.contains(size);
+    for (long at = 0; zero && at < size; at += PART) {
+      byte[] part = read(channel, at, PART);
+      zero = Arrays.equals(part, new byte[part.length]);
+    }
+    return zero;
+  }
+
+  private static byte[] read(FileChannel channel, long offset, int length) throws IOException {
+    ByteBuffer buffer = ByteBuffer.allocate(length);
+    int got = 0;
+    while (buffer.hasRemaining() && got >= 0) {
+      got = channel.read(buffer, offset + buffer.position());
+    }
+    return Arrays.copyOf(buffer.array(), buffer.position());
+  }
+}

@@ -1,0 +1,382 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.store;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Findings;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.BoundedCalls;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.lease.LeaseArea;
+import dev.leasehold.lease.ValidityCheck;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.LockspaceIdentity;
+import dev.leasehold.storage.Block;
+import dev.leasehold.storage.BlockStore;
+import dev.leasehold.storage.Outcome;
+import dev.leasehold.storage.Storage;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.LongConsumer;
+
+/**
+ * A directory or a device that has a lockspace, the leases in it, and small records. Leases are
+ * acquired through the engine, by the paths of {@link #address}; everything else that is done to a
+ * store is done here.
+ *
+ * <p>Thread-safe. Unless a method says otherwise it blocks on the storage, and may do so without a
+ * limit if the storage hangs.
+ */
+public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
+  static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+  private static final int SECTOR = 4096;
+
+  /** For a read that is waited for by {@link #probes}. */
+  private static final Duration UNLIMITED = Duration.ofDays(365);
+
+  final HostSystem host;
+  final Storage storage;
+  final StoreAddress address;
+
+  /** A read that hangs cannot be ended, so no second one is begun meanwhile. */
+  private final BoundedCalls probes;
+
+  /** What a store may be wanted for, and not every kind of store can do. */
+  public enum Use {
+    /** To be the primary store of a cluster that has additional ones. */
+    FORWARDING,
+    /** To keep the records of guests for their failover. */
+    FAILOVER,
+    /** To serve libvirt's sanlock plugin. */
+    SANLOCK_PLUGIN,
+    /** To have leases made and removed by a command that has no daemon and no watchdog. */
+    WITHOUT_DAEMON
+  }
+
+  /**
+   * What {@link #prepare} would do.
+   *
+   * @param findings whether the storage is fit for leases
+   * @param work in words; empty if nothing has to be done
+   */
+  public record Plan(List<Finding> findings, Optional<String> work) {}
+
+  LeaseStore(HostSystem host, StoreAddress address) {
+    this.host = host;
+    this.storage = host.storage();
+    this.address = address;
+    this.probes = host.calls(TIMEOUT, 1);
+  }
+
+  /**
+   * The store at an address. Its path alone says which kind it is, so this looks at nothing: a path
+   * below {@code /dev} is a device, and so is a file {@code NAME.img} with the image of one.
+   */
+  public static LeaseStore at(HostSystem host, StoreAddress address) {
+    return LinuxHost.isBelowDev(address.path()) || address.path().endsWith(".img")
+        ? new DeviceStore(host, address)
+        : new DirectoryStore(host, address);
+  }
+
+  /** Where the store is. Does not block. */
+  public final StoreAddress address() {
+    return address;
+  }
+
+  /** The path of the store. Does not block. */
+  public final String path() {
+    return address.path();
+  }
+
+  /** Whether this kind of store can be used so. Does not block. */
+  public abstract boolean supports(Use use);
+
+  /** {@code directory} or {@code device}, for messages. Does not block. */
+  public abstract String noun();
+
+  /** Why {@code restart_guests} is refused with a store that does not support failover. */
+  public final String noFailover() {
+    return "restart_guests keeps its records in a directory, and %s is a %s; set restart_guests to \"none\""
+        .formatted(path(), noun());
+  }
+
+  // ---- the storage ----
+
+  /** What is wrong with the path, and what to do; empty if the store's storage is there. */
+  public abstract Optional<String> absence();
+
+  /**
+   * What to do about storage that should be there and is not, so that a store which cannot be read
+   * may be in use all the same. Empty if nothing speaks against the store being gone.
+   */
+  public abstract Optional<Detachment> detachment();
+
+  /**
+   * Storage that this host is meant to have, and does not have now.
+   *
+   * @param cause such as {@code nothing is mounted at /mnt}
+   * @param remedy such as {@code mount it: mount /mnt}
+   */
+  public record Detachment(String cause, String remedy) {}
+
+  /** The type of the storage for messages, such as {@code nfs4}; empty if it is not there. */
+  public abstract Optional<String> storageType();
+
+  /** Whether other hosts can see storage of a type that {@link #storageType} has returned. */
+  public static boolean mayBeShared(String storageType) {
+    return storageType.equals(DeviceStore.TYPE) || Sharing.of(storageType) == Sharing.SHARED;
+  }
+
+  /** A text that is the same on all hosts, and is another one for a copy of the store. */
+  public abstract Optional<String> fingerprint();
+
+  /** Whether another path leads to this very store. */
+  public abstract boolean isAlsoAt(String otherPath);
+
+  /** Whether a guest that wrote to this disk would overwrite the store. Does not block. */
+  public abstract boolean liesOn(String disk);
+
+  /**
+   * Reads a sector directly, and waits at most ten seconds. The kernel answers other questions
+   * about a file from its caches, also while the storage hangs.
+   *
+   * @throws LeaseFailure of the kind {@code HANGS}. Other faults are left to the next user
+   */
+  public final void requireAnswer() throws LeaseFailure {
+    try {
+      if (probes.get(address.lockspacePath(), this::answers)) {
+        return;
+      }
+    } catch (LeaseFailure e) {
+      if (e.kind() != LeaseFailure.Kind.HANGS) {
+        throw e;
+      }
+    }
+    throw new LeaseFailure(
+        LeaseFailure.Kind.HANGS,
+        ("the storage of the lease %s %s does not answer; look at that storage: until it answers no"
+                + " guest that needs it can be started on this host")
+            .formatted(noun(), path()));
+  }
+
+  private boolean answers() {
+    try (BlockStore file = storage.openReadOnly(address.lockspacePath(), UNLIMITED);
+        Block head = file.block(SECTOR)) {
+      return !(file.read(0, head, UNLIMITED) instanceof Outcome.Unknown);
+    } catch (StorageException e) {
+      ErrorCode code = e.toLeaseException().code();
+      return code != ErrorCode.AIO_TIMEOUT && code != ErrorCode.EAGAIN;
+    }
+  }
+
+  // ---- the lockspace ----
+
+  /**
+   * Finds out what it takes to make the storage ready for a lockspace, and whether it is fit for
+   * one. Leaves nothing behind.
+   *
+   * @throws LeaseFailure if the storage must not be used
+   */
+  public abstract Plan plan(LeaseholdConfig config) throws LeaseFailure;
+
+  /**
+   * Does what {@link #plan} has announced. Only an administrator's command calls this, never the
+   * daemon, because a path may be mistyped.
+   *
+   * @param identity for a lockspace that is created on the way
+   * @param progress is told how many percent are done
+   */
+  public abstract void prepare(UUID identity, LeaseholdConfig config, LongConsumer progress)
+      throws LeaseFailure;
+
+  /**
+   * The identity for a new lockspace in this store.
+   *
+   * @param occasion the same text if an interrupted creation is repeated, and else another one
+   */
+  public abstract UUID newIdentity(String occasion);
+
+  /**
+   * Whether the lockspace exists. If it does, it gets the configured owner.
+   *
+   * @throws LeaseFailure if this host cannot use the store, and cannot create a lockspace there
+   */
+  public abstract boolean isReady(LeaseholdConfig config) throws LeaseFailure;
+
+  /** Creates the lockspace of a prepared store, unless another host is faster. */
+  public abstract void createLockspace(UUID identity, LeaseholdConfig config) throws LeaseFailure;
+
+  /** Whether a lockspace can be opened in the store, be it sound or not. */
+  public final boolean hasLockspace() {
+    try (BlockStore _ = storage.openReadOnly(address.lockspacePath(), TIMEOUT)) {
+      return true;
+    } catch (StorageException e) {
+      return host.typeOf(address.lockspacePath()) != HostSystem.FileType.MISSING;
+    }
+  }
+
+  /** Reads the lockspace; empty if there is none. Each transfer takes at most ten seconds. */
+  public final Optional<LockspaceSnapshot> lockspace() throws LeaseException {
+    try (BlockStore file = storage.openReadOnly(address.lockspacePath(), TIMEOUT)) {
+      return Optional.of(LockspaceSnapshot.read(path(), file, TIMEOUT));
+    } catch (StorageException e) {
+      if (e.toLeaseException().code() == ErrorCode.ENOENT) {
+        return Optional.empty();
+      }
+      throw e.toLeaseException();
+    }
+  }
+
+  /**
+   * Gives the lockspace another identity, which opens or closes the store. Returns only when the
+   * write cannot land any more, also if it fails.
+   *
+   * @param found the lockspace as it was read last
+   * @param validity is asked just before the write
+   */
+  public final void identify(LockspaceSnapshot found, UUID id, ValidityCheck validity)
+      throws LeaseException {
+    LockspaceIdentity identity =
+        new LockspaceIdentity(id, found.identity().map(LockspaceIdentity::madeAt).orElse(0L));
+    Geometry geometry = found.geometry();
+    try (BlockStore file = storage.open(address.lockspacePath(), TIMEOUT)) {
+      try {
+        new LeaseArea(file, 0, geometry)
+            .writeSector(
+                geometry.identityOffset(),
+                sector -> identity.encode(sector, 0, geometry.sectorSize()),
+                TIMEOUT,
+                TIMEOUT,
+                validity);
+      } finally {
+        file.awaitWritesSettled();
+      }
+    } catch (StorageException e) {
+      throw e.toLeaseException();
+    }
+  }
+
+  /** Removes the lockspace and its leases, where that can be done without wiping a device. */
+  public abstract void erase() throws StorageException, IOException;
+
+  // ---- leases ----
+
+  /** All names in the store, also those that are not the leases of disks. */
+  public final List<String> names() throws StorageException {
+    return storage.list(path(), TIMEOUT.multipliedBy(6));
+  }
+
+  /** The names of the leases of disks, and of forwarding records. */
+  public final List<String> leases() throws StorageException {
+    return names().stream().filter(LeaseName::is).sorted().toList();
+  }
+
+  /**
+   * Opens the area of a lease for reading.
+   *
+   * @throws StorageException with ENOENT if there is no such lease
+   */
+  public final BlockStore open(String lease, Duration timeout) throws StorageException {
+    return storage.openReadOnly(address.leasePath(lease), timeout);
+  }
+
+  /**
+   * Creates a lease that was never taken, unless its name is in use. A store does this only if it
+   * {@link #supports} forwarding; the leases of disks are created by their first acquisition.
+   *
+   * @param lockspace that the lease names: this store's, or another's for a forwarding record
+   * @param geometry of this store's lockspace
+   * @throws LeaseFailure also if the lease may still appear later
+   */
+  public abstract void create(
+      String lease, String lockspace, Geometry geometry, LeaseholdConfig config)
+      throws LeaseFailure;
+
+  /**
+   * Removes a name that nobody can hold, if it still leads to the area that is open. Returns only
+   * when the removal cannot happen later any more, or the validity has ended.
+   */
+  public final void unlink(String lease, BlockStore open, ValidityCheck validity)
+      throws LeaseException {
+    while (true) {
+      validity.ensureValid();
+      try {
+        boolean _ = storage.unlink(address.leasePath(lease), open, TIMEOUT);
+        return;
+      } catch (StorageException e) {
+        // A directory changes once at a time, so a call that ends proves that earlier ones have.
+        if (e.errno() != StorageException.TIMED_OUT) {
+          throw e.toLeaseException();
+        }
+      }
+    }
+  }
+
+  /** Looks at what is under a name; empty if it is gone, or of no concern to a cleanup. */
+  public abstract Optional<StoreEntry> inspect(String name) throws IOException;
+
+  /**
+   * Removes an entry that nobody can hold, unless it has changed since it was inspected.
+   *
+   * @return whether it was removed
+   */
+  public abstract boolean removeLeftover(StoreEntry entry) throws IOException, StorageException;
+
+  /**
+   * A remover for one cleanup. Does not block.
+   *
+   * @param timeout of each transfer
+   */
+  public abstract LeaseRemover remover(Duration timeout);
+
+  /** The name of the lease that a host holds while it creates another; empty if it needs none. */
+  public abstract Optional<String> creationLease();
+
+  // ---- records and checks ----
+
+  /** The small records that hosts keep in the store. Does not block. */
+  public abstract Records records();
+
+  /** A warning if there is no room for another lease. */
+  public abstract Optional<Finding> full();
+
+  /** What can be said of the storage without writing to it or reading its leases. */
+  public abstract List<Finding> storageFindings();
+
+  /** A warning about the lockspace of the store that only this kind of store can have. */
+  public abstract Optional<Finding> lockspaceFinding();
+
+  /**
+   * Checks the storage thoroughly.
+   *
+   * @return whether the lockspace can be checked next
+   */
+  public abstract boolean check(LeaseholdConfig config, Findings found);
+
+  /** Checks every lease. */
+  public abstract Finding checkLeases();
+
+  /** How a store whose lockspace is destroyed is replaced, as the end of a sentence. */
+  public abstract String replacement();
+
+  static Optional<Finding> full(String path, boolean isFull) {
+    return Optional.of(
+            Finding.warning(
+                Finding.Topic.DIRECTORY,
+                path + " is full: no guest can be started whose disk has no lease yet",
+                "make room there; \"leasehold cleanup\" removes the leases of deleted disks"))
+        .filter(_ -> isFull);
+  }
+}

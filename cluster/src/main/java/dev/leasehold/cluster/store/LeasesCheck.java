@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.store;
+
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** The leases: how many there are, and whether some block their disks. */
+final class LeasesCheck {
+  private static final int MOST_NAMES = 5;
+
+  private LeasesCheck() {}
+
+  static Finding of(String directory) {
+    List<String> leases;
+    List<String> unusable = new ArrayList<>();
+    try (Stream<Path> files = Files.list(Path.of(directory))) {
+      leases = files.map(file -> file.toFile().getName()).filter(LeaseName::is).sorted().toList();
+      for (String lease : leases) {
+        if (!isSound(Path.of(directory, lease))) {
+          unusable.add(lease);
+        }
+      }
+    } catch (IOException e) {
+      return Finding.warning(
+          Topic.LEASES,
+          "the leases in " + directory + " cannot be looked at: " + Reason.of(e),
+          "run this as the user of the daemon");
+    }
+    return unusable.isEmpty()
+        ? Finding.ok(Topic.LEASES, leases.size() + " leases, all of them sound")
+        : Finding.warning(
+            Topic.LEASES,
+            ("%s files are no leases, or links, and may block the start of their disks'"
+                    + " guests: %s%s")
+                .formatted(
+                    unusable.size(),
+                    String.join(", ", unusable.stream().limit(MOST_NAMES).toList()),
+                    unusable.size() > MOST_NAMES ? ", …" : ""),
+            "\"leasehold cleanup\" removes what was left half-made more than an hour ago; look at"
+                + " the others with \"leasehold dump\"");
+  }
+
+  private static boolean isSound(Path file) throws IOException {
+    try {
+      return LeasePeek.at(file).content() == StoreEntry.Content.LEASE;
+    } catch (NoSuchFileException e) {
+      return true; // removed in this moment
+    }
+  }
+}

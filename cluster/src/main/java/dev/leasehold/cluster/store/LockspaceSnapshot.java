@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.store;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.lease.DeltaRecords;
+import dev.leasehold.lease.LeaseArea;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.LockspaceIdentity;
+import dev.leasehold.storage.Block;
+import dev.leasehold.storage.BlockStore;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * The lockspace of a store at one moment, as somebody reads it who need not have joined it.
+ *
+ * @param address the path of the store, with the name that its lockspace has
+ * @param first the delta lease of host id 1, which has not been checked
+ * @param members the delta leases of the hosts that have not left
+ */
+public record LockspaceSnapshot(
+    StoreAddress address,
+    Geometry geometry,
+    Optional<LockspaceIdentity> identity,
+    LeaderRecord first,
+    List<LeaderRecord> members) {
+
+  /** Reads the lockspace of the store at a path from its open file. */
+  static LockspaceSnapshot read(String path, BlockStore file, Duration timeout)
+      throws LeaseException {
+    Geometry geometry = DeltaRecords.probe(file, 0, 0, timeout);
+    try (Block area = new LeaseArea(file, 0, geometry).read(0, geometry.alignSize(), timeout)) {
+      List<LeaderRecord> members = new ArrayList<>();
+      for (long id = 1; id <= geometry.maxHosts(); id++) {
+        long at = geometry.deltaOffset(id);
+        if (LeaderRecord.ownerIdAt(area.bytes(), at) == id) {
+          LeaderRecord record = LeaderRecord.decode(area.bytes(), at);
+          if (!record.isFree()) {
+            members.add(record);
+          }
+        }
+      }
+      LeaderRecord first = LeaderRecord.decode(area.bytes(), 0);
+      return new LockspaceSnapshot(
+          new StoreAddress(path, first.spaceName().toString()),
+          geometry,
+          LockspaceIdentity.decode(area.bytes(), geometry.identityOffset()),
+          first,
+          members);
+    }
+  }
+
+  /** Whether the lockspace has this identity. */
+  public boolean has(UUID id) {
+    return identity.map(LockspaceIdentity::id).equals(Optional.of(id));
+  }
+
+  /** Whether leases may be granted in the store; see {@link StoreAddress#isOpen}. */
+  public boolean isOpen() {
+    return address.isOpen(identity);
+  }
+}

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.store;
+
+import java.time.Instant;
+
+/**
+ * What a store has under one name, as far as a quick and perhaps stale read tells. Nothing is
+ * removed on the word of an entry alone.
+ *
+ * @param owned whether its leader record names an owner
+ * @param notedDisk the path in the note of its last exclusive holder; empty if there is none
+ * @param bytes how much space it takes
+ * @param written when it was last taken, released or made, as far as the store keeps that
+ */
+public record StoreEntry(
+    String name, Content content, boolean owned, String notedDisk, long bytes, Instant written) {
+
+  /** What an entry seems to be. */
+  public enum Content {
+    /** A lease. */
+    LEASE,
+    /** A forwarding record, which says that the lease lies in another store. */
+    FORWARDING,
+    /** A lease whose removal was interrupted, and that must be held again to be removed. */
+    HALF_REMOVED,
+    /** A lease that was marked for its removal. Nobody can hold it any more. */
+    CLEARED,
+    /** An empty file whose making was interrupted. */
+    UNFINISHED,
+    /** A file that was being made under a temporary name. */
+    TEMPORARY,
+    /** Something that is no lease. */
+    OTHER
+  }
+}

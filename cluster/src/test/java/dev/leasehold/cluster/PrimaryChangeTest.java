@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.linux.LinuxClock;
+import dev.leasehold.linux.io.LinuxStorage;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.Storage;
+import dev.leasehold.storage.StorageException;
+import java.lang.reflect.Proxy;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class PrimaryChangeTest {
+  private static final int ENOENT = 2;
+
+  @TempDir Path state;
+  @TempDir Path root;
+
+  /** Where the old directory was. */
+  private PrimaryChange change(int errno) {
+    Storage fails =
+        (Storage)
+            Proxy.newProxyInstance(
+                Storage.class.getClassLoader(),
+                new Class<?>[] {Storage.class},
+                (_, _, _) -> {
+                  throw new StorageException(errno, "/mnt/old", "it fails");
+                });
+    HostSystem host = new LinuxHost(fails, new LinuxClock(), state, root);
+    KnownStore next = KnownStore.at(host, StoreAddress.primary("/mnt/new"));
+    return new PrimaryChange(host, next, new Timing(10, 60), _ -> true);
+  }
+
+  private KnownStore of(String directory) {
+    return KnownStore.at(
+        new LinuxHost(new LinuxStorage(), new LinuxClock(), state, root),
+        StoreAddress.primary(directory));
+  }
+
+  /** Whoever has leases there still is not seen then. */
+  @Test
+  void nobodyChangesOverWhileTheOldStorageHangs() {
+    assertThat(of("/mnt/old").rememberMember(3, 1, Name.of("kvm1"), "boot")).isEmpty();
+    assertThatThrownBy(() -> change(StorageException.TIMED_OUT).requireFormerDeserted())
+        .isInstanceOf(LeaseFailure.class)
+        .hasMessageContaining("the storage of /mnt/old does not answer");
+  }
+
+  /** As when the server was away at boot. */
+  @Test
+  void nobodyChangesOverWhileTheOldStorageIsNotMounted() throws Exception {
+    assertThat(of("/mnt/old").rememberMember(3, 1, Name.of("kvm1"), "boot")).isEmpty();
+    change(ENOENT).requireFormerDeserted();
+    Files.createDirectories(root.resolve("etc"));
+    Files.writeString(root.resolve("etc/fstab"), "nas:/a /mnt/old nfs4 rw 0 0\n");
+    Files.createDirectories(root.resolve("proc/self"));
+    Files.writeString(root.resolve("proc/self/mountinfo"), "21 1 0:20 / / rw - ext4 /dev/sda rw\n");
+    assertThatThrownBy(() -> change(ENOENT).requireFormerDeserted())
+        .isInstanceOf(LeaseFailure.class)
+        .hasMessageContaining("nothing is mounted at /mnt/old, for which /etc/fstab has a mount");
+  }
+}

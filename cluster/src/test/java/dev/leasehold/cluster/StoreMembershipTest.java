@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.EngineSnapshot;
+import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.engine.LockspaceState;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.Lockspaces;
+import dev.leasehold.engine.resource.ResourceSnapshot;
+import dev.leasehold.lease.Member;
+import dev.leasehold.linux.LinuxClock;
+import dev.leasehold.linux.VirtualTasks;
+import dev.leasehold.linux.io.LinuxStorage;
+import dev.leasehold.ondisk.Name;
+import java.lang.reflect.Proxy;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class StoreMembershipTest {
+  @TempDir private Path directory;
+
+  private final CountDownLatch attempts = new CountDownLatch(2);
+  private final List<String> log = new CopyOnWriteArrayList<>();
+
+  /** An engine that has joined nothing. */
+  private LeaseManager idle() {
+    return proxy(
+        LeaseManager.class,
+        Map.of(
+            "lockspaces", this::noLockspaces,
+            "addListener", () -> null,
+            "removeListener", () -> null));
+  }
+
+  private Lockspaces noLockspaces() {
+    return proxy(
+        Lockspaces.class,
+        Map.of("all", () -> List.of(), "find", Optional::empty, "waitBy", () -> null));
+  }
+
+  private Consumer<LockspaceView> fault() {
+    attempts.countDown();
+    throw new IllegalStateException("a fault");
+  }
+
+  private static <T> T proxy(Class<T> type, Map<String, Supplier<?>> answers) {
+    return type.cast(
+        Proxy.newProxyInstance(
+            type.getClassLoader(),
+            new Class<?>[] {type},
+            (_, method, _) -> answers.get(method.getName()).get()));
+  }
+
+  private static LeaseholdConfig config(String text) throws Exception {
+    return ConfigFiles.of(
+            ConfFile.parse("l.conf", text.getBytes(StandardCharsets.UTF_8)),
+            ConfFile.empty("q.conf"))
+        .config();
+  }
+
+  /** Whoever may write to the lease directory can put any file of the file system there. */
+  @Test
+  void aHardLinkInPlaceOfTheLockspaceGivesNoFileAway() throws Exception {
+    Path secret = Files.writeString(directory.resolve("secret"), "root's own\n".repeat(1000));
+    Files.setPosixFilePermissions(secret, PosixFilePermissions.fromString("rw-------"));
+    Path leases = Files.createDirectory(directory.resolve("leases"));
+    Files.createLink(leases.resolve(LeaseholdConfig.LOCKSPACE), secret);
+    LeaseholdConfig config = config("disk_lease_dir = \"" + leases + "\"\ngroup = \"+65534\"\n");
+    Map<String, Object> before = Files.readAttributes(secret, "unix:uid,gid,mode");
+    assertThatThrownBy(() -> LeaseStore.at(host(), config.primary()).isReady(config))
+        .isInstanceOf(LeaseFailure.class)
+        .hasMessageContaining("cannot be given to another user or group");
+    assertThat(Files.readAttributes(secret, "unix:uid,gid,mode")).isEqualTo(before);
+  }
+
+  private static LockspaceView joining(int ioTimeout) {
+    return joining("/leases", ioTimeout);
+  }
+
+  private static LockspaceView joining(String path, int ioTimeout) {
+    return new LockspaceView(
+        LockspaceSpec.of(LeaseholdConfig.LOCKSPACE, 3, path),
+        LockspaceState.ADDING,
+        0,
+        ioTimeout,
+        Optional.empty(),
+        false,
+        false,
+        false,
+        false,
+        false,
+        Optional.empty(),
+        0,
+        0,
+        Optional.empty(),
+        0,
+        0,
+        Duration.ZERO,
+        false,
+        Optional.empty());
+  }
+
+  private HostSystem host() {
+    return new LinuxHost(new LinuxStorage(), new LinuxClock(), directory.resolve("state"));
+  }
+
+  private StoreMembership membership(LeaseManager manager, LeaseholdConfig config) {
+    VirtualTasks tasks =
+        new VirtualTasks(new LinuxClock(), (task, failure) -> log.add(task + " ended: " + failure));
+    ClusterServices services =
+        new ClusterServices(manager, host(), tasks, config, (_, line) -> log.add(line));
+    LeaseStore store = LeaseStore.at(host(), config.primary());
+    HostFacts facts = new HostFacts("test", false, 0);
+    return new StoreMembership(
+        services, store, new HostRegistry(services, store, () -> facts, OptionalInt::empty));
+  }
+
+  /** When this host will have joined at the latest, in seconds from now. */
+  private long joinedIn(LockspaceView joining) throws Exception {
+    Lockspaces lockspaces =
+        proxy(Lockspaces.class, Map.of("all", () -> List.of(joining), "find", Optional::empty));
+    StoreMembership member =
+        membership(
+            proxy(
+                LeaseManager.class,
+                Map.of(
+                    "lockspaces",
+                    () -> lockspaces,
+                    "removeListener",
+                    () -> null,
+                    "config",
+                    () -> EngineConfig.of(Name.of("kvm1")))),
+            config("io_timeout = 10\n"));
+    try (member) {
+      return Duration.between(Instant.now(), member.joinedBy().orElseThrow()).toSeconds();
+    }
+  }
+
+  /** Whoever had the host id before had a longer io timeout, by which a join waits. */
+  @Test
+  void theTimeOfTheJoinIsThatOfTheHostIdThatIsTaken() throws Exception {
+    assertThat(joinedIn(joining(10))).isBetween(170L, 190L);
+    assertThat(joinedIn(joining(255))).isGreaterThan(8 * 255 + 60 + 2 * 255);
+  }
+
+  @Test
+  void aFaultOfOursDoesNotEndTheAttempts() throws Exception {
+    LeaseholdConfig config = config("disk_lease_dir = \"" + directory.resolve("none") + "\"\n");
+    try (StoreMembership member = membership(idle(), config)) {
+      member.start(this::fault);
+      assertThat(attempts.await(2, TimeUnit.MINUTES)).as("%s", log).isTrue();
+    }
+    assertThat(log).anyMatch(line -> line.contains("internal error") && line.contains("a fault"));
+  }
+
+  /** Also through the sanlock socket: that it was about to join must not stay on record. */
+  @Test
+  void whoeverHasJoinedIsKnownAsAMemberOfThisBoot() throws Exception {
+    LeaseholdConfig config = config("disk_lease_dir = \"" + directory.resolve("none") + "\"\n");
+    Lockspaces none = noLockspaces();
+    EngineSnapshot state =
+        new EngineSnapshot(
+            Name.of("kvm1"),
+            "boot",
+            false,
+            0,
+            List.of(),
+            new ResourceSnapshot(List.of(), List.of()));
+    List<LeaseListener> listeners = new CopyOnWriteArrayList<>();
+    Object manager =
+        Proxy.newProxyInstance(
+            LeaseManager.class.getClassLoader(),
+            new Class<?>[] {LeaseManager.class},
+            (_, method, arguments) ->
+                switch (method.getName()) {
+                  case "addListener" -> listeners.add((LeaseListener) arguments[0]);
+                  case "config" -> EngineConfig.of(Name.of("kvm1"));
+                  case "state" -> state;
+                  default -> none;
+                });
+    KnownStore known = KnownStore.at(host(), config.primary());
+    try (StoreMembership member = membership((LeaseManager) manager, config)) {
+      member.start(this::fault);
+      LockspaceView joined = joining(config.lockspacePath(), 10);
+      listeners.getFirst().joining(joined.spec(), new Member(3, 0));
+      assertThat(known.hostId()).hasValue(3);
+      assertThat(known.self("boot")).isEmpty();
+      listeners.getFirst().joined(joined);
+      assertThat(known.self("boot")).isPresent();
+    }
+  }
+}

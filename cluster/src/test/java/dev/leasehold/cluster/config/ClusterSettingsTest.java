@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.leasehold.cluster.state.RecordDirectory;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ClusterSettingsTest {
+  @TempDir private Path state;
+
+  private ConfigFiles files(String text) throws ConfException {
+    ConfFile ours = ConfFile.parse("ours", text.getBytes(StandardCharsets.UTF_8));
+    return ConfigFiles.of(ours, ConfFile.empty("theirs")).withClusterSettings(state);
+  }
+
+  private void remember(Key key, String value) throws Exception {
+    ClusterSettings.NONE
+        .with(key, Optional.of(value))
+        .remember(RecordDirectory.readableByAll(state.resolve(ClusterSettings.MEMORY)), "/mnt/a");
+  }
+
+  @Test
+  void theClusterCountsBeforeTheFileOfAHostThatBelongsToIt() throws Exception {
+    remember(Key.WATCHDOG_FIRE_TIMEOUT, "30");
+    String own = "\nwatchdog_fire_timeout = 90\ngrace_period = 50";
+
+    ConfigFiles member = files("disk_lease_dir = '/mnt/a'" + own);
+    assertThat(member.config().watchdogFireTimeout()).isEqualTo(30);
+    assertThat(member.config().gracePeriod()).isEqualTo(30);
+    assertThat(member.remarks().toString())
+        .contains("ours:2: watchdog_fire_timeout does not count");
+    assertThat(files("disk_lease_dir = '/mnt/b'" + own).config().watchdogFireTimeout())
+        .isEqualTo(90);
+  }
+
+  @Test
+  void settingsThatDoNotFitAHostKeepNoDaemonFromStarting() throws Exception {
+    remember(Key.RESTART_GUESTS, "all");
+    ConfigFiles files = files("disk_lease_dir = ['/mnt/a', '/mnt/b']");
+
+    assertThat(files.config().restarts().isOn()).isFalse();
+    assertThat(files.remarks().toString()).contains("do not count on this host");
+  }
+
+  @Test
+  void aValueThatItsKeyDoesNotTakeIsRefused() {
+    assertThatThrownBy(() -> remember(Key.IO_TIMEOUT, "256"))
+        .hasMessageContaining("io_timeout = 256");
+    assertThatThrownBy(() -> remember(Key.LEASE_IDENTITY, "name")).hasMessageContaining("expected");
+  }
+}

@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.leasehold.cluster.naming.LeaseIdentity;
+import dev.leasehold.ondisk.Name;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class ConfigFilesTest {
+  private static ConfigFiles read(String ours, String original) throws ConfException {
+    return ConfigFiles.of(file("l.conf", ours), file("q.conf", original));
+  }
+
+  private static ConfFile file(String name, String text) throws ConfException {
+    return ConfFile.parse(name, text.getBytes(StandardCharsets.UTF_8));
+  }
+
+  private static LeaseholdConfig config(String ours) throws ConfException {
+    return read(ours, "").config();
+  }
+
+  @Test
+  void defaults() throws ConfException {
+    assertThat(config(""))
+        .isEqualTo(
+            new LeaseholdConfig(
+                true,
+                "/var/lib/libvirt/sanlock",
+                OptionalInt.empty(),
+                false,
+                10,
+                OptionalInt.empty(),
+                OptionalInt.empty(),
+                LeaseIdentity.PATH,
+                true,
+                LostLeaseAction.POWEROFF,
+                40,
+                WatchdogChoice.AUTO,
+                "/dev/watchdog",
+                60,
+                Optional.empty(),
+                14,
+                2000,
+                Optional.of("/run/sanlock/sanlock.sock"),
+                Optional.of("/run/libvirt/virtlockd-sock"),
+                "qemu:///system",
+                Optional.empty(),
+                List.of(),
+                Optional.empty(),
+                Optional.empty(),
+                List.of(),
+                new RestartPolicy(RestartPolicy.Which.NONE, List.of(), 1024),
+                List.of(),
+                List.of()));
+  }
+
+  @Test
+  void aMissingKeyIsLookedUpInTheOriginalsFile() throws ConfException {
+    ConfigFiles files =
+        read("io_timeout = 5\n", "host_id = 7\nio_timeout = 20\ndisk_lease_dir = \"/srv/l/\"\n");
+    assertThat(files.config().ioTimeout()).isEqualTo(5);
+    assertThat(files.config().hostId()).hasValue(7);
+    assertThat(files.config().diskLeaseDir()).isEqualTo("/srv/l");
+    assertThat(files.config().lockspacePath()).isEqualTo("/srv/l/__LIBVIRT__DISKS__");
+    assertThat(files.place(Key.HOST_ID)).hasValue("q.conf:1");
+    assertThat(files.place(Key.USER)).isEmpty();
+    assertThat(files.remarks())
+        .containsExactly("q.conf:2: io_timeout does not count: l.conf:1 does");
+  }
+
+  @Test
+  void everyKey() throws ConfException {
+    LeaseholdConfig config =
+        config(
+            """
+            auto_disk_leases = 0; disk_lease_dir = '/l'; host_id = 2000
+            require_lease_for_disks = 0; io_timeout = 1; user = "root"; group = "+7"
+            lease_identity = "device"; protect_backing_files = 1; lost_lease_action = "kill"
+            grace_period = 30; watchdog = "wdmd"; watchdog_device = "/dev/w"
+            watchdog_fire_timeout = 30; host_name = "kvm1"; min_hosts = 3; max_hosts = 4
+            sanlock_socket = ""; virtlockd_socket = "/v"; libvirt_uri = "x:///"
+            fence_command = "off $LEASEHOLD_HOST"; notify_command = 'mail "$LEASEHOLD_TEXT"'
+            fence_hosts = "kvm* db1"; local_directories = " /images  /a,b"
+            restart_guests = "autostart"; restart_first = "dns db*"; restart_reserve = 0
+            metrics_listen = "[::1]:9600"; metrics_names = "kvm1 kvm1.example"
+            """);
+    assertThat(config)
+        .isEqualTo(
+            new LeaseholdConfig(
+                false,
+                "/l",
+                OptionalInt.of(2000),
+                false,
+                1,
+                OptionalInt.of(0),
+                OptionalInt.of(7),
+                LeaseIdentity.DEVICE,
+                true,
+                LostLeaseAction.KILL,
+                30,
+                WatchdogChoice.WDMD,
+                "/dev/w",
+                30,
+                Optional.of("kvm1"),
+                3,
+                4,
+                Optional.empty(),
+                Optional.of("/v"),
+                "x:///",
+                Optional.of("off $LEASEHOLD_HOST"),
+                List.of("kvm*", "db1"),
+                Optional.of("mail \"$LEASEHOLD_TEXT\""),
+                Optional.of("[::1]:9600"),
+                List.of("kvm1", "kvm1.example"),
+                new RestartPolicy(RestartPolicy.Which.AUTOSTART, List.of("dns", "db*"), 0),
+                List.of(),
+                List.of("/images", "/a,b")));
+    assertThat(config.fileMode()).isEqualTo(0660);
+    assertThat(config("").fileMode()).isEqualTo(0600);
+  }
+
+  /** What is in the lockspace anybody may have written who can write there. */
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '%',
+      value = {
+        "%% | kvm7 |",
+        "%% | KVM07 |",
+        "%% | kvm | fence_hosts = 'kvm* kvm'",
+        "%% | kvm7.lan | fence_hosts = 'kvm* kvm7.lan'",
+        "%% | kvm7x | fence_hosts",
+        "%% | victim | fence_hosts = 'kvm* victim'",
+        "%% | x' y | give it a name of letters and digits",
+        "%% | 0123456789abcdef.kvm7.a-long-domain.example.org | host_name",
+        "fence_hosts = 'db web*.lan' | db |",
+        "fence_hosts = 'db web*.lan' | 0123456789abcdef.web3.lan |",
+        "fence_hosts = 'db web*.lan' | web3xlan | fence_hosts",
+        "fence_hosts = 'db web*.lan' | kvm7 | fence_hosts = 'db web*.lan kvm7'",
+        "host_name = '10.0.0.2' | 10.0.0.3 | fence_hosts = '*.0.0.2 10.0.0.3'",
+        "host_name = 'node1.rack2' | node5.rack2 |",
+        "host_name = 'node1.rack2' | node1.rack3 | fence_hosts"
+      })
+  void aHostIsSwitchedOffOnlyIfThisSiteHasNamedIt(String ours, String signed, String why)
+      throws ConfException {
+    assertThat(config(ours).unfenced(List.of(Name.ofOwner(signed)), "kvm1").orElse(""))
+        .contains(why == null ? "" : why)
+        .matches(words -> words.isEmpty() == (why == null));
+  }
+
+  @Test
+  void newLeasesAreSmallUnlessMoreHostsAreToCome() throws ConfException {
+    assertThat(config("").minHosts()).isEqualTo(14);
+    assertThat(config("min_hosts = 2000").minHosts()).isEqualTo(2000);
+    assertThat(config("max_hosts = 10").minHosts()).isEqualTo(10);
+  }
+
+  @Test
+  void withoutAutomaticLeasesOneIsRequired() throws ConfException {
+    assertThat(config("auto_disk_leases = 0").requireLeaseForDisks()).isTrue();
+    assertThat(config("auto_disk_leases = 1").requireLeaseForDisks()).isFalse();
+    assertThat(config("host_id = \"auto\"").hostId()).isEmpty();
+    assertThat(config("host_id = 0").hostId()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      quoteCharacter = '`',
+      delimiter = '|',
+      value = {
+        "auto_disk_leases = \"yes\" | auto_disk_leases = \"yes\": expected 0 or 1",
+        "auto_disk_leases = 2 | auto_disk_leases = 2: expected 0 or 1",
+        "auto_disk_leases = -0 | auto_disk_leases = 0: expected 0 or 1",
+        "host_id = 2001 | host_id = 2001: expected a number from 0 to 2000, or \"auto\"",
+        "host_id = -1 | host_id = -1: expected a number from 0 to 2000, or \"auto\"",
+        "host_id = \"3\" | host_id = \"3\": expected a number from 0 to 2000, or \"auto\"",
+        "io_timeout = 256 | io_timeout = 256: expected a number from 0 to 255",
+        "disk_lease_dir = 3 | disk_lease_dir = 3: expected an absolute path, or a list of them",
+        "disk_lease_dir = \"l\" | disk_lease_dir = \"l\": expected an absolute path, or a list of"
+            + " them",
+        "disk_lease_dir = [\"l\"] | disk_lease_dir = a list: expected an absolute path, or a list"
+            + " of them",
+        "user = \"nobody2\" | user = \"nobody2\": this host has no such user; expected a name,"
+            + " \"+NUMBER\" or a number in quotes",
+        "group = \"+x\" | group = \"+x\": this host has no such group; expected a name, \"+NUMBER\""
+            + " or a number in quotes",
+        "local_directories = \"/a b\" | local_directories = \"/a b\": expected a string of absolute"
+            + " paths with spaces between them",
+        "user = 5 | user = 5: expected a string",
+        "lease_identity = \"inode\" | lease_identity = \"inode\": expected \"path\", \"canonical\","
+            + " \"device\"",
+        "grace_period = 61 | grace_period = 61 is longer than watchdog_fire_timeout, 60: the host"
+            + " would be reset first",
+        "min_hosts = 0 | min_hosts = 0: expected a number from 1 to 2000",
+        "min_hosts = 2001 | min_hosts = 2001: expected a number from 1 to 2000",
+        "min_hosts = \"62\" | min_hosts = \"62\": expected a number from 1 to 2000",
+        "min_hosts = 63;max_hosts = 62 | min_hosts = 63 is more than max_hosts, 62",
+        "metrics_listen = \"9600\" | metrics_listen = \"9600\": expected \"HOST:PORT\","
+            + " \"unix:PATH\" or \"\"",
+        "sanlock_socket = \"s\" | sanlock_socket = \"s\": expected an absolute path of at most 107"
+            + " bytes that ends in /sanlock.sock, where clients look, or \"\" for none",
+        "host_idd = 1 | unknown key host_idd; did you mean host_id?",
+        "host_id = 1;host_id = 1 | host_id is set already in line 2; remove one of the two",
+      })
+  void anErrorNamesFileLineKeyAndWhatIsAccepted(String text, String words) {
+    assertThatThrownBy(() -> config("# one\n" + text))
+        .isInstanceOf(ConfException.class)
+        .hasMessage("l.conf:2: " + words);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"pause", "guest"})
+  void aRemovedLostLeaseActionIsExplained(String action) {
+    assertThatThrownBy(() -> config("lost_lease_action = '" + action + "'"))
+        .hasMessageStartingWith(
+            "l.conf:1: lost_lease_action = \"" + action + "\" is no longer supported")
+        .hasMessageContaining("a paused QEMU writes to its images when it is ended")
+        .hasMessageEndingWith("set \"poweroff\" (the default) or \"kill\"");
+  }
+
+  @Test
+  void anUpgradedDaemonCanStartFromACopyWithARemovedLostLeaseAction() throws ConfException {
+    ConfFile copy =
+        ConfFile.parse(
+            LastStart.copyOf(ConfigFiles.LEASEHOLD).toString(),
+            "lost_lease_action = 'pause'".getBytes(StandardCharsets.UTF_8));
+    assertThat(ConfigFiles.of(copy, ConfFile.empty("q.conf")).config().lostLeaseAction())
+        .isEqualTo(LostLeaseAction.POWEROFF);
+  }
+
+  /** The file is libvirt's, and a new libvirt has new keys. */
+  @Test
+  void anUnknownKeyInTheOriginalsFileIsRemarked() throws ConfException {
+    ConfigFiles files =
+        read("", "wibble = 1\nhost_id = 3\nwatchdog = \"none\"\nfuture = [ \"a\", 1 ]\n");
+    assertThat(files.config().hostId()).hasValue(3);
+    assertThat(files.config().watchdog()).isEqualTo(WatchdogChoice.AUTO);
+    assertThat(files.remarks())
+        .hasSize(3)
+        .contains(
+            "q.conf:1: it has no effect here: unknown key wibble; the keys are auto_disk_leases,"
+                + " disk_lease_dir, host_id, require_lease_for_disks, io_timeout, user, group",
+            "q.conf:3: it has no effect here: the key watchdog belongs in leasehold.conf:"
+                + " libvirt's plugin has no such key");
+  }
+
+  @Test
+  void whatThePluginDoesByItselfIsItsOwnBusiness() throws ConfException {
+    for (String value : new String[] {"0", "1", "\"odd\""}) {
+      assertThat(read("", "check_disk_lease_owner = " + value).remarks()).isEmpty();
+    }
+  }
+
+  @Test
+  void whatTheOriginalLivesWithIsRemarked() throws ConfException {
+    ConfigFiles files =
+        read("", "host_id = 3\nhost_id = 4\nignore_readonly_and_shared_disks = 1\n");
+    assertThat(files.config().hostId()).hasValue(3);
+    assertThat(files.remarks())
+        .containsExactly(
+            "q.conf:2: host_id does not count: the key is set already in line 1",
+            "q.conf:3: ignore_readonly_and_shared_disks is obsolete and has no effect; remove the"
+                + " line");
+  }
+
+  @Test
+  void aFileThatWasNamedMustExist() {
+    assertThatThrownBy(() -> ConfigFiles.readNamed(Path.of("/no/such.conf"), Path.of("/no/q.conf")))
+        .hasMessage("/no/such.conf: there is no such file");
+  }
+}

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.naming;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.linux.Target;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests {@code local_directories} with real files and a made-up mount table. */
+class LocalDisksTest {
+  @TempDir Path temporary;
+  private Path root;
+  private Path images;
+  private String disk;
+  private String outside;
+  private int mountId = 1;
+
+  @BeforeEach
+  void makeFiles() throws IOException {
+    root = temporary.toRealPath();
+    images = root.resolve("images");
+    disk = file("images/a.raw");
+    outside = file("images2/b.raw");
+    file("proc/self/mountinfo");
+    mount("/", "ext4", "999:1");
+  }
+
+  private String file(String path) throws IOException {
+    Files.createDirectories(root.resolve(path).getParent());
+    return Files.createFile(root.resolve(path)).toString();
+  }
+
+  private String link(String path, String target) throws IOException {
+    return Files.createSymbolicLink(root.resolve(path), Path.of(target)).toString();
+  }
+
+  private void mount(String point, String type, String device) throws IOException {
+    Files.writeString(
+        root.resolve("proc/self/mountinfo"),
+        "%d 0 %s / %s rw - %s source rw\n".formatted(mountId++, device, point, type),
+        StandardOpenOption.APPEND);
+  }
+
+  private LeaseNaming naming(LeaseIdentity identity, String... directories) {
+    return new LeaseNaming(
+        identity, new LocalDisks("kvm1", List.of(directories), new DiskFacts(root)));
+  }
+
+  private List<String> keys(String path) throws Exception {
+    return naming(LeaseIdentity.PATH, images + "/").keys(path);
+  }
+
+  private void assertNotLocal(String... paths) throws Exception {
+    for (String path : paths) {
+      assertThat(keys(path)).containsExactly(path);
+    }
+  }
+
+  @Test
+  void aDiskBelowANamedDirectoryIsLeasedForThisHost() throws Exception {
+    assertThat(keys(disk)).containsExactly("kvm1:" + disk);
+    assertThat(keys(images + "/new.raw")).containsExactly("kvm1:" + images + "/new.raw");
+    assertThat(naming(LeaseIdentity.PATH, images.toString()).localDisks().leaseName(disk))
+        .isEqualTo(LeaseName.ofPath("kvm1:" + disk))
+        .isEqualTo(LocalDisks.leaseNameOn("kvm1", disk));
+  }
+
+  @Test
+  void nothingIsGuessedToBeLocal() throws Exception {
+    assertThat(naming(LeaseIdentity.PATH).keys(disk)).containsExactly(disk);
+    assertNotLocal(outside, "network:00000000-0000-0000-0000-000000000001");
+  }
+
+  @Test
+  void aPathThatLeavesTheDirectoryIsNotLocal() throws Exception {
+    assertNotLocal(
+        images + "/../images2/b.raw",
+        link("images/link", outside),
+        link("images/directory", root + "/images2") + "/b.raw",
+        link("images/dangling", "nowhere"));
+  }
+
+  @Test
+  void aNamedDirectoryMayBeASymbolicLink() throws Exception {
+    String alias = link("alias", images.toString());
+    LeaseNaming naming = naming(LeaseIdentity.PATH, alias);
+    assertThat(naming.keys(alias + "/a.raw")).containsExactly("kvm1:" + alias + "/a.raw");
+    assertThat(naming.keys(disk)).containsExactly("kvm1:" + disk);
+  }
+
+  @Test
+  void aSharedOrUnknownMountBelowTheDirectoryIsNotLocal() throws Exception {
+    mount(images + "/nfs", "nfs4", "999:2");
+    mount(images + "/cifs", "cifs", "999:3");
+    mount(images + "/xfs", "xfs", "999:4");
+    String onNfs = file("images/nfs/c.raw");
+    String onCifs = file("images/cifs/c.raw");
+    String onXfs = file("images/xfs/c.raw");
+    assertNotLocal(onNfs, link("images/link", onNfs), onCifs);
+    assertThat(keys(onXfs)).containsExactly("kvm1:" + onXfs);
+    assertThat(naming(LeaseIdentity.PATH, images + "/cifs").keys(onCifs))
+        .containsExactly("kvm1:" + onCifs);
+    assertThat(naming(LeaseIdentity.PATH, images + "/nfs").keys(onNfs)).containsExactly(onNfs);
+  }
+
+  @Test
+  void aSharedMountThatCoversALocalMountIsNoticed() throws Exception {
+    mount(images.toString(), "xfs", "999:2");
+    mount(
+        root.toString(),
+        "nfs4",
+        ((Target.Regular) Target.of(Path.of(disk))).fileSystem().toString());
+    assertNotLocal(disk, images + "/new.raw");
+  }
+
+  @Test
+  void nothingIsLocalWithoutAMountTable() throws Exception {
+    Files.delete(root.resolve("proc/self/mountinfo"));
+    assertNotLocal(disk);
+  }
+
+  @Test
+  void aDeviceIsNeverLocal() throws Exception {
+    assertThat(naming(LeaseIdentity.PATH, "/").keys("/dev/null")).containsExactly("/dev/null");
+    assertThat(naming(LeaseIdentity.PATH).localDirectoryHint("/dev/null")).isEmpty();
+  }
+
+  @Test
+  void allPathsOfALocalFileShareAKeyOfThisHost() throws Exception {
+    LeaseNaming naming = naming(LeaseIdentity.CANONICAL, images.toString());
+    String inner = link("images/link", disk);
+    String outer = link("images2/link", disk);
+    assertThat(naming.keys(disk)).containsExactly("kvm1:" + disk);
+    assertThat(naming.keys(inner)).containsExactly("kvm1:" + inner, "kvm1:" + disk);
+    assertThat(naming.keys(outer)).containsExactly(outer, "kvm1:" + disk);
+  }
+
+  @Test
+  void theHintNamesTheDirectoriesThatAreMissing() throws Exception {
+    LeaseNaming naming = naming(LeaseIdentity.PATH, images.toString());
+    mount(root + "/nfs", "nfs4", "999:2");
+    assertThat(naming.localDirectoryHint(disk)).isEmpty();
+    assertThat(naming.localDirectoryHint(file("nfs/c.raw"))).isEmpty();
+    assertThat(naming.localDirectoryHint(outside))
+        .hasValue(
+            "if "
+                + root
+                + "/images2 is a local directory on each host, and these are two different files,"
+                + " add it to local_directories in /etc/leasehold/leasehold.conf and restart the"
+                + " daemon");
+    assertThat(naming.localDisks().missingDirectories(link("images/link", outside)))
+        .containsExactly(root + "/images2");
+  }
+}

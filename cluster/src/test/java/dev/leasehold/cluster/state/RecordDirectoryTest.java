@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.state;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Arrays;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class RecordDirectoryTest {
+  private static final RecordKind KIND = new RecordKind("sample", 1);
+
+  @TempDir private Path directory;
+
+  @Test
+  void anyTextComesBackAsItWasPut() throws IOException {
+    List<String> values =
+        List.of("", "a=b", "two\nlines", "back\\n\\", "\r\0 é", "crc32c=00000000");
+    Fields read = KIND.decode(KIND.encode(new Fields().putAll("list", values).put("number", 7)));
+
+    assertThat(read.all("list")).isEqualTo(values);
+    assertThat(read.<Integer>get("number", Integer::parseInt)).isEqualTo(7);
+    assertThatThrownBy(() -> read.text("other")).hasMessage("it has no field other");
+    assertThatThrownBy(() -> read.get("list", Long::parseLong)).hasMessageContaining("wrong value");
+  }
+
+  @Test
+  void everyChangedByteAndEveryCutIsNoticed() {
+    byte[] record = KIND.encode(new Fields().put("name", "kvm1"));
+    for (int at = 0; at < record.length; at++) {
+      byte[] changed = record.clone();
+      changed[at] ^= 1;
+      byte[] cut = Arrays.copyOf(record, at);
+      assertThatThrownBy(() -> KIND.decode(changed)).isInstanceOf(DamagedRecordException.class);
+      assertThatThrownBy(() -> KIND.decode(cut)).isInstanceOf(DamagedRecordException.class);
+    }
+    assertThatThrownBy(() -> new RecordKind("sample", 2).decode(record))
+        .hasMessageContaining("leasehold sample 2");
+  }
+
+  @Test
+  void aRecordIsReplacedWithItsPermissionsAndNothingIsLeftBehind() throws IOException {
+    Path own = directory.resolve("made/later");
+    Records records = new RecordDirectory(own, "rw-r-----", 100);
+    assertThat(records.names("")).isEmpty();
+    records.replace("one", "old".getBytes(UTF_8));
+    records.replace("one", "new".getBytes(UTF_8));
+
+    assertThat(own.toFile().list()).containsExactly("one");
+    assertThat(own.resolve("one")).hasContent("new");
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(own.resolve("one"))))
+        .isEqualTo("rw-r-----");
+    records.remove("one");
+    assertThat(records.read("one")).isEmpty();
+  }
+
+  @Test
+  void neitherALinkNorAHugeFileIsRead() throws IOException {
+    Records records = new RecordDirectory(directory, "rw-------", 100);
+    Path secret = Files.writeString(directory.resolve("secret"), "root's own");
+    Files.createSymbolicLink(directory.resolve("link"), secret);
+    Files.write(directory.resolve("huge"), new byte[101]);
+
+    assertThatThrownBy(() -> records.read("link")).isInstanceOf(DamagedRecordException.class);
+    assertThatThrownBy(() -> records.read("huge")).isInstanceOf(DamagedRecordException.class);
+    records.replace("link", new byte[1]);
+    assertThat(secret).hasContent("root's own");
+  }
+}

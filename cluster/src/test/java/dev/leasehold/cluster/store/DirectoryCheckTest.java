@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.store;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Level;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.linux.LinuxClock;
+import dev.leasehold.linux.io.LinuxStorage;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Whether other hosts see a directory: check, status and verify-storage say it in these words. */
+class DirectoryCheckTest {
+  @Test
+  void tellsWhereARestartOfTheNfsServiceCanCostLeases(@TempDir Path leases) throws Exception {
+    HostSystem host = new LinuxHost(new LinuxStorage(), new LinuxClock(), leases);
+    DirectoryStore store = new DirectoryStore(host, StoreAddress.primary(leases.toString()));
+    Path lockspace = leases.resolve("__LIBVIRT__DISKS__");
+    assertThat(store.withoutSharingBit("nfs4")).as("none there yet").isEmpty();
+    Files.createFile(lockspace);
+    assertThat(store.withoutSharingBit("nfs4").orElseThrow().words())
+        .startsWith(lockspace + " has no set-group-ID bit");
+    assertThat(store.withoutSharingBit("gfs2")).isEmpty();
+    Files.setAttribute(lockspace, "unix:mode", 02600);
+    assertThat(store.withoutSharingBit("nfs4")).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "nfs4, SHARED, OK, which hosts share",
+    "fuse.glusterfs, SHARED, OK, which hosts share",
+    "fuse.sshfs, UNKNOWN, WARNING, which does not tell whether other hosts see it",
+    "fuseblk, UNKNOWN, WARNING, which does not tell whether other hosts see it",
+    "ext4, LOCAL, UNSAFE, which no other host sees"
+  })
+  void theTypeOfTheFileSystemTells(String type, Sharing sharing, Level level, String words) {
+    assertThat(Sharing.of(type)).isEqualTo(sharing);
+    assertThat(sharing.words()).isEqualTo(words);
+    Finding finding = DirectoryCheck.sharing("/srv/leases", type);
+    assertThat(finding.level()).isEqualTo(level);
+    assertThat(finding.words()).startsWith("/srv/leases is on " + type + ", " + words);
+  }
+}

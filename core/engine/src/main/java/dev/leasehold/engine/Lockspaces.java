@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.engine;
+
+import dev.leasehold.lease.FireTimeouts;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.function.Predicate;
+
+/**
+ * Lockspaces: joining, leaving, and what is seen of the other hosts (docs/spec/algorithms.md 4).
+ */
+public interface Lockspaces {
+
+  /**
+   * Joins a lockspace and returns when it is joined: at least two io timeouts, and up to 8 io
+   * timeouts plus the watchdog's fire time more if the host id was left held by another name.
+   *
+   * @throws LeaseException EINVAL (-22) bad arguments, or name or place used by another lockspace;
+   *     EEXIST (-17) joined already; EINPROGRESS (-115) being added; EAGAIN (-11) being removed;
+   *     ENODEV (-19) cannot be opened; -223 … -231 what is on disk; WD_ERROR (-203) watchdog;
+   *     HOSTID_BUSY (-262) host id in use; ERROR (-201) or EPERM (-1) removed meanwhile; I/O codes
+   */
+  LockspaceView addLockspace(LockspaceSpec spec, JoinOptions options) throws LeaseException;
+
+  /**
+   * Starts to join and returns at once; {@link #inquireLockspace} and {@link #awaitLockspace} tell
+   * what becomes of it.
+   *
+   * @throws LeaseException the first four cases of {@link #addLockspace}
+   */
+  void startAddLockspace(LockspaceSpec spec, JoinOptions options) throws LeaseException;
+
+  /**
+   * Joins with a host id that it finds by itself: the preferred one if it is free, else the lowest
+   * free one. The delta lease is the arbiter, so two hosts that race end with different ids.
+   *
+   * @return the joined lockspace with the id that was found
+   * @throws LeaseException as {@link #addLockspace}; HOSTID_BUSY (-262) if every id is in use
+   */
+  LockspaceView addLockspace(
+      Name name, String path, long offset, AutoHostId choice, JoinOptions options)
+      throws LeaseException;
+
+  /**
+   * Looks whether a lockspace is joined.
+   *
+   * @param spec name, path and offset must match; host id 0 matches any
+   * @return normally: joined, also while it is being killed
+   * @throws LeaseException EINPROGRESS (-115) being added or removed; ENOENT (-2) otherwise
+   */
+  LockspaceView inquireLockspace(LockspaceSpec spec) throws LeaseException;
+
+  /**
+   * As {@link #inquireLockspace}, but waits as long as the answer would be EINPROGRESS.
+   *
+   * @throws LeaseException ENOENT (-2); EINPROGRESS (-115) if {@code limit} passed first
+   */
+  LockspaceView awaitLockspace(LockspaceSpec spec, Duration limit) throws LeaseException;
+
+  /**
+   * Leaves a lockspace and returns when it is left. A write to our record that hangs keeps it on
+   * the removing list after that, until it has landed or failed. Holders of leases in it are killed
+   * at once (SIGKILL); their leases are not released one by one, they are free because the host
+   * lease is.
+   *
+   * @param spec matched as in {@link #inquireLockspace}
+   * @param onlyIfUnused refuse if a resource of the lockspace is known in any state
+   * @throws LeaseException EBUSY (-16) used; EINPROGRESS (-115) being removed; ENOENT (-2) unknown
+   */
+  void removeLockspace(LockspaceSpec spec, boolean onlyIfUnused) throws LeaseException;
+
+  /**
+   * As {@link #removeLockspace}, but returns as soon as the removal is under way.
+   *
+   * @throws LeaseException as {@link #removeLockspace}
+   */
+  void startRemoveLockspace(LockspaceSpec spec, boolean onlyIfUnused) throws LeaseException;
+
+  /**
+   * What the next program is to be told: the lockspaces that are joined, with what was seen of
+   * their hosts; and before them, as lost ones, those in which a record of this host may be left
+   * though nobody has leases by it: a join was not finished, or the host id was not given back,
+   * after an outage of the storage for example. So this host comes back to its own record.
+   *
+   * @param which those with such names
+   */
+  List<Resumption.Joined> resumption(Predicate<Name> which);
+
+  /** All lockspaces: joined, then removing, then adding; the most recent first in each group. */
+  List<LockspaceView> all();
+
+  /** The joined lockspace of that name, if there is one. */
+  Optional<LockspaceView> find(Name name);
+
+  /**
+   * Makes a lockspace file, mode 0600, that appears complete or not at all.
+   *
+   * @param format its offset must be 0
+   * @return false if a file of that name was there already: nothing was changed
+   * @throws LeaseException EINVAL (-22) offset; AIO_TIMEOUT (-202): it may be there or not, look
+   *     again later; the errno of the storage
+   */
+  boolean createLockspace(LockspaceFormat format) throws LeaseException;
+
+  /**
+   * Writes an empty lockspace area over whatever is there. Nobody may have it joined.
+   *
+   * @throws LeaseException ENODEV (-19) cannot be opened; EPERM (-1) no such sizes; I/O codes
+   */
+  default void formatLockspace(LockspaceFormat format) throws LeaseException {
+    formatLockspace(format, AreaCheck.NONE);
+  }
+
+  /**
+   * As {@link #formatLockspace(LockspaceFormat)}, if the check agrees.
+   *
+   * @throws LeaseException also what the check throws
+   */
+  void formatLockspace(LockspaceFormat format, AreaCheck check) throws LeaseException;
+
+  /**
+   * Has the leases of a lockspace never expire, or expire again, and changes nothing else.
+   *
+   * @param format which lockspace, and {@link LockspaceFormat#neverExpires} as it is to be
+   * @throws LeaseException EBUSY (-16) a host uses it; EINVAL (-22) it has a format without that;
+   *     ENODEV (-19); -223 -224 -226 -229 what is there now; I/O codes
+   */
+  void changeExpiry(LockspaceFormat format) throws LeaseException;
+
+  /**
+   * Reads what lockspace is at a place; nothing needs to be joined.
+   *
+   * @param hostId whose record to read; 0 stands for 1
+   * @param expected the name that must be there; empty for any
+   * @throws LeaseException ENODEV (-19); -223 -224 -226 -229; I/O codes
+   */
+  LockspaceOnDisk readLockspace(String path, long offset, long hostId, Optional<Name> expected)
+      throws LeaseException;
+
+  /**
+   * Writes the record of one host anew, as of a host that has left, in the format of its lockspace.
+   * Nothing needs to be joined.
+   *
+   * @param where the lockspace and the host id
+   * @param generation that host's; its next join has the one after it
+   * @param hostName what the host is called, see {@link Name#ofOwner}; may be empty
+   * @param ioTimeout seconds to record; 0 for the engine's default
+   * @throws LeaseException EINVAL (-22) no such host id; EBUSY (-16) the host has joined, or may
+   *     have; WRONG_GENERATION (-280) the record has a higher generation: leases of that one would
+   *     come back to life; ENODEV (-19); -223 -224 -226 -229 what is there now; I/O codes
+   */
+  void initHost(LockspaceSpec where, long generation, Name hostName, int ioTimeout)
+      throws LeaseException;
+
+  /**
+   * Declares another host dead, which somebody has made sure of (docs/spec/sanlock-5.md 3).
+   *
+   * @param generation of that host
+   * @throws LeaseException ENOENT (-2) not joined; EINVAL (-22) no such host id; VERSION_INCOMPAT
+   *     (-204) the lockspace has a format without that
+   */
+  void declareDead(Name lockspace, long hostId, long generation) throws LeaseException;
+
+  /**
+   * Gives a joined lockspace an identity if it has none, as where sanlock made it. If two hosts do
+   * so at once, one of them stays: {@link LockspaceView#identity} has what the last renewal found.
+   *
+   * @throws LeaseException ENOENT (-2) not joined; I/O codes
+   */
+  void identify(Name lockspace) throws LeaseException;
+
+  /**
+   * From now on, the hosts of the lockspace with this name and path are waited for by the fire
+   * timeouts that they have published, if those are longer than this host's. The lockspace may be
+   * joined before or after this call.
+   */
+  void waitBy(Name lockspace, String path, FireTimeouts published);
+
+  /**
+   * The hosts of a joined lockspace as the last look at its area found them, by rising id: those
+   * with a timestamp other than 0, or exactly the one asked for. No I/O.
+   *
+   * @throws LeaseException ENOENT (-2) not joined; EAGAIN (-11) not looked at yet
+   */
+  List<HostView> hosts(Name lockspace, OptionalLong hostId) throws LeaseException;
+
+  /** All those with a timestamp; none if it is not joined, or was not looked at yet. */
+  default List<HostView> hostsIfKnown(Name lockspace) {
+    try {
+      return hosts(lockspace, OptionalLong.empty());
+    } catch (LeaseException e) {
+      return List.of();
+    }
+  }
+
+  /**
+   * Every host that was ever seen or owns a record, by rising id; also of lockspaces that are being
+   * added or removed. No I/O.
+   *
+   * @throws LeaseException ENOSPC (-28) unknown lockspace
+   */
+  List<HostView> hostStatus(Name lockspace) throws LeaseException;
+
+  /**
+   * Says whether the lockspace is in use although nobody holds a lease: as long as it is, a failed
+   * lockspace is not let go and the watchdog fires (docs/spec/algorithms.md 4.7).
+   *
+   * @throws LeaseException ENOENT (-2) not joined; ENOSPC (-28) failing, for the two "used" forms
+   */
+  void setUse(Name lockspace, LockspaceUse use) throws LeaseException;
+
+  /**
+   * Tells another host something with our next renewals (docs/spec/algorithms.md 4.5).
+   *
+   * @param hostId 1 to the area's maximum
+   * @param generation that host's, as told to it; 0 with {@link HostEventFlag#CURRENT_GENERATION}
+   *     is filled in
+   * @throws LeaseException EINVAL (-22) host id; ENOENT (-2) not joined; EBUSY (-16) another event
+   *     is still being told
+   */
+  void setEvent(
+      Name lockspace, long hostId, long generation, long event, long data, Set<HostEventFlag> flags)
+      throws LeaseException;
+
+  /**
+   * Subscribes to the events that other hosts tell this one. The subscription ends when it is
+   * closed, when the lockspace is gone, or when its reader is too slow.
+   *
+   * @throws LeaseException EINVAL (-22) empty name; ENOENT (-2) not joined; ENOCSI (-50) all 32
+   *     places are taken
+   */
+  EventSubscription subscribeEvents(Name lockspace) throws LeaseException;
+
+  /**
+   * Looks in the background whether others ask for any lease of this lockspace that is held here.
+   * Unknown lockspaces are ignored.
+   */
+  void examineLockspace(Name lockspace);
+
+  /**
+   * The last renewals, oldest first; the first record ever is the join itself.
+   *
+   * @throws LeaseException ENOSPC (-28) unknown lockspace
+   */
+  List<RenewalRecord> renewalHistory(Name lockspace) throws LeaseException;
+
+  /**
+   * Checks, by the clock that counts suspended time, that this host's lease in the lockspace is
+   * still good. Call it after anything that may have taken long, before acting on a lease.
+   *
+   * @throws LeaseException ENOSPC (-28) not joined, failing, or the lease has run out
+   */
+  void ensureValid(Name lockspace) throws LeaseException;
+}

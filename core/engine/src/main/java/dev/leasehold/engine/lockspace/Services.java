@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.engine.lockspace;
+
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.EnginePorts;
+import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.engine.spi.EngineEvents;
+import dev.leasehold.engine.spi.HolderSupervision;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.BlockStore;
+import java.time.Duration;
+import java.util.function.Consumer;
+
+/**
+ * What every lockspace of an engine uses.
+ *
+ * @param holders who knows the holders
+ */
+record Services(
+    EnginePorts ports,
+    EngineConfig config,
+    EngineEvents events,
+    HolderSupervision holders,
+    PublishedTimeouts fireTimeouts) {
+
+  Clock clock() {
+    return ports.clock();
+  }
+
+  Tasks tasks() {
+    return ports.tasks();
+  }
+
+  void tell(Consumer<LeaseListener> call) {
+    events.tell(call);
+  }
+
+  void note(String words) {
+    tell(listener -> listener.note(words));
+  }
+
+  /** Opens a lockspace area; every failure to do so is ENODEV (docs/spec/algorithms.md 4.2). */
+  BlockStore open(String path, boolean writing, Duration timeout) throws LeaseException {
+    if (path.isEmpty()) {
+      throw ErrorCode.ENODEV.fault("a lockspace needs a path");
+    }
+    try {
+      return ports.open(path, writing, timeout);
+    } catch (LeaseException e) {
+      throw ErrorCode.ENODEV.fault(e.detail(), e);
+    }
+  }
+}

@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.lease;
+
+import dev.leasehold.lease.DeltaLease.Written;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.ShellWord;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/**
+ * One acquisition of a delta lease (docs/spec/algorithms.md 2.2): read; wait until an owner is
+ * provably gone; write; wait; read back.
+ */
+final class DeltaAcquire {
+  // How often the record is looked at while its owner may be alive (8, item 20).
+  private static final Duration POLL = Duration.ofSeconds(3);
+
+  private final OwnRecord own;
+  private final Timing timing;
+  private final Clock clock;
+  private final ReacquirePolicy policy;
+  private final Optional<Predecessor> predecessor;
+  private final Pause pause;
+  private final AreaObserver observer;
+  private final Consumer<DeltaHold> left;
+  private long lastObserved;
+  private boolean observed;
+
+  DeltaAcquire(
+      OwnRecord own,
+      ReacquirePolicy policy,
+      Optional<Predecessor> predecessor,
+      Pause pause,
+      AreaObserver observer,
+      Consumer<DeltaHold> left) {
+    this.left = left;
+    this.own = own;
+    this.timing = own.timing();
+    this.clock = own.clock();
+    this.policy = policy;
+    this.predecessor = predecessor;
+    this.pause = pause;
+    this.observer = observer;
+  }
+
+  /**
+   * Our record as read.
+   *
+   * @param startedNanos bootNanos before the read
+   */
+  private record Found(LeaderRecord record, long startedNanos) {}
+
+  Written run() throws LeaseException {
+    observe();
+    Found first = read();
+    Found found = isOurs(first.record()) ? first : awaitGone(first);
+    if (found.record().hasFlag(LeaderRecord.COMPARE_AND_WRITE)) {
+      return swap(found);
+    }
+    Written written = take(found);
+    while (aRivalMayHaveJoined(found)) {
+      // Then its record was overwritten, and its leases are of the generation that we have taken.
+      // It finds out and ends its holders, at the latest by its watchdog; then ours is a new one.
+      found = awaitGone(readOwn(written));
+      written = take(found);
+    }
+    // Nobody else can have joined by now. Before, our record may be one that came too late.
+    left.accept(written.hold());
+    Duration delay = timing.deltaShortDelay(found.record().ioTimeout());
+    Found confirmed = readBack(written, delay);
+    if (delay.compareTo(timing.renewalFail()) >= 0) {
+      // The record we took over had so long an io timeout that our own lease has run out meanwhile.
+      LeaderRecord fresh =
+          confirmed.record().toBuilder().timestamp(clock.monotonicSeconds()).build();
+      written = write(confirmed, fresh);
+    }
+    // Paused for so long that what we took has run out again.
+    own.validity(written).ensureValid();
+    return written;
+  }
+
+  private boolean isOurs(LeaderRecord record) {
+    return record.isFree()
+        || predecessor.filter(member -> member.wroteLast(record)).isPresent()
+        || (record.resourceName().sameName(own.name()) && policy == ReacquirePolicy.VOUCHED);
+  }
+
+  // --- waiting for the owner -------------------------------------------------------------------
+
+  private Found awaitGone(Found first) throws LeaseException {
+    int recorded = first.record().ioTimeout();
+    long since = clock.bootNanos();
+    boolean rebooted = wroteBeforeReboot(first.record());
+    while (true) {
+      sleep(POLL);
+      observe();
+      long before = clock.bootNanos();
+      Timing ofOwner = timing.provenOf(own.hostId(), since, recorded);
+      boolean waited =
+          rebooted
+              ? before - since > timing.renewedWithin(recorded).toNanos()
+              : ofOwner.isDead(since, before, recorded);
+      Found now = poll(first, waited);
+      if (!now.record().equals(first.record())) {
+        if (now.record().isFree()) {
+          return now;
+        }
+        throw busy(now.record());
+      }
+      if (waited) {
+        refuseIfNeverExpires(now.record(), rebooted);
+        return now;
+      }
+    }
+  }
+
+  /**
+   * Taking its host id would give away the leases of a host that may still write: where leases
+   * never expire, no watchdog has ended it.
+   */
+  private void refuseIfNeverExpires(LeaderRecord record, boolean rebooted) throws LeaseException {
+    if (record.hasFlag(LeaderRecord.NO_TIMEOUT)
+        && !record.hasFlag(LeaderRecord.DECLARED_DEAD)
+        && !rebooted) {
+      throw ErrorCode.HOSTID_BUSY.fault(
+          busy(record).detail()
+              + ", which is silent, but in this lockspace nothing expires; make sure that no guest"
+              + " of it runs any more, then say so on another host: leasehold fenced "
+              + ShellWord.ofHost(HostNames.shown(record.resourceName()), own.hostId())
+              + " (sanlock client set_host if it is no lockspace of libvirt's disks)");
+    }
+  }
+
+  /**
+   * Whether our machine wrote it, and nothing is left of that time, as far as can be known: it is a
+   * predecessor, or has a timestamp that this boot has not reached, since timestamps of one machine
+   * only grow until it is rebooted (8, item 0). It is watched for a while all the same: a clone of
+   * the machine has its name, and its journal.
+   */
+  private boolean wroteBeforeReboot(LeaderRecord record) {
+    return predecessor.map(member -> member.holds(record)).orElse(false)
+        || (policy != ReacquirePolicy.WAIT
+            && record.resourceName().sameName(own.name())
+            && Long.compareUnsigned(record.timestamp(), clock.monotonicSeconds()) > 0);
+  }
+
+  /** A look that fails is no sign of life; only the one that decides must succeed. */
+  private Found poll(Found previous, boolean decides) throws LeaseException {
+    try {
+      return read();
+    } catch (LeaseException e) {
+      if (decides || !IoFaults.isIo(e)) {
+        throw e;
+      }
+      return previous;
+    }
+  }
+
+  private LeaseException busy(LeaderRecord record) {
+    return ErrorCode.HOSTID_BUSY.fault(
+        "host id %s of lockspace %s is in use by host %s (generation %s)"
+            .formatted(
+                own.hostId(),
+                own.lockspace(),
+                HostNames.shown(record.resourceName()),
+                Long.toUnsignedString(record.ownerGeneration())));
+  }
+
+  // --- taking it -------------------------------------------------------------------------------
+
+  private Written take(Found found) throws LeaseException {
+    long now = clock.monotonicSeconds();
+    return write(
+        found, found.record().deltaAcquired(own.hostId(), own.name(), now, timing.ioTimeout()));
+  }
+
+  /**
+   * No rival can have written as well, so nothing is to be waited for. The owner must be gone all
+   * the same: sanlock 5 takes the host id of a living one (docs/spec/sanlock-5.md 4).
+   */
+  private Written swap(Found found) throws LeaseException {
+    try {
+      return take(found);
+    } catch (LeaseException e) {
+      throw e.code() == ErrorCode.CAW_MISCOMPARE ? busy(read().record()) : e;
+    }
+  }
+
+  /**
+   * Whether our write took so long after the read it relies on that a rival which had found the
+   * same record, and waits for less than we do, may have read its own write back by then.
+   */
+  private boolean aRivalMayHaveJoined(Found found) {
+    long took = clock.bootNanos() - found.startedNanos();
+    return took >= timing.shortestReadBack(found.record().ioTimeout()).toNanos();
+  }
+
+  /** Time stamps are of before the write, so that others see this moment or a later one (1.3). */
+  private Written write(Found found, LeaderRecord mine) throws LeaseException {
+    long bootNanos = clock.bootNanos();
+    // A rival that found the record free as well sees our write when it reads back, but only if
+    // our write follows our read closely.
+    ValidityDeadline fresh =
+        new ValidityDeadline(clock, found.startedNanos() + timing.io().toNanos());
+    own.replace(found.record(), mine, fresh);
+    return new Written(mine, bootNanos);
+  }
+
+  private Found readBack(Written written, Duration delay) throws LeaseException {
+    long until = clock.bootNanos() + delay.toNanos();
+    observe();
+    for (long left = until - clock.bootNanos(); left > 0; left = until - clock.bootNanos()) {
+      sleep(Duration.ofNanos(Math.min(left, POLL.toNanos())));
+      observe();
+    }
+    return readOwn(written);
+  }
+
+  private Found readOwn(Written written) throws LeaseException {
+    Found found = read();
+    if (!found.record().equals(written.record())) {
+      throw busy(found.record());
+    }
+    return found;
+  }
+
+  // --- reading and waiting ---------------------------------------------------------------------
+
+  private Found read() throws LeaseException {
+    long started = clock.bootNanos();
+    return new Found(own.read(), started);
+  }
+
+  /** Shows the area, at most every 2N; for the sake of the other hosts' signs of life only. */
+  private void observe() {
+    long now = clock.bootNanos();
+    boolean due = !observed || now - lastObserved >= timing.renewal().toNanos();
+    if (observer.equals(AreaObserver.NONE) || !due) {
+      return;
+    }
+    observed = true;
+    lastObserved = now;
+    try (LockspaceReader.AreaRead read = own.reader().read(Long.MAX_VALUE)) {
+      read.show(observer);
+    } catch (LeaseException e) {
+      // Not needed for the join; the reads that decide report their own faults.
+      own.reader().abandon();
+    }
+  }
+
+  private void sleep(Duration duration) throws LeaseException {
+    if (pause.calledOff() || (duration.isPositive() && !pause.sleep(duration))) {
+      throw ErrorCode.ERROR.fault("the join of lockspace " + own.lockspace() + " was called off");
+    }
+  }
+}

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.lease;
+
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.HostSector;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Whether the owner of a lease is gone, waiting for as long as it takes to know (the loop of
+ * docs/spec/algorithms.md 3.2). In doubt the owner is alive.
+ */
+record OwnerLiveness(
+    DiskSet disks,
+    LeaseEnvironment env,
+    boolean ownerNoWait,
+    Pause pause,
+    OwnerWait.Listener listener) {
+
+  private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
+
+  /**
+   * What was found out. An owner that is alive is an exception.
+   *
+   * @param leaderChanged the leader record changed meanwhile: start again. Else the owner does not
+   *     hold the lease any more: run a ballot
+   * @param lost the owner, if it is gone without having given the lease back
+   */
+  record Verdict(boolean leaderChanged, Optional<LostOwner> lost) {
+    private static final Verdict GIVEN_BACK = new Verdict(false, Optional.empty());
+  }
+
+  /**
+   * Judges the owner.
+   *
+   * @param leader owned, and not by us
+   * @throws LeaseException ACQUIRE_IDLIVE, ACQUIRE_OWNED_RETRY with the leader; EPERM if called
+   *     off; faults of the owner's delta record, which are no proof of anything; I/O
+   */
+  Verdict judge(LeaderRecord leader) throws LeaseException {
+    long owner = leader.ownerId();
+    if (owner < 1 || owner > env.hosts().maxHosts()) {
+      throw disks.refused(
+          ErrorCode.ACQUIRE_IDLIVE,
+          "its owner has host id "
+              + Long.toUnsignedString(owner)
+              + ", which the lockspace has no room for, so it cannot be known to be gone",
+          leader);
+    }
+    Optional<HostSighting> cached = env.hosts().sighting(owner);
+    Watch watch = new Watch(cached.filter(sighting -> showsOwner(sighting, leader)));
+    while (true) {
+      // Before the read: what it shows is not older than this.
+      long before = env.clock().bootNanos();
+      LeaderRecord delta = env.hosts().readDelta(owner);
+      if (isDeclaredDead(delta, owner, leader.ownerGeneration())) {
+        return gone(leader, delta, LostOwner.End.DEAD);
+      }
+      if (hasLeft(delta, owner, leader.ownerGeneration())) {
+        return gone(leader, delta, delta.isFree() ? LostOwner.End.LEFT : LostOwner.End.JOINED_ANEW);
+      }
+      if (watch.begin(delta)) {
+        if (watch.changed(delta) || cached.filter(HostSighting::changedAtLastLook).isPresent()) {
+          return alive(leader, delta);
+        }
+        if (watch.isDead(owner, before, delta)) {
+          if (delta.hasFlag(LeaderRecord.NO_TIMEOUT)) {
+            return silent(leader, delta, ErrorCode.ACQUIRE_OWNED_NO_TIMEOUT);
+          }
+          return gone(leader, delta, LostOwner.End.DEAD);
+        }
+        if (delta.hasFlag(LeaderRecord.NO_TIMEOUT)) {
+          return silent(leader, delta, ErrorCode.ACQUIRE_IDLIVE);
+        }
+        if (ownerNoWait) {
+          listener.waiting(watch.wait(leader, delta));
+          throw disks.refused(
+              ErrorCode.ACQUIRE_OWNED_RETRY,
+              "its owner, " + describe(leader, delta) + ", is silent but may be alive",
+              leader);
+        }
+      }
+      listener.waiting(watch.wait(leader, delta));
+      if (pause.calledOff() || !pause.sleep(LOOK_EVERY)) {
+        throw disks.refused(ErrorCode.EPERM, "the wait for its owner was called off", leader);
+      }
+      if (!disks.readLeader().equals(leader)) {
+        return new Verdict(true, Optional.empty());
+      }
+    }
+  }
+
+  private Verdict gone(LeaderRecord leader, LeaderRecord delta, LostOwner.End end) {
+    boolean itsRecord = delta.ownerGeneration() == leader.ownerGeneration();
+    Optional<Name> name =
+        Optional.of(delta.resourceName()).filter(known -> itsRecord && !known.isEmpty());
+    return new Verdict(false, Optional.of(new LostOwner(leader, name, end)));
+  }
+
+  private static boolean showsOwner(HostSighting sighting, LeaderRecord leader) {
+    return sighting.lastLive().isPresent()
+        && !sighting.record().isFree()
+        && sighting.record().ownerId() == leader.ownerId()
+        && sighting.record().ownerGeneration() == leader.ownerGeneration();
+  }
+
+  /** Whether the owner has nothing of that generation any more, without looking at any clock. */
+  static boolean isOver(LeaderRecord delta, long owner, long generation) {
+    return isDeclaredDead(delta, owner, generation) || hasLeft(delta, owner, generation);
+  }
+
+  /**
+   * Whether the owner has left its lockspace or joined it anew. A record of yet another owner id,
+   * or one that an older generation set free, is not taken for that, unlike in sanlock: somebody
+   * overwrote what the owner had written, and it may not have noticed yet (docs/bugs-found.md 7).
+   * It is waited for like a silent one.
+   */
+  private static boolean hasLeft(LeaderRecord delta, long owner, long generation) {
+    int age = Long.compareUnsigned(delta.ownerGeneration(), generation);
+    return delta.isFree() ? age >= 0 : delta.ownerId() == owner && age > 0;
+  }
+
+  /** Somebody has made sure that this host is off, in the generation that has the lease. */
+  private static boolean isDeclaredDead(LeaderRecord delta, long owner, long generation) {
+    return delta.hasFlag(LeaderRecord.DECLARED_DEAD)
+        && delta.ownerId() == owner
+        && Long.compareUnsigned(delta.ownerGeneration(), generation) >= 0;
+  }
+
+  /**
+   * The owner is silent where leases never expire: no watchdog need stand behind them, so silence
+   * proves nothing, however long, and there is nothing to wait for.
+   */
+  private Verdict silent(LeaderRecord leader, LeaderRecord delta, ErrorCode code)
+      throws LeaseException {
+    if (hasGivenUpUnasked(disks, leader)) {
+      return Verdict.GIVEN_BACK;
+    }
+    throw disks.refused(
+        code,
+        "its owner, "
+            + describe(leader, delta)
+            + ", is silent, and the leases of its lockspace never expire; make sure that the host"
+            + " is off, then declare it dead (sanlock client set_host)",
+        leader);
+  }
+
+  /** How long the owner's delta record has been the same. */
+  private final class Watch {
+    private final int knownIoTimeout;
+    private boolean begun;
+    private long timestamp;
+    private long since;
+
+    Watch(Optional<HostSighting> seen) {
+      begun = seen.isPresent();
+      timestamp = seen.map(sighting -> sighting.record().timestamp()).orElse(0L);
+      since = seen.map(sighting -> sighting.lastLive().orElseThrow()).orElse(0L);
+      knownIoTimeout = seen.map(sighting -> sighting.record().ioTimeout()).orElse(0);
+    }
+
+    /**
+     * Whether the record had been looked at before; if not, this look is the first. It counts from
+     * the end of the read, since the owner may have written in the middle of it.
+     */
+    boolean begin(LeaderRecord delta) {
+      if (begun) {
+        return true;
+      }
+      begun = true;
+      timestamp = delta.timestamp();
+      since = env.clock().bootNanos();
+      return false;
+    }
+
+    boolean changed(LeaderRecord delta) {
+      return delta.timestamp() != timestamp;
+    }
+
+    boolean isDead(long owner, long before, LeaderRecord delta) {
+      return env.timing()
+          .provenOf(owner, since, ioTimeout(delta))
+          .isDead(since, before, ioTimeout(delta));
+    }
+
+    /** The longer one, should the two differ. */
+    private int ioTimeout(LeaderRecord delta) {
+      return Math.max(
+          env.timing().orOwn(delta.ioTimeout()),
+          knownIoTimeout == 0 ? 0 : env.timing().orOwn(knownIoTimeout));
+    }
+
+    OwnerWait wait(LeaderRecord leader, LeaderRecord delta) {
+      return new OwnerWait(
+          leader,
+          delta.resourceName(),
+          since,
+          env.timing().expectedOf(leader.ownerId()).deadFrom(since, ioTimeout(delta)));
+    }
+  }
+
+  private Verdict alive(LeaderRecord leader, LeaderRecord delta) throws LeaseException {
+    if (hasGivenUpUnasked(disks, leader)) {
+      return Verdict.GIVEN_BACK;
+    }
+    throw disks.refused(
+        ErrorCode.ACQUIRE_IDLIVE,
+        "it is held by " + describe(leader, delta) + ", which is alive",
+        leader);
+  }
+
+  /** Written for the owner by a third host: maybe after the owner had released it already. */
+  static boolean hasGivenUpUnasked(DiskSet disks, LeaderRecord leader) {
+    if (leader.writeId() == leader.ownerId() || leader.ownerId() > disks.geometry().maxHosts()) {
+      return false;
+    }
+    List<HostSector> copies;
+    try {
+      copies = disks.readHostSectors(leader.ownerId());
+    } catch (LeaseException e) {
+      return false;
+    }
+    long proofs =
+        copies.stream().filter(copy -> copy.dblock().provesGivenUp(leader.lver())).count();
+    return proofs >= disks.majority();
+  }
+
+  private static String describe(LeaderRecord leader, LeaderRecord delta) {
+    return "host %s (host id %s)"
+        .formatted(HostNames.shown(delta.resourceName()), Long.toUnsignedString(leader.ownerId()));
+  }
+}

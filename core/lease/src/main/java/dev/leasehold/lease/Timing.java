@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.lease;
+
+import java.time.Duration;
+
+/**
+ * The times that keep two hosts apart, all derived from two numbers (docs/spec/algorithms.md 1.1).
+ *
+ * <p>Immutable. All durations are of {@link Clock#bootNanos()}.
+ *
+ * @param ioTimeout N: how long one transfer of this host may take, 1 to 255 seconds
+ * @param watchdogFire W: seconds from the last ping of this host's watchdog to its reset. It is
+ *     assumed for every host that has not published a longer one
+ * @param published the W of other hosts, for {@link #expectedOf} and {@link #provenOf}
+ */
+public record Timing(int ioTimeout, int watchdogFire, FireTimeouts published) {
+  /** The W of a host while it is not known: a year. */
+  private static final int UNKNOWN_FIRE = 365 * 24 * 3600;
+
+  /** What sanlock's hosts use unless told otherwise. */
+  public static final Timing DEFAULT = new Timing(10, 60);
+
+  private static final long NANOS = 1_000_000_000L;
+
+  /**
+   * Checks the ranges.
+   *
+   * @throws IllegalArgumentException if N is not in 1 to 255 (one byte on disk) or W is negative
+   */
+  public Timing {
+    if (ioTimeout < 1 || ioTimeout > 0xFF) {
+      throw new IllegalArgumentException("io timeout " + ioTimeout + " is not in 1 to 255");
+    }
+    if (watchdogFire < 0) {
+      throw new IllegalArgumentException("watchdog fire timeout " + watchdogFire + " is negative");
+    }
+  }
+
+  /** The times in a lockspace whose hosts all have the same W. */
+  public Timing(int ioTimeout, int watchdogFire) {
+    this(ioTimeout, watchdogFire, FireTimeouts.NONE);
+  }
+
+  /**
+   * These times with the W of another host as it was last known, to tell people when it is dead.
+   */
+  public Timing expectedOf(long hostId) {
+    return new Timing(ioTimeout, Math.max(watchdogFire, published.lastKnown(hostId)));
+  }
+
+  /**
+   * These times with the W by which another host may be found dead. A host can take a longer W for
+   * as long as its lease lasts, so only what was read of it after that time counts.
+   *
+   * @param sinceBootNanos our clock when the host's last sign of life had just been read
+   * @param ownerIoTimeout No of that host; 0 stands for our own N
+   */
+  public Timing provenOf(long hostId, long sinceBootNanos, int ownerIoTimeout) {
+    long lost = sinceBootNanos + 8L * orOwn(ownerIoTimeout) * NANOS;
+    return published.isReadSince(hostId, lost)
+        ? expectedOf(hostId)
+        : new Timing(ioTimeout, UNKNOWN_FIRE);
+  }
+
+  /** N: the deadline of every transfer that has none of its own. */
+  public Duration io() {
+    return Duration.ofSeconds(ioTimeout);
+  }
+
+  /** 2N: the pause between renewals. */
+  public Duration renewal() {
+    return Duration.ofSeconds(2L * ioTimeout);
+  }
+
+  /** 8N: no renewal for so long and the lockspace is lost. */
+  public Duration renewalFail() {
+    return Duration.ofSeconds(8L * ioTimeout);
+  }
+
+  /** 8N + W: the deadline of a renewal's write, deliberately long. */
+  public Duration renewalWrite() {
+    return hostDead(ioTimeout);
+  }
+
+  /** 6N: how long a notification bit stays set, unless configured otherwise. */
+  public Duration setBitmap() {
+    return Duration.ofSeconds(6L * ioTimeout);
+  }
+
+  /**
+   * 3No + 2 s: a host that is alive renews at least once in this time, also with slow transfers,
+   * unless one times out.
+   *
+   * @param ownerIoTimeout No of that host; 0 (not recorded) stands for our own N
+   */
+  Duration renewedWithin(int ownerIoTimeout) {
+    return Duration.ofSeconds(3L * orOwn(ownerIoTimeout) + 2);
+  }
+
+  /**
+   * 4No + 5 s: a host without a sign of life for longer is silent. On slow storage it may renew as
+   * seldom as that, when a transfer times out and is made once more.
+   *
+   * @param ioTimeout No of that host in seconds
+   */
+  public static Duration longestPause(int ioTimeout) {
+    return Duration.ofSeconds(4L * Math.max(1, ioTimeout) + 5);
+  }
+
+  /**
+   * 8No + W: once a host has been seen without a sign of life for <em>more</em> than this, it was
+   * reset by its watchdog (docs/spec/algorithms.md 1.3).
+   *
+   * @param ownerIoTimeout No of that host; 0 (not recorded) stands for our own N
+   */
+  public Duration hostDead(int ownerIoTimeout) {
+    return Duration.ofSeconds(8L * orOwn(ownerIoTimeout) + watchdogFire);
+  }
+
+  /**
+   * Whether a host without a sign of life since {@code sinceBootNanos} is provably gone: more than
+   * 8No + W whole seconds have passed. Whole seconds, because hosts that run C compare truncated
+   * values, and nobody may be declared dead earlier by us than by them.
+   *
+   * @param sinceBootNanos our clock when the sign of life had just been read, or later
+   * @param nowBootNanos our clock before the read that still found no newer sign was started
+   * @param ownerIoTimeout No of that host; 0 stands for our own N
+   */
+  public boolean isDead(long sinceBootNanos, long nowBootNanos, int ownerIoTimeout) {
+    return Math.floorDiv(nowBootNanos - sinceBootNanos, NANOS)
+        > hostDead(ownerIoTimeout).toSeconds();
+  }
+
+  /**
+   * When {@link #isDead} turns true at the earliest.
+   *
+   * @return bootNanos
+   */
+  public long deadFrom(long sinceBootNanos, int ownerIoTimeout) {
+    return sinceBootNanos + (hostDead(ownerIoTimeout).toSeconds() + 1) * NANOS;
+  }
+
+  /**
+   * 2No: how long a host waits between writing its delta lease and reading it back. Not shorter
+   * than 2N either, so that a rival with our own io timeout cannot slip in a late write unseen.
+   *
+   * @param recordedIoTimeout No of the record that is taken over; 0 stands for our own N
+   */
+  public Duration deltaShortDelay(int recordedIoTimeout) {
+    return Duration.ofSeconds(2L * Math.max(orOwn(recordedIoTimeout), ioTimeout));
+  }
+
+  /**
+   * The least time that any joiner, of whatever io timeout, lets pass between writing its delta
+   * lease and reading it back: 2No, less half a percent for clocks that differ.
+   *
+   * @param recordedIoTimeout No of the record that is taken over; 0 stands for the joiner's own N,
+   *     which is one second at least
+   */
+  public Duration shortestReadBack(int recordedIoTimeout) {
+    return Duration.ofMillis(1990L * Math.max(recorded(recordedIoTimeout), 1));
+  }
+
+  /** That of a record, or our own N where it has 0. */
+  public int orOwn(int recordedIoTimeout) {
+    return recordedIoTimeout == 0 ? ioTimeout : recorded(recordedIoTimeout);
+  }
+
+  /**
+   * The io timeout in a record, as far as it can be that of a host: hosts write one byte. More than
+   * that is a mistake of whoever made the record, and nobody waits a day for it.
+   */
+  public static int recorded(int ioTimeout) {
+    return Math.min(ioTimeout, 0xFF);
+  }
+}

@@ -1,0 +1,323 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.linux.watchdog;
+
+import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.linux.socket.StreamConnection;
+import dev.leasehold.linux.socket.UnixSockets;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+
+/**
+ * wdmd, the daemon that multiplexes the watchdog device: one connection per lockspace
+ * (docs/spec/algorithms.md 6). Thread-safe.
+ */
+public final class Wdmd implements Watchdog {
+  /** Where it listens. */
+  public static final Path SOCKET = Path.of("/run/wdmd/wdmd.sock");
+
+  /** How long wdmd may take to answer; it answers from its main loop, at once. */
+  public static final Duration PATIENCE = Duration.ofSeconds(5);
+
+  /** Answers that a process may have asked for and not read when it was killed. */
+  private static final int MOST_UNREAD = 4;
+
+  private final UnixSockets sockets;
+  private final Path socket;
+  private final int fireTimeout;
+  private final Duration patience;
+  private final Keeper keeper;
+  private final AtomicInteger armed = new AtomicInteger();
+
+  /**
+   * @param socket usually {@link #SOCKET}
+   * @param fireTimeout W, the seconds that wdmd must have as well
+   */
+  public Wdmd(UnixSockets sockets, Path socket, int fireTimeout) {
+    this(sockets, socket, fireTimeout, PATIENCE, Keeper.NONE);
+  }
+
+  /**
+   * One whose tests can outlive this process.
+   *
+   * @param patience usually {@link #PATIENCE}
+   */
+  public Wdmd(UnixSockets sockets, Path socket, int fireTimeout, Duration patience, Keeper keeper) {
+    this.keeper = keeper;
+    this.sockets = sockets;
+    this.socket = socket;
+    this.fireTimeout = fireTimeout;
+    this.patience = patience;
+  }
+
+  @Override
+  public boolean protects() {
+    return true;
+  }
+
+  @Override
+  public String description() {
+    return "wdmd, fires after " + fireTimeout + " s, armed for lockspaces: " + armed.get();
+  }
+
+  @Override
+  public int armed() {
+    return armed.get();
+  }
+
+  @Override
+  public Connected open(String name) throws WatchdogException {
+    StreamConnection connection = connect();
+    // First: the test belongs to the connection, and whoever has that can go on with it.
+    String kept = keeper.keep(name, connection.descriptor());
+    try {
+      WdmdTest test = new WdmdTest(connection, name, kept);
+      test.handshake();
+      return test;
+    } catch (WatchdogException | RuntimeException e) {
+      keeper.keepNoMore(kept);
+      connection.close();
+      throw e;
+    }
+  }
+
+  /**
+   * The test of a process that has ended, over a copy of its connection: for wdmd a test belongs to
+   * the connection, and runs on to its expiry if that is closed without {@link Test#clear}.
+   */
+  public Test inherited(StreamConnection connection, String name) {
+    return inherited(connection, name, "");
+  }
+
+  /**
+   * The same.
+   *
+   * @param kept its name at the {@link Keeper}
+   */
+  public Test inherited(StreamConnection connection, String name, String kept) {
+    WdmdTest test = new WdmdTest(connection, name, kept);
+    test.registered = true;
+    test.live = true;
+    armed.incrementAndGet();
+    test.unread = MOST_UNREAD;
+    return test;
+  }
+
+  private StreamConnection connect() throws WatchdogException {
+    try {
+      return sockets.connect(socket, patience);
+    } catch (IOException e) {
+      throw new WatchdogException(
+          "wdmd cannot be reached at %s (%s)".formatted(socket, e.getMessage())
+              + "; start it (systemctl start wdmd), or run without a watchdog (use_watchdog = 0)"
+              + " and know that then nothing resets this host");
+    }
+  }
+
+  /** Keeps copies of connections while no process of this service runs. */
+  public interface Keeper {
+    /** Nobody does. */
+    Keeper NONE = new Keeper() {};
+
+    /**
+     * Keeps a copy of the connection of a test.
+     *
+     * @return its name there
+     */
+    default String keep(String test, int descriptor) {
+      return "";
+    }
+
+    /** Closes the copy of that name. */
+    default void keepNoMore(String kept) {}
+  }
+
+  /** A test, and the connection that it belongs to. */
+  public interface Connected extends Test {
+    /**
+     * The connection in this process. wdmd takes the test for alive as long as any process has it
+     * open, so one that is to outlive this one can inherit it.
+     */
+    int descriptor();
+  }
+
+  private final class WdmdTest implements Connected {
+    private final StreamConnection connection;
+    private final String name;
+    private final String kept;
+    private final byte[] answer = new byte[WdmdMessage.SIZE];
+    private int filled;
+    private int unanswered;
+    private int unread;
+    private boolean registered;
+    private boolean live;
+    private boolean closed;
+
+    WdmdTest(StreamConnection connection, String name, String kept) {
+      this.kept = kept;
+      this.connection = connection;
+      this.name = name;
+    }
+
+    /**
+     * Newer ones arm the device at OPEN and answer it, older ones have it armed for ever and do not
+     * know the command: the answer to STATUS tells which it is (docs/spec/algorithms.md 6.1).
+     */
+    void handshake() throws WatchdogException {
+      try {
+        send(WdmdMessage.open(fireTimeout));
+        ask();
+        WdmdMessage first = receive();
+        if (first.command() == WdmdMessage.OPEN) {
+          requireOurs(first);
+          first = receive();
+        }
+        unanswered = 0;
+        requireOurs(first);
+      } catch (IOException e) {
+        throw new WatchdogException("wdmd at " + socket + " does not answer: " + e.getMessage());
+      }
+    }
+
+    private void requireOurs(WdmdMessage answer) throws WatchdogException {
+      if (answer.fireTimeout() != fireTimeout) {
+        throw new WatchdogException(
+            "wdmd fires after %d s, this daemon and all hosts of the cluster reckon with %d s"
+                    .formatted(answer.fireTimeout(), fireTimeout)
+                + " (watchdog_fire_timeout)");
+      }
+    }
+
+    @Override
+    public int descriptor() {
+      return connection.descriptor();
+    }
+
+    @Override
+    public synchronized void live(long renewalSeconds, long expireSeconds)
+        throws WatchdogException {
+      try {
+        if (!registered) {
+          register();
+        }
+        send(WdmdMessage.live(renewalSeconds, expireSeconds));
+        if (!live) {
+          live = true;
+          armed.incrementAndGet();
+        }
+      } catch (IOException e) {
+        throw new WatchdogException(
+            "wdmd did not take the renewal of " + name + ": " + e.getMessage());
+      }
+    }
+
+    private void register() throws IOException, WatchdogException {
+      send(WdmdMessage.register(name));
+      send(WdmdMessage.of(WdmdMessage.REFCOUNT_SET));
+      ask();
+      requireOurs(lastAnswer());
+      registered = true;
+    }
+
+    /**
+     * Returns when wdmd has done it. When a client hangs up, wdmd handles one more of its messages
+     * and drops the rest: a clearing that is still among them would be lost, and the host reset.
+     */
+    @Override
+    public synchronized void clear() throws WatchdogException {
+      try {
+        if (registered) {
+          send(WdmdMessage.live(0, 0));
+          send(WdmdMessage.of(WdmdMessage.REFCOUNT_CLEAR));
+          for (int i = 0; i <= unread; i++) {
+            ask(); // so often that one of the answers heard is to a question of ours
+          }
+          WdmdMessage _ = lastAnswer();
+          registered = false; // live() sets the refcount again
+        }
+        disarmed();
+      } catch (IOException e) {
+        throw new WatchdogException(
+            "wdmd was not told that nobody uses " + name + " any more: " + e.getMessage());
+      }
+    }
+
+    private void disarmed() {
+      if (live) {
+        live = false;
+        armed.decrementAndGet();
+      }
+    }
+
+    /** If it is armed still, wdmd lets the host be reset; that is what the connection is for. */
+    @Override
+    public synchronized void close() {
+      if (!closed) {
+        closed = true;
+        if (!live) {
+          keeper.keepNoMore(kept);
+        }
+        disarmed();
+        if (unanswered == 0) {
+          connection.close();
+        } else {
+          // What was sent last, perhaps the clearing, would be dropped now.
+          Thread.ofVirtual().name("wdmd " + name).start(this::closeOnceHeard);
+        }
+      }
+    }
+
+    /** Nobody else uses the connection any more. */
+    private void closeOnceHeard() {
+      try {
+        for (int left = unanswered * WdmdMessage.SIZE - filled; left > 0; ) {
+          int count = connection.read(answer, 0, Math.min(left, answer.length));
+          left = count < 0 ? 0 : left - count;
+        }
+      } catch (IOException e) {
+        // wdmd is gone, and with it the test.
+      } finally {
+        connection.close();
+      }
+    }
+
+    private void send(WdmdMessage message) throws IOException {
+      if (closed) {
+        throw new IOException("the connection is closed");
+      }
+      connection.write(message.encode(), 0, WdmdMessage.SIZE, patience);
+    }
+
+    /** Sends the one command that every wdmd answers, in its turn. */
+    private void ask() throws IOException {
+      send(WdmdMessage.of(WdmdMessage.STATUS));
+      unanswered++;
+    }
+
+    /** The answer to the last question: everything that was sent before it has been handled. */
+    private WdmdMessage lastAnswer() throws IOException {
+      WdmdMessage last = receive();
+      for (unanswered--; unanswered > 0; unanswered--) {
+        last = receive();
+      }
+      return last;
+    }
+
+    private WdmdMessage receive() throws IOException {
+      while (filled < answer.length) {
+        heard(connection.read(answer, filled, answer.length - filled, patience));
+      }
+      filled = 0;
+      return WdmdMessage.decode(answer);
+    }
+
+    private void heard(int count) throws IOException {
+      if (count < 0) {
+        throw new IOException("it closed the connection");
+      }
+      filled += count;
+    }
+  }
+}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.naming.GuestLease;
+import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.domain.DomainDisk;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** The disks of this host's guests, by libvirt's definitions and status files. */
+public final class GuestDisks {
+  /** Where libvirt keeps the guests of this host, defined and running. */
+  private static final List<Path> GUESTS =
+      List.of(ConfigFiles.LIBVIRT.resolve("qemu"), ConfigFiles.RUNNING_GUESTS);
+
+  private GuestDisks() {}
+
+  /** The paths of all images of all guests, also those that are only read. */
+  public static List<String> ofThisHost() {
+    return in(GUESTS);
+  }
+
+  static List<String> in(List<Path> directories) {
+    return directories.stream()
+        .flatMap(
+            directory ->
+                LibvirtFiles.names(directory).stream()
+                    .flatMap(name -> Domain.read(directory, name).stream()))
+        .flatMap(domain -> Stream.concat(domain.disks().stream(), domain.mirrors().stream()))
+        .flatMap(disk -> Stream.of(List.of(disk.path()), disk.dataFiles(), disk.backing()))
+        .flatMap(List::stream)
+        .toList();
+  }
+
+  /**
+   * The disks that a guest of this host needs leases for.
+   *
+   * @return empty if there is no guest of that name, or this user may not read its definition
+   */
+  public static Optional<List<DomainDisk>> ofGuest(String name) {
+    return ofGuest(name, GUESTS);
+  }
+
+  static Optional<List<DomainDisk>> ofGuest(String name, List<Path> directories) {
+    return directories.stream()
+        .flatMap(directory -> Domain.read(directory, name).stream())
+        .findFirst()
+        .map(GuestDisks::leased);
+  }
+
+  /**
+   * The disks that a guest needs leases for, without the targets of block jobs. Its {@link
+   * GuestLease} counts as a disk.
+   */
+  public static List<DomainDisk> leased(Domain domain) {
+    GuestLease own = new GuestLease(domain.uuid());
+    Stream<DomainDisk> network =
+        domain.leases().stream()
+            .filter(lease -> lease.key().equals(own.key()))
+            .limit(1)
+            .map(
+                _ -> new DomainDisk(own.disk(), DomainDisk.Access.EXCLUSIVE, List.of(), List.of()));
+    return Stream.concat(domain.writableDisks().stream(), network).toList();
+  }
+}

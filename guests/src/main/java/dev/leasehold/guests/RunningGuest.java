@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.domain.DomainDisk;
+import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * A guest that runs on this host, as libvirt notes it (docs/spec/libvirt-lockd.md 7.4).
+ *
+ * @param pid its process
+ * @param disks that it writes to
+ */
+public record RunningGuest(String name, int pid, List<String> disks) {
+  /** Copies the list. */
+  public RunningGuest {
+    disks = List.copyOf(disks);
+  }
+
+  /**
+   * Whether it has its leases. One that was started without any has that of a disk that was plugged
+   * in since. Whoever takes leases by other names than those of disks needs one.
+   *
+   * @param leases of this host
+   */
+  public boolean hasLeases(List<LeaseSnapshot> leases) {
+    List<LeaseSnapshot> held =
+        leases.stream()
+            .filter(lease -> lease.holders().stream().anyMatch(share -> share.pid() == pid))
+            .toList();
+    return !held.isEmpty()
+        && (held.stream().noneMatch(RunningGuest::isOfDisk)
+            || disks.stream().allMatch(disk -> held.stream().anyMatch(it -> isOf(it, disk))));
+  }
+
+  /** The key of a {@code <lease>}, in a lockspace of its own, may look like the name for a disk. */
+  private static boolean isOfDisk(LeaseSnapshot lease) {
+    return StoreAddress.isStore(lease.where().id().lockspace().toString())
+        && LeaseName.is(name(lease));
+  }
+
+  /** By another lease_identity it has another name, but is noted with the disk's path. */
+  private static boolean isOf(LeaseSnapshot lease, String disk) {
+    return lease.diskPath().filter(disk::equals).isPresent()
+        || name(lease).equals(LeaseName.ofPath(disk));
+  }
+
+  private static String name(LeaseSnapshot lease) {
+    return lease.where().id().resource().toString();
+  }
+
+  /**
+   * The guests with writable disks whose CPUs run.
+   *
+   * @param directory where libvirt keeps status files; there are no guests if it is missing
+   */
+  public static List<RunningGuest> writers(Path directory) {
+    return writers(directory, DomainStatus::isRunning);
+  }
+
+  /** The guests with writable disks that have a process, whether they run or are paused. */
+  public static List<RunningGuest> allWriters(Path directory) {
+    return writers(directory, _ -> true);
+  }
+
+  private static List<RunningGuest> writers(Path directory, Predicate<DomainStatus> state) {
+    List<RunningGuest> found = new ArrayList<>();
+    for (String name : LibvirtFiles.names(directory)) {
+      DomainStatus.read(directory, name)
+          .filter(state)
+          // A status file may be left of a guest that has ended while libvirt was down.
+          .filter(status -> Files.exists(Path.of("/proc", Integer.toString(status.pid()))))
+          .map(status -> new RunningGuest(name, status.pid(), disks(status.domain())))
+          .filter(guest -> !guest.disks().isEmpty())
+          .ifPresent(found::add);
+    }
+    return found;
+  }
+
+  private static List<String> disks(Domain domain) {
+    return Stream.concat(GuestDisks.leased(domain).stream(), domain.mirrors().stream())
+        .map(DomainDisk::path)
+        .toList();
+  }
+}

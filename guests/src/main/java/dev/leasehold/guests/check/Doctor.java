@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.check;
+
+import dev.leasehold.cluster.ClusterCheck;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.Findings;
+import java.util.List;
+import java.util.function.Predicate;
+
+/** Looks at everything, in the order in which it is best put right. */
+public final class Doctor {
+  private Doctor() {}
+
+  /**
+   * All findings.
+   *
+   * @param directory the lease directory, absolute
+   * @param answers whether the storage of an additional store answers; a call to one that hangs
+   *     would hang, too
+   */
+  public static List<Finding> examine(
+      Surroundings host, ConfigFiles files, String directory, Predicate<StoreAddress> answers) {
+    LeaseholdConfig config = files.config();
+    Findings found = new Findings();
+    found.ok(Topic.CONFIGURATION, "the configuration can be read");
+    files.remarks().forEach(remark -> found.warning(Topic.CONFIGURATION, remark, "tidy it up"));
+    if (!config.autoDiskLeases()) {
+      found.unsafe(
+          Topic.CONFIGURATION,
+          "auto_disk_leases = 0: disks have no leases, only what a guest's XML names",
+          "set auto_disk_leases = 1, unless every guest has <lease> elements");
+    }
+    new ClusterCheck(host.system(), config, host.hostName(), host.hostId())
+        .examine(StoreAddress.primary(directory), answers)
+        .forEach(found::add);
+    LocalDirectoriesCheck.of(host, config, directory).forEach(found::add);
+    found.add(WatchdogCheck.of(host, config));
+    new LibvirtCheck(host, config, found).look();
+    return found.all();
+  }
+
+  /** What would keep libvirt from asking for the leases of disks through its lockd driver. */
+  public static List<Finding> lockdDriver(Surroundings host, LeaseholdConfig config) {
+    Findings found = new Findings();
+    new LibvirtCheck(host, config, found).lockdDriver();
+    return found.all();
+  }
+
+  /** Whether a file that libvirt reads at its start was changed since. */
+  public static boolean isLibvirtOutdated(Surroundings host) {
+    return !LibvirtCheck.outdated(host).isEmpty();
+  }
+}

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.check;
+
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.Findings;
+import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.ondisk.ShellWord;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Whether libvirt asks, and whether somebody answers (docs/spec/libvirt-lockd.md 1, 7.1). */
+record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
+  private static final String QEMU = "/etc/libvirt/qemu.conf";
+  private static final String LOCKD = "/etc/libvirt/qemu-lockd.conf";
+  private static final String SANLOCK = "/etc/libvirt/qemu-sanlock.conf";
+  private static final List<String> LIBVIRT = List.of("libvirtd", "virtqemud");
+
+  /** How far the start of a process, as the kernel tells it, is off. */
+  private static final Duration INEXACT = Duration.ofSeconds(2);
+
+  void look() {
+    if (!Files.exists(host.file(QEMU))) {
+      found.warning(
+          Topic.LIBVIRT,
+          "there is no " + QEMU + ": libvirt's QEMU driver is not installed here",
+          "nothing, if this host has no guests of libvirt");
+      return;
+    }
+    Optional<ConfFile> qemu = read(QEMU);
+    if (qemu.isEmpty()) {
+      return;
+    }
+    String manager = qemu.get().text("lock_manager").orElse("");
+    switch (manager) {
+      case "lockd" -> lockd();
+      case "sanlock" -> sanlock();
+      default -> found.add(unasked(manager));
+    }
+    host.denial().get().ifPresent(found::add);
+    for (String name : outdated(host)) {
+      found.warning(
+          Topic.LIBVIRT,
+          name + " was changed after libvirt was started, and is not in force",
+          "restart libvirt (guests run on)");
+    }
+  }
+
+  /** libvirt asks nobody for leases. */
+  static Finding unasked(String manager) {
+    return Finding.unsafe(
+        Topic.LIBVIRT,
+        manager.isEmpty()
+            ? "libvirt is not configured to ask for leases: " + QEMU + " sets no lock_manager"
+            : QEMU + " has lock_manager = \"" + manager + "\", which protects nothing",
+        "set lock_manager = \"lockd\" there and restart libvirt");
+  }
+
+  private void lockd() {
+    found.ok(Topic.LIBVIRT, "libvirt asks through its lockd driver");
+    lockdDriver();
+    lockdAnswers();
+    networkDisks();
+  }
+
+  private void networkDisks() {
+    Path running = host.file(ConfigFiles.RUNNING_GUESTS.toString());
+    for (String name : LibvirtFiles.names(running)) {
+      Optional<Domain> guest = Domain.read(running, name).filter(it -> it.leases().isEmpty());
+      List<String> disks = guest.map(Domain::networkDisks).orElse(List.of());
+      if (!disks.isEmpty()) {
+        found.warning(
+            Topic.LEASES,
+            "guest %s writes to %s, and libvirt asks for no lease of a network disk"
+                .formatted(name, String.join(", ", disks)),
+            "leasehold guests %s --lease | virsh attach-device %1$s /dev/stdin --persistent"
+                .formatted(ShellWord.of(name)));
+      }
+    }
+  }
+
+  /** What is wrong with the driver, whether libvirt uses it or not. */
+  void lockdDriver() {
+    driver("lockd", "libvirt-daemon-plugin-lockd");
+    ConfFile lockd = read(LOCKD).orElse(ConfFile.empty(LOCKD));
+    if (lockd.number("auto_disk_leases").equals(Optional.of(0L))) {
+      found.unsafe(
+          Topic.LIBVIRT,
+          LOCKD + " has auto_disk_leases = 0: libvirt asks for no disk",
+          "remove that line and restart libvirt");
+    }
+    for (String key : List.of("file_lockspace_dir", "lvm_lockspace_dir", "scsi_lockspace_dir")) {
+      if (lockd.text(key).isPresent()) {
+        found.unsafe(
+            Topic.LIBVIRT,
+            ("%s sets %s: libvirt then hides the paths of disks behind digests"
+                    + " or ids, so their leases would not be those that other hosts take")
+                .formatted(LOCKD, key),
+            "remove that line on all hosts and restart libvirt");
+      }
+    }
+  }
+
+  private void lockdAnswers() {
+    boolean runs = host.running(List.of("virtlockd")).isPresent();
+    if (host.lockService().map(LockSocket.VIRTLOCKD::equals).orElse(runs)) {
+      found.unsafe(
+          Topic.DAEMON,
+          "libvirt's own virtlockd answers: what it locks is no lease of the lease directory",
+          LockSocket.REMEDY);
+    } else {
+      config.virtlockdSocket().ifPresent(socket -> listening(socket, "libvirt's lockd driver"));
+    }
+    if (config.virtlockdSocket().isEmpty()) {
+      found.warning(
+          Topic.DAEMON,
+          "virtlockd_socket = \"\", but libvirt asks through its lockd driver",
+          "remove that line");
+    }
+  }
+
+  /** A package of its own in newer systems, which libvirt's others only recommend. */
+  private void driver(String name, String packageName) {
+    for (Path modules : modules()) {
+      if (Files.notExists(modules.resolve("lock-driver/" + name + ".so"))) {
+        found.unsafe(
+            Topic.LIBVIRT,
+            "libvirt has no %s driver here, so it cannot start its QEMU driver, nor any guest"
+                .formatted(name),
+            "install " + packageName + " and restart libvirt");
+      }
+    }
+  }
+
+  /** Where libvirt's modules are, by the one for QEMU. */
+  private List<Path> modules() {
+    List<Path> places = new ArrayList<>();
+    places.add(host.file("/usr/lib64/libvirt"));
+    places.add(host.file("/usr/lib/libvirt"));
+    try (DirectoryStream<Path> ofMachines =
+        Files.newDirectoryStream(host.file("/usr/lib"), "*-linux-*")) {
+      ofMachines.forEach(directory -> places.add(directory.resolve("libvirt")));
+    } catch (IOException e) {
+      // This host has none.
+    }
+    places.removeIf(
+        place -> Files.notExists(place.resolve("connection-driver/libvirt_driver_qemu.so")));
+    return places;
+  }
+
+  private void sanlock() {
+    found.ok(Topic.LIBVIRT, "libvirt asks through its sanlock plugin");
+    driver("sanlock", "libvirt-daemon-plugin-sanlock (Debian 12: libvirt-sanlock)");
+    Optional<ConfFile> plugin = read(SANLOCK);
+    boolean auto = plugin.flatMap(file -> file.number("auto_disk_leases")).orElse(0L) == 1;
+    if (!auto) {
+      found.unsafe(
+          Topic.LIBVIRT,
+          "the plugin takes no leases for disks: %s does not set auto_disk_leases = 1"
+              .formatted(SANLOCK),
+          "set it there and restart libvirt, or use lock_manager = \"lockd\"");
+    } else if (plugin.flatMap(file -> file.number("host_id")).orElse(0L) == 0) {
+      found.warning(
+          Topic.LIBVIRT,
+          "the plugin needs a host_id in " + SANLOCK + ": libvirt does not start without",
+          "set it there, unlike that of every other host, or use lock_manager = \"lockd\"");
+    }
+    config.sanlockSocket().ifPresent(socket -> listening(socket, "libvirt's sanlock plugin"));
+  }
+
+  private void listening(String socket, String client) {
+    if (host.listens(socket)) {
+      found.ok(Topic.DAEMON, "a daemon serves " + client + " at " + socket);
+    } else {
+      found.warning(
+          Topic.DAEMON,
+          "nobody serves " + client + " at " + socket + ": no guest can be started",
+          "start the daemon: systemctl start leasehold; if it runs, run this as root");
+    }
+  }
+
+  /** libvirt reads its files when it starts: those that were changed since. */
+  static List<String> outdated(Surroundings host) {
+    Optional<Instant> started = host.running(LIBVIRT).flatMap(Surroundings.Program::started);
+    return Stream.of(QEMU, LOCKD, SANLOCK)
+        .filter(name -> started.filter(then -> isNewer(host.file(name), then)).isPresent())
+        .toList();
+  }
+
+  private static boolean isNewer(Path file, Instant then) {
+    try {
+      return Files.getLastModifiedTime(file).toInstant().isAfter(then.plus(INEXACT));
+    } catch (IOException e) {
+      return false; // it is not there
+    }
+  }
+
+  private Optional<ConfFile> read(String name) {
+    try {
+      return ConfFile.read(host.file(name));
+    } catch (ConfException e) {
+      found.warning(Topic.LIBVIRT, e.words(), "libvirt cannot read it either, or only root can");
+      return Optional.empty();
+    }
+  }
+}

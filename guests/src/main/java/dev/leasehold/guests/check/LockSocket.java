@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.check;
+
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.linux.SeLinux;
+import dev.leasehold.linux.SystemProgram;
+import dev.leasehold.linux.socket.UnixSockets;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Who answers libvirt's lockd driver. The socket is libvirt's own unit and starts virtlockd, unless
+ * the drop-in of our package gives it to the daemon.
+ */
+public final class LockSocket {
+  /** What starts virtlockd. */
+  static final String VIRTLOCKD = "virtlockd.service";
+
+  /** What puts an end to it. */
+  public static final String REMEDY =
+      "shut down the guests that virtlockd guards, on all hosts that share disks, then run"
+          + " /usr/lib/leasehold/take-over";
+
+  private static final Path QEMU = ConfigFiles.LIBVIRT.resolve("qemu.conf");
+
+  /** Where libvirt asks, by its lock_manager. */
+  private static final Map<String, String> SOCKETS =
+      Map.of("lockd", "/run/libvirt/virtlockd-sock", "sanlock", "/run/sanlock/sanlock.sock");
+
+  /** SELinux' types for guests of type='kvm' and of type='qemu'. */
+  private static final List<String> GUESTS = List.of("svirt_t", "svirt_tcg_t");
+
+  /** For systemctl, which gives up by itself before that. */
+  private static final int SECONDS = 120;
+
+  private LockSocket() {}
+
+  /** The unit that the socket starts, as systemd has it; empty if that is not known. */
+  static Optional<String> service() {
+    return SystemProgram.within(SECONDS)
+        .run("systemctl", "show", "--property=Triggers", "virtlockd.socket")
+        .map(lines -> String.join("", lines).replaceFirst("^[^=]*=", "").strip())
+        .filter(unit -> !unit.isEmpty());
+  }
+
+  /**
+   * Whether libvirt asks on this host, and virtlockd answers. Quick where libvirt is not configured
+   * to ask.
+   */
+  public static boolean isVirtlockds() {
+    return manager().filter("lockd"::equals).isPresent() && startsVirtlockd();
+  }
+
+  /** Whether libvirt's lock socket starts virtlockd, whomever libvirt asks. */
+  public static boolean startsVirtlockd() {
+    return service().filter(VIRTLOCKD::equals).isPresent();
+  }
+
+  /** That libvirt's QEMU driver is here and asks nobody for leases. */
+  public static Optional<Finding> unasked() {
+    return manager().filter(name -> !SOCKETS.containsKey(name)).map(LibvirtCheck::unasked);
+  }
+
+  /**
+   * That SELinux keeps guests from the socket at which libvirt asks: it does so with their label.
+   * The daemon never hears of such a start, and libvirt says no more than "Permission denied".
+   */
+  public static Optional<Finding> denied() {
+    if (!SeLinux.enforces()) {
+      return Optional.empty();
+    }
+    try {
+      ConfFile qemu = ConfFile.readOrEmpty(QEMU);
+      String socket = SOCKETS.get(qemu.text("lock_manager").orElse(""));
+      if (socket == null
+          || qemu.text("security_driver").filter(name -> !name.equals("selinux")).isPresent()
+          || qemu.number("security_default_confined").equals(Optional.of(0L))) {
+        return Optional.empty();
+      }
+      String label = UnixSockets.labelOfListener(Path.of(socket), Duration.ofSeconds(1));
+      for (String guest : GUESTS) {
+        if (SeLinux.refusesConnection("system_u:system_r:" + guest + ":s0", label)) {
+          return Optional.of(
+              Finding.unsafe(
+                  Finding.Topic.LIBVIRT,
+                  "SELinux keeps guests (%s) from %s, whose label is %s: they cannot be started"
+                      .formatted(guest, socket, label),
+                  "run /usr/lib/leasehold/selinux (guests run on)"));
+        }
+      }
+    } catch (ConfException | IOException e) {
+      // Nobody listens, or this user may not look: "check" says both.
+    }
+    return Optional.empty();
+  }
+
+  /** Whether libvirt's configuration on this host says {@code lock_manager = "lockd"}. */
+  public static boolean usesLockd() {
+    return manager().filter("lockd"::equals).isPresent();
+  }
+
+  /** Whom libvirt asks; empty if it is not here, or this user may not read that. */
+  private static Optional<String> manager() {
+    try {
+      return ConfFile.read(QEMU).map(file -> file.text("lock_manager").orElse(""));
+    } catch (ConfException e) {
+      return Optional.empty(); // "check" says it
+    }
+  }
+}

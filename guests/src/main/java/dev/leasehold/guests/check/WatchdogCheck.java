@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.check;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.WatchdogChoice;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.linux.watchdog.WatchdogFacts;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Files;
+
+/** What resets this host when a guest that lost its leases cannot be killed. */
+final class WatchdogCheck {
+  private static final String WDMD = "/run/wdmd/wdmd.sock";
+  private static final int TYPE = 0170000;
+  private static final int CHARACTER_DEVICE = 0020000;
+  private static final String WITHOUT =
+      ": a guest that lost its leases and hangs in the kernel may write later, when another host"
+          + " has its disk";
+
+  private WatchdogCheck() {}
+
+  static Finding of(Surroundings host, LeaseholdConfig config) {
+    WatchdogChoice choice = config.watchdog();
+    if (choice == WatchdogChoice.NONE) {
+      return Finding.unsafe(
+          Topic.WATCHDOG,
+          "watchdog = \"none\"" + WITHOUT,
+          "run wdmd and set watchdog = \"auto\"; if you know what you do, say --accept watchdog");
+    }
+    boolean wdmd = choice != WatchdogChoice.DEVICE && host.listens(WDMD);
+    String path = config.watchdogDevice();
+    if (wdmd) {
+      return isStoppable(host, path)
+          ? Finding.ok(Topic.WATCHDOG, "wdmd runs")
+          : unstoppable("wdmd runs, but the watchdog " + path, config, "wdmd");
+    }
+    boolean device = Files.exists(host.file(path));
+    if (choice != WatchdogChoice.WDMD && device) {
+      return device(host, config, path);
+    }
+    return Finding.unsafe(
+        Topic.WATCHDOG,
+        (choice == WatchdogChoice.DEVICE
+                ? "there is no device " + path
+                : "wdmd does not run" + (device ? "" : ", and there is no watchdog device"))
+            + WITHOUT,
+        "load a watchdog driver (softdog at least) and start wdmd");
+  }
+
+  /** It is not opened: that would start it. */
+  private static Finding device(Surroundings host, LeaseholdConfig config, String path) {
+    int mode;
+    try {
+      mode = (int) Files.getAttribute(host.file(path), "unix:mode");
+    } catch (IOException | UnsupportedOperationException e) {
+      return Finding.warning(
+          Topic.WATCHDOG,
+          "the watchdog device " + path + " cannot be looked at: " + Reason.of(e),
+          "run this as root");
+    }
+    if ((mode & TYPE) != CHARACTER_DEVICE) {
+      return Finding.unsafe(
+          Topic.WATCHDOG,
+          "watchdog_device " + path + " is no device" + WITHOUT,
+          "set watchdog_device to the watchdog's device, usually /dev/watchdog");
+    }
+    String found =
+        "wdmd does not run, and there is a device %s%s, which the daemon uses itself"
+            .formatted(path, identity(host, path));
+    return isStoppable(host, path)
+        ? Finding.ok(Topic.WATCHDOG, found)
+        : unstoppable(found + "; it", config, "the daemon");
+  }
+
+  private static boolean isStoppable(Surroundings host, String path) {
+    return WatchdogFacts.of(host.file(WatchdogFacts.WATCHDOGS.toString()), path).stoppable();
+  }
+
+  private static Finding unstoppable(String which, LeaseholdConfig config, String program) {
+    return Finding.warning(
+        Topic.WATCHDOG,
+        ("%s cannot be stopped once it runs (nowayout): this host is reset %s s after %s ends, also"
+                + " if it ends in order, unless it is started again by then")
+            .formatted(which, config.watchdogFireTimeout(), program),
+        "load the watchdog's driver with nowayout=0, or end "
+            + program
+            + " only to start it again or to reboot");
+  }
+
+  private static String identity(Surroundings host, String path) {
+    String name = path.substring(path.lastIndexOf('/') + 1);
+    String numbered = name.equals("watchdog") ? "watchdog0" : name;
+    try {
+      String driver =
+          Files.readString(host.file("/sys/class/watchdog/" + numbered + "/identity")).strip();
+      return driver.isEmpty() ? "" : " (" + driver + ")";
+    } catch (IOException e) {
+      return "";
+    }
+  }
+}

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.domain;
+
+import dev.leasehold.guests.domain.DomainDisk.Access;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * The definition of a guest: what Leasehold needs of libvirt's {@code <domain>}. Immutable.
+ *
+ * @param disks those that have a path, in the order of the XML
+ * @param mirrors the targets of block copies and active commits that are under way
+ * @param networkDisks writable disks that QEMU reaches by itself, such as {@code rbd:pool/web}
+ * @param unresolvedVolumes writable volumes of pools whose paths only libvirt knows, as {@code
+ *     POOL/VOLUME}
+ * @param leases the {@code <lease>} elements
+ * @param networks what the interfaces need, such as {@code network default} or {@code bridge br0}
+ * @param nvram the file with the UEFI variables
+ */
+public record Domain(
+    UUID uuid,
+    String name,
+    List<DomainDisk> disks,
+    List<DomainDisk> mirrors,
+    List<String> networkDisks,
+    List<String> unresolvedVolumes,
+    List<LeaseElement> leases,
+    long memoryKiB,
+    List<String> networks,
+    Optional<Path> nvram,
+    Set<Feature> features) {
+
+  /** libvirt puts this between the name of a transient disk's image and the guest's name. */
+  private static final String TRANSIENT_OVERLAY = ".TRANSIENT-";
+
+  private static final Pattern LIBGUESTFS_OVERLAY =
+      Pattern.compile(".*/libguestfs\\w{6}/overlay\\d+\\.qcow2");
+
+  /** Things that matter when a guest is to be started on another host. */
+  public enum Feature {
+    /** Its memory consists of huge pages. */
+    HUGE_PAGES,
+    /** A device of the host is passed through to it. */
+    HOST_DEVICE,
+    /** It has a TPM. */
+    TPM,
+    /** One of its disks is {@code <transient/>}. */
+    TRANSIENT_DISK,
+    /** A block copy or an active commit is under way. */
+    MIRROR
+  }
+
+  /**
+   * A {@code <lease>} element.
+   *
+   * @param file its {@code <target path>}
+   */
+  public record LeaseElement(String file, String lockspace, String key) {}
+
+  /**
+   * Reads the definition of a guest from one of libvirt's directories.
+   *
+   * @param guests the directory of definitions, or that of status files
+   * @return empty if the file is missing, cannot be read, or holds no definition
+   */
+  public static Optional<Domain> read(Path guests, String name) {
+    return LibvirtFiles.read(guests, name).flatMap(xml -> parse(xml, guests));
+  }
+
+  /**
+   * Parses a {@code <domain>}, or a status file that contains one.
+   *
+   * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
+   * @return empty if the text is no definition
+   */
+  public static Optional<Domain> parse(String xml, Path guests) {
+    return XmlElement.parse(xml)
+        .flatMap(root -> root.name().equals("domain") ? Optional.of(root) : root.first("domain"))
+        .flatMap(domain -> of(domain, new DiskSources(LibvirtFiles.poolsBeside(guests))));
+  }
+
+  static Optional<Domain> of(XmlElement domain, DiskSources sources) {
+    List<XmlElement> disks = domain.all("devices", "disk").toList();
+    List<XmlElement> writable = disks.stream().filter(disk -> !disk.has("readonly")).toList();
+    try {
+      return Optional.of(
+          new Domain(
+              UUID.fromString(domain.textOf("uuid").strip()),
+              domain.textOf("name"),
+              disks.stream().flatMap(it -> sources.disk(it, access(it, sources)).stream()).toList(),
+              disks.stream().flatMap(disk -> mirror(disk, sources).stream()).toList(),
+              writable.stream().flatMap(disk -> networkName(disk).stream()).toList(),
+              writable.stream().flatMap(disk -> sources.unresolved(disk).stream()).toList(),
+              domain.all("devices", "lease").map(Domain::lease).toList(),
+              domain.first("memory").map(it -> Long.parseLong(it.text().strip())).orElse(0L),
+              domain.all("devices", "interface").flatMap(it -> network(it).stream()).toList(),
+              domain.first("os", "nvram").flatMap(nvram -> nvram(nvram, sources)),
+              features(domain)));
+    } catch (IllegalArgumentException e) {
+      return Optional.empty(); // libvirt writes no such UUID, number or path
+    }
+  }
+
+  private static Access access(XmlElement disk, DiskSources sources) {
+    if (disk.has("readonly")) {
+      return Access.READ_ONLY;
+    }
+    if (disk.has("transient")) {
+      boolean hasOverlay = isTransientOverlay(sources.path(disk).orElse(""));
+      return hasOverlay ? Access.EXCLUSIVE : Access.TRANSIENT;
+    }
+    return disk.has("shareable") ? Access.SHAREABLE : Access.EXCLUSIVE;
+  }
+
+  private static Optional<DomainDisk> mirror(XmlElement disk, DiskSources sources) {
+    Access access = disk.has("shareable") ? Access.SHAREABLE : Access.EXCLUSIVE;
+    return disk.first("mirror").flatMap(mirror -> sources.disk(mirror, access));
+  }
+
+  private static Optional<String> networkName(XmlElement disk) {
+    return disk.first("source")
+        .filter(source -> !source.attribute("protocol").isEmpty())
+        .map(source -> source.attribute("protocol") + ":" + source.attribute("name"));
+  }
+
+  private static LeaseElement lease(XmlElement lease) {
+    String file = lease.first("target").map(target -> target.attribute("path")).orElse("");
+    return new LeaseElement(file, lease.textOf("lockspace"), lease.textOf("key"));
+  }
+
+  private static Optional<String> network(XmlElement device) {
+    String type = device.attribute("type");
+    return device
+        .first("source")
+        .filter(_ -> type.equals("network") || type.equals("bridge"))
+        .map(source -> type + " " + source.attribute(type));
+  }
+
+  private static Optional<Path> nvram(XmlElement nvram, DiskSources sources) {
+    return sources
+        .path(nvram)
+        .or(() -> Optional.of(nvram.text().strip()))
+        .filter(path -> path.startsWith("/"))
+        .map(path -> Path.of(path).normalize());
+  }
+
+  private static Set<Feature> features(XmlElement domain) {
+    return Set.copyOf(Stream.of(Feature.values()).filter(it -> has(domain, it)).toList());
+  }
+
+  private static boolean has(XmlElement domain, Feature feature) {
+    return switch (feature) {
+      case HUGE_PAGES -> domain.has("memoryBacking", "hugepages");
+      case HOST_DEVICE ->
+          domain.has("devices", "hostdev")
+              || domain
+                  .all("devices", "interface")
+                  .flatMap(XmlElement::withDescendants)
+                  .anyMatch(part -> part.attribute("type").equals("hostdev"));
+      case TPM -> domain.has("devices", "tpm");
+      case TRANSIENT_DISK -> domain.has("devices", "disk", "transient");
+      case MIRROR -> domain.has("devices", "disk", "mirror");
+    };
+  }
+
+  /** Whether an image is the overlay that libvirt makes for a transient disk, and removes again. */
+  public static boolean isTransientOverlay(String path) {
+    return path.contains(TRANSIENT_OVERLAY);
+  }
+
+  /**
+   * Whether an image is the overlay through which libguestfs reads a disk, as in {@code guestfish
+   * --ro}. It is removed afterwards, so a change of its backing file damages nothing.
+   */
+  public static boolean isReadersOverlay(String path) {
+    return LIBGUESTFS_OVERLAY.matcher(path).matches();
+  }
+
+  /** Whether the guest has a feature. */
+  public boolean has(Feature feature) {
+    return features.contains(feature);
+  }
+
+  /** The disks that are not read-only, without the targets of block jobs. */
+  public List<DomainDisk> writableDisks() {
+    return disks.stream().filter(disk -> disk.access() != Access.READ_ONLY).toList();
+  }
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.domain;
+
+import java.util.List;
+
+/**
+ * A file, device or directory that a guest uses as a disk.
+ *
+ * @param path of the top image, as the XML has it
+ * @param dataFiles the external data file of the top image, if it has one
+ * @param backing the images that the top image is based on, from the top down, with their external
+ *     data files. A status file lists them all; a definition often lists none
+ */
+public record DomainDisk(String path, Access access, List<String> dataFiles, List<String> backing) {
+
+  /** What the guest does with the top image. */
+  public enum Access {
+    /** The guest alone writes to the image. */
+    EXCLUSIVE,
+    /** The disk is {@code <shareable/>}: other guests may write to it, too. */
+    SHAREABLE,
+    /** The disk is {@code <transient/>}, and libvirt has yet to put an overlay on the image. */
+    TRANSIENT,
+    /** The disk is {@code <readonly/>}. */
+    READ_ONLY
+  }
+
+  /** Copies the lists. */
+  public DomainDisk {
+    dataFiles = List.copyOf(dataFiles);
+    backing = List.copyOf(backing);
+  }
+
+  /** Whether other guests may use the top image while this guest runs. */
+  public boolean shared() {
+    return access != Access.EXCLUSIVE;
+  }
+}

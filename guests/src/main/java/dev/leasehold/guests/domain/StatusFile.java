@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.domain;
+
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Optional;
+
+/**
+ * libvirt's status file of one guest, for a reader that asks often. The file is read at each call,
+ * but parsed only when its text has changed: libvirt makes one call for each disk of a guest, and
+ * in a migration all of them count as downtime. Thread-safe.
+ */
+public final class StatusFile {
+  private final Path directory;
+  private final String name;
+  private volatile Parsed last = new Parsed("", Optional.empty());
+
+  private record Parsed(String text, Optional<DomainStatus> status) {}
+
+  /**
+   * Reads nothing yet.
+   *
+   * @param directory where libvirt keeps status files
+   * @param name of the guest
+   */
+  public StatusFile(Path directory, String name) {
+    this.directory = directory;
+    this.name = name;
+  }
+
+  /** What the file says now; empty if it is missing, cannot be read, or has an unknown shape. */
+  public Optional<DomainStatus> read() {
+    String text = LibvirtFiles.read(directory, name).orElse("");
+    Parsed known = last;
+    if (!known.text().equals(text)) {
+      known = new Parsed(text, DomainStatus.parse(text, directory));
+      last = known;
+    }
+    return known.status();
+  }
+
+  /** When libvirt has written the file; empty if it is missing. */
+  public Optional<Instant> written() {
+    return LibvirtFiles.written(directory, name);
+  }
+}

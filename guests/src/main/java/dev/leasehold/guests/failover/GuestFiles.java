@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.naming.DiskFacts;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.domain.Domain.Feature;
+import dev.leasehold.guests.domain.DomainDisk;
+import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.linux.ProcFile;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/**
+ * A guest with a process on this host, as libvirt's files have it (docs/spec/libvirt-lockd.md 7.4,
+ * 7.6).
+ *
+ * @param name of its files
+ */
+public record GuestFiles(String name, DomainStatus status) {
+
+  /** The part of a definition that the guest ran with. */
+  public static final String RUNNING = "running.xml";
+
+  /** The part that libvirt keeps for the next start; a transient guest has none. */
+  public static final String DEFINED = "defined.xml";
+
+  /** The part with its UEFI variables, if it has some. */
+  public static final String NVRAM = "nvram";
+
+  /** Where libvirt keeps definitions. */
+  public static final Path DEFINITIONS = ConfigFiles.LIBVIRT.resolve("qemu");
+
+  /** Has a link for each guest that libvirt starts at boot. */
+  public static final Path AUTOSTART = DEFINITIONS.resolve("autostart");
+
+  private static final String XML = ".xml";
+  private static final DiskFacts FACTS = new DiskFacts();
+  private static final Path VARIABLES = Path.of("/var/lib/libvirt/qemu/nvram");
+
+  /** The guest of a name, if it has a process. */
+  public static Optional<GuestFiles> of(String name) {
+    return DomainStatus.read(ConfigFiles.RUNNING_GUESTS, name)
+        .map(status -> new GuestFiles(name, status))
+        .filter(GuestFiles::lives);
+  }
+
+  /** The guest's UUID. */
+  public UUID uuid() {
+    return domain().uuid();
+  }
+
+  /** The process id of the guest's QEMU. */
+  public int pid() {
+    return status.pid();
+  }
+
+  /** The definition that the guest runs with. */
+  public Domain domain() {
+    return status.domain();
+  }
+
+  /** Parses a part of a {@link #definition}; empty if it is no definition of a guest. */
+  public static Optional<Domain> parse(byte[] xml) {
+    return Domain.parse(new String(xml, StandardCharsets.UTF_8), DEFINITIONS);
+  }
+
+  /** Where the guest of a name is defined, if it is. */
+  public static Path defined(String name) {
+    return DEFINITIONS.resolve(name + XML);
+  }
+
+  /** The UUID of the guest that is defined under a name. */
+  public static Optional<UUID> uuidOf(String name) {
+    return definitionOf(name).map(Domain::uuid);
+  }
+
+  /** The definition of the guest of a name, if it has one that this user may read. */
+  public static Optional<Domain> definitionOf(String name) {
+    return Domain.read(DEFINITIONS, name);
+  }
+
+  /** The disks that the guest of a name alone writes to, by its definition on this host. */
+  public static List<String> definedDisks(String name) {
+    return own(GuestDisks.ofGuest(name).orElse(List.of())).map(DomainDisk::path).toList();
+  }
+
+  /** The disks that a guest alone writes to, without the targets of block jobs. */
+  public static List<String> disksIn(Domain domain) {
+    return own(GuestDisks.leased(domain)).map(DomainDisk::path).toList();
+  }
+
+  /** When libvirt has written the status file of the guest of a name. */
+  public static Optional<Instant> noted(String name) {
+    return LibvirtFiles.written(ConfigFiles.RUNNING_GUESTS, name);
+  }
+
+  /** When a file was changed last, if it is there. */
+  public static Optional<Instant> changed(Path file) {
+    try {
+      return Optional.of(Files.getLastModifiedTime(file).toInstant());
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Whether its process is still there. */
+  public boolean lives() {
+    return Files.exists(ProcFile.of(pid()));
+  }
+
+  /** Whether libvirt is to start it at boot. */
+  public boolean autostart() {
+    return isMarked(name);
+  }
+
+  /** The same of the guest of a name, which need not run. */
+  public static boolean isMarked(String name) {
+    return Files.exists(AUTOSTART.resolve(name + XML), LinkOption.NOFOLLOW_LINKS);
+  }
+
+  private static Stream<DomainDisk> own(List<DomainDisk> disks) {
+    return disks.stream().filter(disk -> !disk.shared());
+  }
+
+  /** The disks that the guest alone writes to, without the targets of block jobs. */
+  public List<String> disks() {
+    return disksIn(domain());
+  }
+
+  /** The backing files of the {@link #disks}. */
+  public List<String> below() {
+    return belowIn(domain());
+  }
+
+  static List<String> belowIn(Domain domain) {
+    return own(domain.disks())
+        .flatMap(disk -> Stream.concat(disk.dataFiles().stream(), disk.backing().stream()))
+        .toList();
+  }
+
+  /** MiB. Huge pages are set aside, and libvirt refuses a guest for which there are too few. */
+  public long memory() {
+    return domain().has(Feature.HUGE_PAGES) ? 0 : domain().memoryKiB() / 1024;
+  }
+
+  /** What its interfaces need, as in {@code network default} and {@code bridge br0}. */
+  public List<String> networks() {
+    return domain().networks();
+  }
+
+  /**
+   * What it has that only this host has. libvirt would not always refuse it elsewhere: there the
+   * same path or address may be something else. Blocks for as long as the disks' storage does.
+   */
+  public String bound(LeaseholdConfig config) {
+    if (domain().has(Feature.HOST_DEVICE)) {
+      return "a device of the host";
+    }
+    if (domain().has(Feature.TPM)) {
+      return "a TPM";
+    }
+    boolean isCluster = Sharing.ofFile(config.diskLeaseDir()) != Sharing.LOCAL;
+    for (String disk : Stream.concat(disks().stream(), below().stream()).toList()) {
+      if (isDevice(disk)
+          ? FACTS.key(disk).isEmpty()
+          : (isCluster && Sharing.ofFile(disk) == Sharing.LOCAL)
+              || !config.localDisks().leaseName(disk).equals(LeaseName.ofPath(disk))) {
+        return "the local disk " + disk;
+      }
+    }
+    return domain()
+        .nvram()
+        .filter(file -> variables(domain()).isEmpty() && Sharing.ofFile(file + "") == Sharing.LOCAL)
+        .map(file -> "UEFI variables in the local file " + file)
+        .orElse("");
+  }
+
+  /** Why its definition may not name the images with its data; empty if it does. */
+  public String unfit() {
+    if (domain().has(Feature.MIRROR)) {
+      return "a block job was changing its disks";
+    }
+    return domain().has(Feature.TRANSIENT_DISK) ? "it has a transient disk" : "";
+  }
+
+  /**
+   * What the block devices among these disks are known by on all hosts. A path says little: each
+   * host may have a volume of its own with that name.
+   */
+  public static List<String> devices(List<String> disks) {
+    return disks.stream()
+        .filter(GuestFiles::isDevice)
+        .map(disk -> FACTS.key(disk).orElse("?"))
+        .toList();
+  }
+
+  private static boolean isDevice(String disk) {
+    try {
+      return Files.readAttributes(Path.of(disk), BasicFileAttributes.class).isOther();
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** The file with the UEFI variables of a definition, if it is in libvirt's own directory. */
+  public static Optional<Path> variables(Domain domain) {
+    return domain.nvram().filter(path -> VARIABLES.equals(path.getParent()));
+  }
+
+  private Map<String, Path> files() {
+    Map<String, Path> files = new TreeMap<>(Map.of(DEFINED, defined(name)));
+    variables(domain()).ifPresent(file -> files.put(NVRAM, file));
+    return files;
+  }
+
+  /** Another one whenever {@link #definition} may be another one; reads no file. */
+  public List<Object> version() {
+    return List.of(this, autostart(), files().values().stream().map(GuestFiles::changed).toList());
+  }
+
+  /** What another host needs to start it, by the names of the parts. */
+  public Map<String, byte[]> definition() throws IOException {
+    Map<String, byte[]> parts = new TreeMap<>();
+    parts.put(RUNNING, status.domainXml().getBytes(StandardCharsets.UTF_8));
+    for (Map.Entry<String, Path> part : files().entrySet()) {
+      try {
+        parts.put(part.getKey(), Files.readAllBytes(part.getValue()));
+      } catch (NoSuchFileException e) {
+        // It has none.
+      }
+    }
+    return parts;
+  }
+}

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.ShellWord;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * What all hosts know of the last run of a guest. It does not say whether the guest runs: its
+ * leases do. So a record that is out of date starts nothing, since its lease versions are old.
+ *
+ * @param leases those of its disks that it had for itself
+ * @param restarts when it was started again, the last few times
+ * @param tried whether a host has found it lost, and has tried to start it; it has not run since
+ * @param starter who is trying just now, or has died at it
+ */
+public record GuestRecord(
+    Traits guest,
+    Run run,
+    List<Held> leases,
+    List<Instant> restarts,
+    boolean tried,
+    Optional<Member> starter) {
+
+  private static final int MOST_FORMER = 64;
+
+  /** Copies the lists. */
+  public GuestRecord {
+    leases = List.copyOf(leases);
+    restarts = List.copyOf(restarts);
+  }
+
+  /**
+   * What its definition says.
+   *
+   * @param wanted whether it is to be started again: {@code restart_guests} of its host says so,
+   *     and no person has suspended it
+   * @param memory MiB that it takes of a host's free memory
+   * @param disks that it alone writes to
+   * @param network disks that it writes to, and that have no leases
+   * @param below the images that its disks are based on
+   * @param former disks that it had before these, the latest first
+   * @param devices see {@link GuestFiles#devices}
+   * @param bound what it has that no other host has; empty if there is nothing
+   * @param unfit why no host can know what to start it with; empty if they can
+   * @param digest of the definition that is kept with this record
+   */
+  public record Traits(
+      UUID uuid,
+      String name,
+      boolean wanted,
+      boolean autostart,
+      long memory,
+      List<String> disks,
+      List<String> network,
+      List<String> below,
+      List<String> former,
+      List<String> devices,
+      String bound,
+      String unfit,
+      long digest) {}
+
+  /**
+   * Where it ran.
+   *
+   * @param machine the same at every boot of that host, and another one on each host
+   * @param host its name for people
+   * @param watchdog whether one resets that host before its leases are free
+   * @param fireTimeout seconds: its {@code watchdog_fire_timeout}
+   * @param since when the guest came to that host
+   * @param noted since when it has had these disks in this run
+   */
+  public record Run(
+      String machine,
+      String host,
+      Member member,
+      boolean watchdog,
+      int fireTimeout,
+      int pid,
+      Instant since,
+      Instant noted) {}
+
+  /** The lease of a disk, in the version that the guest had. */
+  public record Held(String name, String disk, long lver) {}
+
+  /** Of the guest. */
+  public UUID uuid() {
+    return guest.uuid();
+  }
+
+  /** Whether definition and leases name the same disks: not so in a snapshot or a block job. */
+  public boolean isWhole() {
+    return leases.stream()
+        .map(Held::disk)
+        .collect(Collectors.toSet())
+        .equals(Set.copyOf(guest.disks()));
+  }
+
+  /** Its restarts in the hour before that moment, the oldest first. */
+  List<Instant> recentRestarts(Instant now) {
+    return restarts.stream().filter(now.minusSeconds(3600)::isBefore).toList();
+  }
+
+  /** What {@code former} is to be in the next record of the guest, which has these disks. */
+  public List<String> leftFor(List<String> disks) {
+    return Stream.concat(guest.disks().stream(), guest.former().stream())
+        .filter(disk -> !disks.contains(disk))
+        .distinct()
+        .limit(MOST_FORMER)
+        .toList();
+  }
+
+  /** It lives on no host, so none starts it by itself; and any definition may be started. */
+  public GuestRecord forgotten() {
+    List<String> none = List.of();
+    return new GuestRecord(
+        new Traits(uuid(), guest.name(), false, false, 0, none, none, none, none, none, "", "", 0),
+        new Run("", "", run.member(), false, 0, 0, run.since(), run.noted()),
+        List.of(),
+        List.of(),
+        false,
+        Optional.empty());
+  }
+
+  /** Whether it is such a one. */
+  public boolean isForgotten() {
+    return run.machine().isEmpty();
+  }
+
+  /** Whether it ran on that host. Clones are one machine, but each has a host id of its own. */
+  public boolean isAtHome(String machine, Member member) {
+    return run.machine().equals(machine) && run.member().hostId() == member.hostId();
+  }
+
+  /** Whether that is its name, or its UUID. */
+  public boolean isCalled(String name) {
+    return guest.name().equals(name) || guest.uuid().toString().equals(name);
+  }
+
+  /**
+   * Why this host's definition of the guest may not be started, if it would put older data in the
+   * place of this run's. Blocks for as long as the disks' storage does.
+   *
+   * @param name of the guest here
+   * @param domain that definition
+   */
+  public Optional<String> refusal(String name, Domain domain) {
+    List<String> disks = GuestFiles.disksIn(domain);
+    List<String> leased = leases.stream().map(Held::disk).toList();
+    List<String> coming =
+        leased.stream()
+            .filter(disk -> leased.containsAll(guest.disks()) && !guest.disks().contains(disk))
+            .filter(disk -> !Files.notExists(Path.of(disk)))
+            .toList();
+    // A definition that has the overlay of a snapshot knows of it; a block job may be unfinished.
+    if (!coming.isEmpty()
+        && (!guest.unfit().isEmpty() || disks.stream().noneMatch(coming::contains))) {
+      return Optional.of(
+          ("guest %s ended on host %s while it was getting %s, by a snapshot, a block job or as a"
+                  + " new disk; see that its definition here has the images with its newest data"
+                  + " (virsh edit), then: leasehold guests %s --forget")
+              .formatted(name, run.host(), String.join(", ", coming), ShellWord.of(guest.name())));
+    }
+    List<String> newer =
+        newerThan(
+                Stream.concat(disks.stream(), domain.networkDisks().stream())
+                    .filter(disk -> !coming.contains(disk))
+                    .toList(),
+                GuestFiles.belowIn(domain),
+                GuestFiles.changed(GuestFiles.defined(name)).filter(_ -> isCalled(name)))
+            .stream()
+            .filter(disk -> guest.network().contains(disk) || !Files.notExists(Path.of(disk)))
+            .toList();
+    return newer.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            ("the definition of guest %s on this host is OLDER than its data: it ran last on host"
+                 + " %s, with %s; take that definition: leasehold guests %4$s --xml | virsh define"
+                 + " /dev/stdin; or, if this one is meant: leasehold guests %4$s --forget")
+                .formatted(name, run.host(), String.join(", ", newer), ShellWord.of(guest.name())));
+  }
+
+  /**
+   * The disks of this run that an older definition lacks. One that only has more or fewer disks is
+   * not older.
+   *
+   * @param edited when it was changed last, if that is known: a disk that the guest never had is
+   *     meant if it was put in after this run began
+   */
+  List<String> newerThan(List<String> disks, List<String> below, Optional<Instant> edited) {
+    List<String> had = Stream.concat(guest.disks().stream(), guest.network().stream()).toList();
+    List<String> others = disks.stream().filter(disk -> !had.contains(disk)).toList();
+    boolean hasAll =
+        Stream.concat(disks.stream(), below.stream()).toList().containsAll(guest.disks());
+    // A snapshot of an older definition makes it no newer.
+    boolean isOnOlder =
+        below.stream()
+            .filter(guest.former()::contains)
+            .anyMatch(image -> !hasAll || !guest.below().contains(image));
+    boolean isOlder =
+        !others.isEmpty()
+            && (isOnOlder
+                || others.stream()
+                    .anyMatch(disk -> guest.below().contains(disk) || guest.former().contains(disk))
+                || edited.filter(run.noted()::isAfter).isPresent());
+    return had.stream().filter(disk -> isOlder && !disks.contains(disk)).toList();
+  }
+}

@@ -1,0 +1,615 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import dev.leasehold.guests.failover.GuestRecord.Held;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.ShellWord;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.ToIntFunction;
+import java.util.stream.Stream;
+
+/**
+ * Decides which lost guests this host starts, and when.
+ *
+ * <p><b>A guest is lost</b> if the generation of its host has ended, and its leases are still as
+ * its record has them: it has not given them back, and nobody has had them since. Hosts do not talk
+ * to each other: each goes through the lost guests in the same order, and takes the next one for
+ * which it has room and gets the claim, which is a lease too.
+ *
+ * <p>That no disk has two writers is not decided here, but by the leases of the disks, which
+ * libvirt asks for as at any start. {@link #look} is called by one task, {@link #attempt} by one
+ * for each guest.
+ */
+public final class Restarter {
+  /** Guests that this host starts at a time. */
+  static final int AT_ONCE = 3;
+
+  /** Restarts of one guest within an hour. */
+  public static final int MOST_RESTARTS = 3;
+
+  /** For so long a host that may be coming back has its own guests for itself. */
+  static final Duration HOME_FIRST = Duration.ofSeconds(60);
+
+  /** For so long another host may do what this one cannot, before people are told. */
+  private static final Duration UNTOLD = Duration.ofSeconds(15);
+
+  /** After so long people are told, also if nothing is known to be wrong. */
+  private static final Duration OVERDUE = Duration.ofMinutes(2);
+
+  private static final Duration AGAIN = Duration.ofSeconds(3);
+  private static final Duration LONGEST_PAUSE = Duration.ofMinutes(5);
+  private static final Duration READ_ALL = Duration.ofMinutes(1);
+
+  /** What has become of one generation of a host. */
+  public enum Life {
+    /** It renews, or nothing else is known. */
+    LIVES,
+    /** It has missed a renewal, and may still write. */
+    SILENT,
+    /** Its time is over: it has ended its guests, or its watchdog has reset it, if it has one. */
+    DEAD,
+    /** It has left after its last guest had ended; after a loss it joins again at once. */
+    LEFT,
+    /** Somebody has said that it is off. */
+    OFF,
+    /** Its host id has a later generation: of the same host, or of another one. */
+    REPLACED;
+
+    boolean isOver() {
+      return this != LIVES && this != SILENT;
+    }
+  }
+
+  /**
+   * What the leader record of a lease says.
+   *
+   * @param owner who has it, or had it last
+   */
+  public record Leader(Member owner, long lver, boolean free) {}
+
+  /** The world, as this host sees it. */
+  public interface Site {
+    /** Of a clock that never jumps, in nanoseconds. */
+    long nanos();
+
+    /** The time of day. */
+    Instant now();
+
+    /** This host's {@code watchdog_fire_timeout}, in seconds. */
+    int fireTimeout();
+
+    /** A moment as people read it. */
+    String shown(Instant at);
+
+    /** Every record on the storage. */
+    List<GuestRecord> records() throws IOException;
+
+    /** One of them, as it is now. */
+    Optional<GuestRecord> record(UUID guest) throws IOException;
+
+    /** Writes a record; false if the one before it is not there any more. */
+    boolean replace(GuestRecord before, GuestRecord after) throws IOException;
+
+    /** Of a lease; empty if it was removed. */
+    Optional<Leader> leader(String lease) throws IOException;
+
+    /** Until when restarts of this guest, from its host or on this one are paused. */
+    Optional<Instant> pausedUntil(GuestRecord guest) throws IOException;
+
+    /** As who a machine has joined last, if it has said so. */
+    Optional<Member> lastAs(String machine) throws IOException;
+
+    /**
+     * Whether somebody here has ended or suspended its last run, or has changed its disks since.
+     */
+    boolean endedOnPurpose(GuestRecord guest) throws IOException;
+
+    /** MiB that this host has for guests, beside those that run. */
+    long room();
+
+    /** The disks of a silent host are wanted: {@code fence_command} may switch it off. */
+    void wanted(Member silent);
+
+    /** The claim to start a guest; empty if another host has it. */
+    Optional<Start> claim(GuestRecord guest) throws IOException;
+
+    /** It runs again, here. */
+    void restarted(GuestRecord guest);
+
+    /** It is down, and nobody has started it. */
+    void notRestarted(GuestRecord guest, String why);
+
+    /** After that: it is not down any more, or not to be started. */
+    void settled(GuestRecord guest);
+  }
+
+  /** The right to start one guest, until it is closed. */
+  public interface Start extends AutoCloseable {
+    /**
+     * Has libvirt start it. The start must be refused unless it gets the next version of each lease
+     * in the record ({@link #follows}). Before the guest runs its record is replaced; if it fails
+     * after that, this one is put back.
+     *
+     * @return why it did not start, if it did not
+     */
+    Optional<String> run(GuestRecord guest) throws IOException;
+
+    @Override
+    void close();
+  }
+
+  /**
+   * The hosts at one moment.
+   *
+   * @param me this one
+   * @param all the last generation of each host id
+   */
+  public record Cluster(Member me, Map<Member, Life> all) {
+    Life life(Member member) {
+      boolean isReplaced =
+          all.keySet().stream()
+              .anyMatch(
+                  it -> it.hostId() == member.hostId() && it.generation() > member.generation());
+      return isReplaced ? Life.REPLACED : all.getOrDefault(member, Life.LIVES);
+    }
+  }
+
+  /** A guest that is lost. */
+  private static final class Down {
+    private final GuestRecord first;
+    private final long since;
+    private volatile long notBefore;
+    private volatile boolean starting;
+    private volatile boolean started;
+    private volatile int failures;
+    private volatile String why = "";
+    private long whySince;
+    private volatile boolean told;
+
+    Down(GuestRecord first, long now) {
+      this.first = first;
+      this.since = now;
+      this.notBefore = now;
+      this.whySince = now;
+    }
+  }
+
+  /**
+   * What the leases say of a record.
+   *
+   * @param untouched those that nobody has had since, in their present versions
+   * @param inUse whether a host that lives has one of them
+   */
+  private record Found(List<Held> untouched, boolean inUse) {}
+
+  private final Site site;
+  private final String machine;
+  private final Comparator<GuestRecord> order;
+  private final Map<UUID, Down> down = new ConcurrentHashMap<>();
+
+  /** Records whose guests are not lost, and never will be: lease versions only grow. */
+  private final Set<GuestRecord> over = new HashSet<>();
+
+  private volatile Optional<Cluster> cluster = Optional.empty();
+  private List<GuestRecord> records = List.of();
+  private volatile boolean isOutdated;
+
+  /** In this look a guest waits to see how much room the starts before it leave. */
+  private boolean isRoomOpen;
+
+  private long readAt;
+  private long askedAt;
+  private long joinedAt;
+
+  /**
+   * @param machine this one
+   * @param rank of a guest's name: the lowest is started first
+   */
+  public Restarter(Site site, String machine, ToIntFunction<String> rank) {
+    this.site = site;
+    this.machine = machine;
+    this.order =
+        Comparator.comparing(
+            record -> record.guest().name(),
+            Comparator.comparingInt(rank).thenComparing(Comparator.naturalOrder()));
+  }
+
+  /**
+   * Looks for lost guests. To be called about once a second while this host has joined.
+   *
+   * @return those for which {@link #attempt} is to be called now
+   */
+  public List<GuestRecord> look(Cluster hosts) throws IOException {
+    long now = site.nanos();
+    if (isOutdated || !cluster.equals(Optional.of(hosts)) || now - readAt > READ_ALL.toNanos()) {
+      records = site.records().stream().sorted(order).toList();
+      over.retainAll(new HashSet<>(records));
+      readAt = now;
+      isOutdated = down.values().stream().anyMatch(guest -> guest.starting); // that may still fail
+      if (cluster.filter(before -> before.me().equals(hosts.me())).isEmpty()) {
+        joinedAt = now;
+      }
+      cluster = Optional.of(hosts);
+    }
+    List<GuestRecord> next = new ArrayList<>();
+    Set<UUID> lost = new HashSet<>();
+    Set<Member> wanted = new HashSet<>();
+    isRoomOpen = false;
+    boolean asks = now - askedAt >= AGAIN.toNanos();
+    askedAt = asks ? now : askedAt;
+    for (GuestRecord record : records) {
+      Member host = record.run().member();
+      Life life = hosts.life(host);
+      try {
+        if (over.contains(record) || !record.guest().wanted()) {
+          continue;
+        }
+        if (life == Life.SILENT && asks && !wanted.contains(host) && isWaitedFor(record)) {
+          wanted.add(host);
+          site.wanted(host);
+        } else if (life.isOver() && isDown(record, hosts, next)) {
+          lost.add(record.uuid());
+        }
+      } catch (IOException e) {
+        // One lease that cannot be read does not hold up the other guests.
+        if (life.isOver()) {
+          lost.add(record.uuid());
+          Down guest = down.computeIfAbsent(record.uuid(), _ -> new Down(record, now));
+          guest.why = e.getMessage() + "; look at the storage";
+          guest.notBefore = now + AGAIN.toNanos();
+        }
+      }
+    }
+    down.values().removeIf(guest -> tell(guest, lost.contains(guest.first.uuid()), now));
+    return next;
+  }
+
+  /** Whether the guest would be started if its silent host were off. */
+  private boolean isWaitedFor(GuestRecord record) throws IOException {
+    if (record.guest().bound().isEmpty()
+        && record.guest().unfit().isEmpty()
+        && record.isWhole()
+        && record.guest().memory() <= Math.max(0, site.room())
+        && record.recentRestarts(site.now()).size() < MOST_RESTARTS
+        && site.pausedUntil(record).isEmpty()) {
+      for (Held lease : record.leases()) {
+        if (site.leader(lease.name())
+            .equals(Optional.of(new Leader(record.run().member(), lease.lver(), false)))) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  /**
+   * @param known its record when all were read
+   * @param next takes it if it is to be started now
+   */
+  private boolean isDown(GuestRecord known, Cluster hosts, List<GuestRecord> next)
+      throws IOException {
+    long now = site.nanos();
+    List<Down> starting = down.values().stream().filter(guest -> guest.starting).toList();
+    Down before = down.get(known.uuid());
+    if (before != null && before.started) {
+      return false;
+    }
+    if (before != null
+        && (before.starting || now - before.notBefore < 0 || starting.size() >= AT_ONCE)) {
+      return true;
+    }
+    Optional<GuestRecord> present = site.record(known.uuid());
+    if (present.filter(record -> record.run().equals(known.run())).isEmpty()) {
+      isOutdated = true;
+      return false;
+    }
+    GuestRecord record = present.get();
+    Found found = found(record, hosts);
+    if (found.untouched().isEmpty()) {
+      over.add(known);
+      return false;
+    }
+    if (isOfThisMachine(record) && site.endedOnPurpose(record)) {
+      // Its leases could not be given back, so the other hosts have to be told.
+      return !site.replace(record, with(record, List.of(), record.restarts(), Optional.empty()));
+    }
+    Down guest = down.computeIfAbsent(record.uuid(), _ -> new Down(record, now));
+    guest.notBefore = now + (found.inUse() ? AGAIN.toNanos() : 0);
+    if (found.inUse() || isLeftToItsHost(record, guest, hosts, now)) {
+      return true;
+    }
+    long room = site.room() - starting.stream().mapToLong(it -> it.first.guest().memory()).sum();
+    Optional<String> refusal = refusal(record, found, hosts);
+    Optional<String> tooBig = noRoom(record, hosts, room);
+    if (refusal.isPresent() || (tooBig.isPresent() && starting.isEmpty())) {
+      guest.why = refusal.or(() -> tooBig).orElseThrow();
+      guest.notBefore = now + AGAIN.toNanos();
+    } else if (tooBig.isPresent()) {
+      isRoomOpen = true; // later ones must not pass it
+    } else if (starting.size() < AT_ONCE && !isRoomOpen) {
+      guest.starting = true;
+      next.add(record);
+    }
+    return true;
+  }
+
+  /**
+   * A starter may have had a lease without the guest having run: for that its record would have
+   * been replaced.
+   */
+  private Found found(GuestRecord record, Cluster hosts) throws IOException {
+    List<Held> untouched = new ArrayList<>();
+    boolean inUse = false;
+    for (Held lease : record.leases()) {
+      Optional<Leader> read = site.leader(lease.name());
+      if (read.isPresent()) {
+        Leader leader = read.get();
+        inUse |= !leader.free() && !hosts.life(leader.owner()).isOver();
+        boolean same =
+            leader.lver() == lease.lver()
+                && (record.tried()
+                    || (!leader.free() && leader.owner().equals(record.run().member())));
+        boolean tried =
+            leader.lver() == lease.lver() + 1
+                && record.starter().equals(Optional.of(leader.owner()));
+        if (same || tried) {
+          untouched.add(new Held(lease.name(), lease.disk(), leader.lver()));
+        }
+      }
+    }
+    return new Found(untouched, inUse);
+  }
+
+  private boolean isOfThisMachine(GuestRecord record) {
+    return record.run().machine().equals(machine);
+  }
+
+  /**
+   * After an outage that all had, hosts come back one after the other; one that is a virtual
+   * machine under another host id. And a host whose watchdog fires later than ours is not reset yet
+   * when we count it as dead.
+   */
+  private boolean isLeftToItsHost(GuestRecord record, Down guest, Cluster hosts, long now)
+      throws IOException {
+    Life life = hosts.life(record.run().member());
+    if (record.isAtHome(machine, hosts.me()) || record.tried() || life == Life.OFF) {
+      return false;
+    }
+    Duration later = Duration.ofSeconds((long) record.run().fireTimeout() - site.fireTimeout());
+    if (now - guest.since < later.toNanos()) {
+      return true;
+    }
+    if (isOfThisMachine(record)) {
+      return false;
+    }
+    return now - joinedAt < HOME_FIRST.toNanos()
+        || (now - guest.since < HOME_FIRST.toNanos()
+            && (life == Life.REPLACED
+                || life == Life.LEFT
+                || site.lastAs(record.run().machine())
+                    .filter(back -> hosts.life(back) == Life.LIVES)
+                    .isPresent()));
+  }
+
+  /** Why a lost guest may not be started here now, and what to do. */
+  private Optional<String> refusal(GuestRecord record, Found found, Cluster hosts)
+      throws IOException {
+    String host = record.run().host();
+    Life life = hosts.life(record.run().member());
+    boolean isAtHome = record.isAtHome(machine, hosts.me());
+    Optional<Instant> paused = site.pausedUntil(record);
+    if (paused.isPresent()) {
+      return Optional.of("restarts are paused until " + site.shown(paused.get()));
+    }
+    if (!record.guest().unfit().isEmpty()) {
+      return Optional.of(
+          record.guest().unfit() + "; find out which images have its data, and start it by hand");
+    }
+    if (!record.isWhole() || found.untouched().size() < record.leases().size()) {
+      return Optional.of(
+          "its disks were being changed (a snapshot, a block job, a disk plugged in or out), or"
+              + " somebody has had one of them since; find out which of %s have its data, and start it"
+                  .formatted(String.join(", ", record.leases().stream().map(Held::disk).toList()))
+              + " by hand");
+    }
+    if (!isAtHome && !record.guest().bound().isEmpty()) {
+      return Optional.of(
+          "it has %s, which stays with host %s; bring that host back"
+              .formatted(record.guest().bound(), host));
+    }
+    // A host joins again only after its guests have ended, and who has tried has made sure.
+    boolean hasEnded =
+        record.run().watchdog()
+            || life == Life.OFF
+            || life == Life.LEFT
+            || isAtHome
+            || record.tried();
+    if (!hasEnded) {
+      return Optional.of(
+          "host %s has no watchdog, so the guest may still run there; if that host is off, %s"
+              .formatted(
+                  host,
+                  life == Life.REPLACED
+                      ? "or has booted since, start the guest by hand"
+                      : "say so: leasehold fenced "
+                          + ShellWord.ofHost(host, record.run().member().hostId())));
+    }
+    List<Instant> recent = record.recentRestarts(site.now());
+    return recent.size() < MOST_RESTARTS
+        ? Optional.empty()
+        : Optional.of(
+            ("it was started again %d times within an hour, and may be what takes hosts down; look"
+                    + " at it before %s, when it is tried again")
+                .formatted(recent.size(), site.shown(recent.getFirst().plusSeconds(3600))));
+  }
+
+  /** A host had room for its own guests before. */
+  private Optional<String> noRoom(GuestRecord record, Cluster hosts, long room) {
+    return record.isAtHome(machine, hosts.me()) || record.guest().memory() <= Math.max(0, room)
+        ? Optional.empty()
+        : Optional.of(
+            "it needs %d MiB, and this host has %d to spare; make room on a host"
+                .formatted(record.guest().memory(), Math.max(0, room)));
+  }
+
+  /** Tells people what has changed; true if the guest is not down any more. */
+  private boolean tell(Down guest, boolean isLost, long now) {
+    if (!isLost && !guest.starting) {
+      if (guest.told && !guest.started) {
+        site.settled(guest.first);
+      }
+      return true;
+    }
+    if (guest.why.isEmpty() && now - guest.since >= OVERDUE.toNanos()) {
+      guest.why = "it has not started yet; see whether libvirt answers: virsh list";
+    }
+    if (guest.why.isEmpty()) {
+      guest.whySince = now;
+    } else if (!guest.told && !guest.started && now - guest.whySince >= UNTOLD.toNanos()) {
+      guest.told = true;
+      site.notRestarted(guest.first, guest.why);
+    }
+    return false;
+  }
+
+  /** Starts a guest that {@link #look} has chosen, unless another host does. Blocks until then. */
+  public void attempt(GuestRecord chosen) {
+    Down guest = down.get(chosen.uuid());
+    if (guest == null) {
+      return;
+    }
+    Optional<String> failure;
+    try {
+      failure = start(chosen, guest);
+    } catch (IOException | RuntimeException e) {
+      failure = Optional.of(String.valueOf(e.getMessage()));
+    }
+    if (failure.isPresent()) {
+      guest.why = "it cannot be started on this host: " + failure.get();
+      guest.failures = Math.min(guest.failures + 1, Byte.SIZE);
+    }
+    guest.notBefore =
+        site.nanos() + Math.min(AGAIN.toNanos() << guest.failures, LONGEST_PAUSE.toNanos());
+    guest.starting = false;
+  }
+
+  private Optional<String> start(GuestRecord chosen, Down guest) throws IOException {
+    Cluster hosts = cluster.orElseThrow();
+    Optional<Start> claim = site.claim(chosen);
+    if (claim.isEmpty()) {
+      return Optional.empty();
+    }
+    try (Start start = claim.get()) {
+      // Another host may have had the claim since the look.
+      Found found = found(chosen, hosts);
+      if (found.inUse()
+          || (isOfThisMachine(chosen) && site.endedOnPurpose(chosen))
+          || refusal(chosen, found, hosts).isPresent()) {
+        return Optional.empty();
+      }
+      // Counted before: a guest that takes this host down lets it write nothing afterwards.
+      List<Instant> restarts =
+          Stream.concat(chosen.recentRestarts(site.now()).stream(), Stream.of(site.now())).toList();
+      GuestRecord begun = with(chosen, found.untouched(), restarts, Optional.of(hosts.me()));
+      if (!site.replace(chosen, begun)) {
+        return Optional.empty();
+      }
+      Optional<String> failure = start.run(begun);
+      if (failure.isEmpty()) {
+        guest.started = true;
+        site.restarted(chosen);
+      } else {
+        // From here on a lease in a later version is not that of this try.
+        List<Held> now = found(begun, hosts).untouched();
+        boolean _ =
+            now.size() == begun.leases().size()
+                && site.replace(begun, with(begun, now, chosen.restarts(), Optional.empty()));
+      }
+      return failure;
+    }
+  }
+
+  private static GuestRecord with(
+      GuestRecord record, List<Held> leases, List<Instant> restarts, Optional<Member> starter) {
+    return new GuestRecord(record.guest(), record.run(), leases, restarts, true, starter);
+  }
+
+  /**
+   * Whether a start may go on with these leases. If one is not the next version, the guest has run
+   * since it was chosen, and somebody may have stopped it.
+   */
+  public static boolean follows(GuestRecord begun, List<Held> granted) {
+    return granted.stream()
+        .allMatch(
+            lease ->
+                begun.leases().stream()
+                    .filter(before -> before.name().equals(lease.name()))
+                    .allMatch(before -> lease.lver() == before.lver() + 1));
+  }
+
+  /** What is to become of a guest of this host that is marked to start at boot. */
+  public enum AtBoot {
+    /** It starts, as libvirt would start it. */
+    STARTS,
+    /** Another host has had it last, or one of its disks; or it is forgotten. */
+    MOVED,
+    /** It is lost, and is started by the rules for that. */
+    LOST,
+    /** It is not known yet. */
+    LATER
+  }
+
+  /** Of the guest of a record. */
+  public AtBoot atBoot(GuestRecord record, Cluster hosts) throws IOException {
+    if (!isOfThisMachine(record)) {
+      return AtBoot.MOVED;
+    }
+    Member member = record.run().member();
+    if (member.equals(hosts.me())) {
+      return AtBoot.STARTS;
+    }
+    if (!record.guest().wanted() || found(record, hosts).untouched().isEmpty()) {
+      // It may have run elsewhere with another UUID, or on a host that keeps no records.
+      for (Held lease : record.leases()) {
+        if (site.leader(lease.name())
+            .map(leader -> leader.owner().hostId())
+            .filter(id -> id != member.hostId() && id != hosts.me().hostId())
+            .isPresent()) {
+          return AtBoot.MOVED;
+        }
+      }
+      return AtBoot.STARTS;
+    }
+    return hosts.life(member).isOver() && !site.endedOnPurpose(record) ? AtBoot.LOST : AtBoot.LATER;
+  }
+
+  /** The guests of which people were told that they are down, a sentence each. */
+  public List<String> troubles() {
+    return down.values().stream()
+        .filter(guest -> guest.told && !guest.started)
+        .map(guest -> words(guest.first, guest.why))
+        .sorted()
+        .toList();
+  }
+
+  /** That a guest is down, and why. */
+  public static String words(GuestRecord guest, String why) {
+    return about(guest.guest().name()) + guest.run().host() + ", is DOWN: " + why;
+  }
+
+  /** How those words begin. */
+  public static String about(String guest) {
+    return "guest " + guest + ", lost with host ";
+  }
+}

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.linux.ProcFile;
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/**
+ * This host, as records of guests know it.
+ *
+ * @param id see {@link GuestRecord.Run#machine}
+ * @param name for people
+ */
+public record ThisMachine(String id, String name) {
+  private static final String SEED = "machine";
+
+  /** For so long a guest is expected to take the rest of its memory. */
+  private static final Duration GROWS = Duration.ofMinutes(10);
+
+  /**
+   * Host ids and names may change hands, so it has a random number. The name counts too: hosts that
+   * were cloned have the same state directory.
+   *
+   * @param state the state directory, where the number is kept from the first call on
+   */
+  public static ThisMachine of(Path state, LeaseholdConfig config) throws IOException {
+    Path seed = state.resolve(SEED);
+    if (!Files.exists(seed) || Files.size(seed) == 0) {
+      Files.createDirectories(state);
+      Files.writeString(
+          seed, UUID.randomUUID() + "\n", StandardOpenOption.CREATE, StandardOpenOption.SYNC);
+    }
+    String name = config.hostName().orElseGet(HostName::current);
+    byte[] both = (Files.readString(seed) + name).getBytes(StandardCharsets.UTF_8);
+    return new ThisMachine(UUID.nameUUIDFromBytes(both).toString(), name);
+  }
+
+  /** MiB that are free, less what guests that have just started will take. */
+  public static long free(Collection<GuestFiles> guests, Instant now) {
+    long free = mebibytes(Path.of("/proc/meminfo"), "MemAvailable:");
+    for (GuestFiles guest : guests) {
+      Optional<Instant> begun =
+          ProcessHandle.of(guest.pid()).flatMap(it -> it.info().startInstant());
+      if (begun.filter(now.minus(GROWS)::isBefore).isPresent()) {
+        long has = mebibytes(ProcFile.of(guest.pid()).resolve("status"), "VmRSS:");
+        free -= Math.max(0, guest.memory() - has);
+      }
+    }
+    return free;
+  }
+
+  private static long mebibytes(Path file, String key) {
+    try {
+      return ProcFile.lines(file).stream()
+          .filter(line -> line.startsWith(key))
+          .mapToLong(line -> Long.parseLong(line.replaceAll("[^0-9]", "")) / 1024)
+          .sum();
+    } catch (IOException e) {
+      return 0; // the process has ended
+    }
+  }
+
+  /** The guests that are defined here: UUID, a space, name. */
+  public static List<String> guests() {
+    return LibvirtFiles.names(GuestFiles.DEFINITIONS).stream()
+        .flatMap(name -> GuestFiles.uuidOf(name).map(uuid -> uuid + " " + name).stream())
+        .toList();
+  }
+
+  /** Whether libvirt would refuse a guest beside these: one has its name or its UUID, not both. */
+  public static boolean conflicts(List<String> guests, UUID uuid, String name) {
+    return guests.stream()
+        .anyMatch(
+            guest ->
+                guest.startsWith(uuid + " ")
+                    != guest.substring(guest.indexOf(' ') + 1).equals(name));
+  }
+
+  /** What it has for guests' interfaces, as {@link GuestFiles#networks} names it. */
+  public static List<String> networks() {
+    Stream<String> active =
+        LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS.resolveSibling("network")).stream();
+    Stream<String> devices =
+        Stream.ofNullable(new File("/sys/class/net").list()).flatMap(Stream::of).sorted();
+    return Stream.concat(
+            active.map(name -> "network " + name), devices.map(name -> "bridge " + name))
+        .toList();
+  }
+}

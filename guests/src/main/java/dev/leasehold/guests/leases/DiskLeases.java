@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.TimedCalls;
+import dev.leasehold.cluster.naming.LeaseNaming;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.resource.GrantedLease;
+import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.DomainStatus.Operation;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * The leases of the disks of this host's guests. A QEMU process has them from before it is executed
+ * until it cannot write to its disks any more; {@link GuestHolder} keeps that rule.
+ *
+ * <p>A guest that is started while the cluster is being joined waits for that. Thread-safe; a call
+ * may block for as long as the engine needs to find out that a dead host is dead.
+ */
+public final class DiskLeases implements AutoCloseable {
+  /** How long an image's storage may take to answer. */
+  private static final Duration LOOK = Duration.ofSeconds(30);
+
+  private final LeaseManager manager;
+  private final LeaseholdConfig config;
+  private final Cluster cluster;
+  private final Planner planner;
+  private final TimedCalls files = new TimedCalls(LOOK);
+  private final GuestHolders holders;
+  private final GuestFollower follower;
+  private final World world;
+  private final Witness witness;
+  private final Log log;
+
+  /**
+   * What leases need beside the engine.
+   *
+   * @param tasks the engine's
+   * @param processes the engine's
+   * @param clock the engine's
+   * @param guests where libvirt keeps the status files of guests that have a process
+   */
+  public record World(
+      dev.leasehold.engine.port.Tasks tasks,
+      dev.leasehold.engine.port.Processes processes,
+      Clock clock,
+      Path guests) {
+    /** The directory of status files of this host's libvirt. */
+    public static final Path GUESTS = ConfigFiles.RUNNING_GUESTS;
+  }
+
+  /** Hears of starts and of new disks while libvirt waits for the answer. May block. */
+  public interface Witness {
+    /** A witness that hears nothing. */
+    Witness NONE = new Witness() {};
+
+    /**
+     * A guest is about to boot or to be restored, and has no lease yet. Neither a revert nor a
+     * migration counts. A failure refuses the start.
+     */
+    default void starts(Guest guest, DomainStatus status) throws LeaseFailure {}
+
+    /** A guest has a disk for itself, and is about to run with it. A failure prevents that. */
+    default void got(Guest guest, String disk) throws LeaseFailure {}
+  }
+
+  /**
+   * Nothing happens before {@link #start}.
+   *
+   * @param cluster is started and closed by the caller
+   */
+  public DiskLeases(
+      LeaseManager manager,
+      Cluster cluster,
+      World world,
+      LeaseholdConfig config,
+      Witness witness,
+      Log log) {
+    this.witness = witness;
+    this.manager = manager;
+    this.config = config;
+    this.world = world;
+    this.log = log;
+    this.cluster = cluster;
+    this.planner =
+        new Planner(config, new LeaseNaming(config.leaseIdentity(), config.localDisks()), files);
+    this.follower = new GuestFollower(world, log);
+    GuestServices services =
+        new GuestServices(manager, world, config, planner, cluster, files, log);
+    this.holders = new GuestHolders(services, new LossProgram(config), follower::follow);
+  }
+
+  private List<GuestHolder> guests() {
+    return holders.all();
+  }
+
+  /** Takes over the guests of the daemon before this one, and returns at once. */
+  public void start() {
+    holders.recover();
+    follower.start();
+    DomainStatus.loadParser();
+  }
+
+  /**
+   * Finds guests whose processes have never asked this daemon for leases, such as those from before
+   * the set-up. They get their leases in the background.
+   */
+  public void adoptUnknownGuests() {
+    if (!cluster.isAnyJoined()) {
+      return;
+    }
+    Set<String> known =
+        guests().stream().map(holder -> holder.guest().name()).collect(Collectors.toSet());
+    for (String name : LibvirtFiles.names(world.guests())) {
+      if (!known.contains(name)) {
+        DomainStatus.read(world.guests(), name)
+            .filter(status -> !status.isStarting() && status.hasProcess())
+            .filter(status -> !planner.wanted(status).isEmpty())
+            .ifPresent(status -> adopt(new Guest(status.domain().uuid(), name, status.pid())));
+      }
+    }
+  }
+
+  private void adopt(Guest guest) {
+    // A guest that libvirt's sanlock plugin has started holds its leases through that socket.
+    if (manager.leases().snapshot().holders().stream()
+        .noneMatch(holder -> holder.process().pid() == guest.pid())) {
+      try {
+        GuestHolder _ = holders.of(guest);
+      } catch (LeaseFailure e) {
+        log.debug(e.words()); // it has just ended
+      }
+    }
+  }
+
+  /**
+   * Gives a guest's new process its leases, before that process becomes QEMU. Without a status file
+   * it only notes the process down, and the leases follow libvirt's calls.
+   *
+   * @throws LeaseFailure if QEMU must not be executed, in words for whoever started the guest
+   */
+  public void beforeExec(Guest guest) throws LeaseFailure {
+    GuestHolder holder = holders.of(guest);
+    Optional<DomainStatus> status = holder.firstStatus();
+    if (status.isEmpty()) {
+      return;
+    }
+    List<GrantedLease> inherited = holders.claimInheritance(guest);
+    try {
+      if (keepsRecords() && status.get().is(Operation.START) && inherited.isEmpty()) {
+        files.run("the record of " + guest, () -> witness.starts(guest, status.get()));
+      }
+      holder.start(status.get(), inherited);
+    } finally {
+      holders.releaseUnclaimed(inherited);
+    }
+  }
+
+  private boolean keepsRecords() {
+    return config.restarts().isOn() && config.autoDiskLeases();
+  }
+
+  /**
+   * Answers libvirt's request for one thing: afterwards the guest has its leases.
+   *
+   * @throws LeaseFailure in words for whoever has given the command to libvirt
+   */
+  public void acquire(Guest guest, Wanted wanted) throws LeaseFailure {
+    GuestHolder holder = holders.of(guest);
+    try {
+      boolean isNew = holder.acquire(wanted);
+      if (wanted instanceof Wanted.Disk(String path, boolean shared) && !shared) {
+        if (isNew && keepsRecords()) {
+          tellWitness(holder, wanted, path);
+        }
+        if (!config.autoDiskLeases() && config.requireLeaseForDisks() && !holder.hasAny()) {
+          // As libvirt's plugin has it (docs/spec/libvirt-sanlock.md 4).
+          throw LeaseFailure.unavailable(
+              wanted.described()
+                  + " has no lease: auto_disk_leases = 0 and the guest's XML names none, but"
+                  + " require_lease_for_disks = 1; set auto_disk_leases = 1, or add a <lease>");
+        }
+      }
+    } finally {
+      follower.wake(holder);
+    }
+  }
+
+  private void tellWitness(GuestHolder holder, Wanted wanted, String disk) throws LeaseFailure {
+    Guest guest = holder.guest();
+    try {
+      files.run("the record of " + guest, () -> witness.got(guest, disk));
+      manager.lockspaces().ensureValid(Name.of(cluster.primary().lockspace())); // that took time
+    } catch (LeaseFailure | LeaseException e) {
+      holder.release(wanted.key());
+      throw e instanceof LeaseFailure told
+          ? told
+          : LeaseFailure.unavailable(wanted.described() + ": " + e.getMessage());
+    }
+  }
+
+  /**
+   * Takes note that libvirt gives one thing up. The guest keeps its leases for as long as QEMU has
+   * the image open, so a paused guest keeps them.
+   *
+   * @throws LeaseFailure if the guest's leases are not known yet after a restart; it keeps them
+   */
+  public void release(Guest guest, Wanted.Key key) throws LeaseFailure {
+    Optional<GuestHolder> holder = holders.find(guest);
+    if (holder.isPresent()) {
+      try {
+        holder.get().release(key);
+      } finally {
+        follower.wake(holder.get());
+      }
+    }
+  }
+
+  /**
+   * Something that is wrong with a guest's leases.
+   *
+   * @param words for people, with what to do
+   * @param urgent whether a guest is not protected
+   */
+  public record Trouble(String words, boolean urgent) {}
+
+  /** What is wrong with the leases of guests. */
+  public List<Trouble> troubles() {
+    return follower.troubles();
+  }
+
+  /** Whether another process of this host has a lease for this thing, and this guest has none. */
+  public boolean belongsToAnother(Guest guest, Wanted.Key key) {
+    return holders.find(guest).filter(holder -> holder.has(key)).isEmpty()
+        && manager.leases().snapshot().leases().stream()
+            .anyMatch(lease -> key.isOf(lease) && !lease.holders().isEmpty());
+  }
+
+  /** Stops watching status files. The guests keep their leases. */
+  @Override
+  public void close() {
+    follower.close();
+  }
+}

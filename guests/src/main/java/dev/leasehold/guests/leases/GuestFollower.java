@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import static java.nio.file.StandardWatchEventKinds.ENTRY_CREATE;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.linux.Threads;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.nio.file.WatchEvent;
+import java.nio.file.WatchKey;
+import java.nio.file.WatchService;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Has the leases of each guest reconciled whenever libvirt writes the guest's status file, and
+ * again and again while something is missing. It tells people what cannot be mended. Each guest has
+ * a task of its own, so storage that hangs holds up only the guests that use it. Thread-safe.
+ */
+final class GuestFollower implements AutoCloseable {
+  /** How often a status file is looked at without a notice from the kernel. */
+  private static final Duration POLL = Duration.ofSeconds(2);
+
+  private static final Duration FIRST_RETRY = Duration.ofMillis(20);
+
+  /**
+   * libvirt makes one call for each disk, a millisecond apart, and the guest waits for the last of
+   * them. So a comparison begins only after a pause of this length, or after {@link #BURST} pauses.
+   */
+  private static final Duration QUIET = Duration.ofMillis(10);
+
+  private static final int BURST = 100;
+
+  /** A lease may be in use for a moment, such as at the end of a migration: that is no alarm. */
+  private static final Duration ALARM = Duration.ofSeconds(3);
+
+  private final DiskLeases.World world;
+  private final Log log;
+  private final Map<GuestHolder, Follow> followed = new ConcurrentHashMap<>();
+  private volatile boolean closed;
+
+  GuestFollower(DiskLeases.World world, Log log) {
+    this.world = world;
+    this.log = log;
+  }
+
+  /** Begins to watch the directory of status files; returns at once. */
+  void start() {
+    Threads.start("leasehold-status-files", this::watch);
+  }
+
+  private void watch() {
+    while (!closed) {
+      try (WatchService watcher = world.guests().getFileSystem().newWatchService()) {
+        // libvirt replaces a status file by a rename, which shows as a new entry.
+        WatchKey key = world.guests().register(watcher, ENTRY_CREATE);
+        while (!closed && key.isValid()) {
+          if (watcher.poll(POLL.toMillis(), TimeUnit.MILLISECONDS) != null) {
+            key.pollEvents().forEach(this::notice);
+            key.reset();
+          }
+        }
+      } catch (IOException e) {
+        world.tasks().sleep(POLL); // libvirt has not made the directory yet
+      } catch (InterruptedException e) {
+        return;
+      }
+    }
+  }
+
+  private void notice(WatchEvent<?> event) {
+    if (event.context() instanceof Path file) {
+      Optional<String> name = LibvirtFiles.nameOf(file);
+      followed.keySet().stream()
+          .filter(holder -> name.filter(holder.guest().name()::equals).isPresent())
+          .forEach(this::wake);
+    }
+  }
+
+  /** Follows a guest until its process ends. */
+  void follow(GuestHolder holder) {
+    Follow follow = new Follow(holder);
+    followed.put(holder, follow);
+    world.tasks().start("leases of " + holder.guest(), follow::run);
+  }
+
+  /** Has a guest's leases reconciled now. */
+  void wake(GuestHolder holder) {
+    Optional.ofNullable(followed.get(holder)).ifPresent(follow -> follow.changed.raise());
+  }
+
+  /** What is wrong with the leases of guests that live. */
+  List<DiskLeases.Trouble> troubles() {
+    return followed.values().stream()
+        .filter(follow -> follow.holder.alive())
+        .flatMap(Follow::troubles)
+        .toList();
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    followed.keySet().forEach(this::wake);
+  }
+
+  /** The task of one guest. */
+  private final class Follow {
+    private final GuestHolder holder;
+    private final Tasks.Signal changed = world.tasks().newSignal();
+    private volatile Optional<DiskLeases.Trouble> trouble = Optional.empty();
+    private Optional<Long> failingSince = Optional.empty();
+    private boolean isAlarmed;
+
+    Follow(GuestHolder holder) {
+      this.holder = holder;
+    }
+
+    void run() {
+      try {
+        Duration retry = FIRST_RETRY;
+        while (!closed && holder.alive()) {
+          long seen = awaitQuiet();
+          Optional<Instant> written = holder.statusWritten();
+          if (reconcile()) {
+            retry = FIRST_RETRY;
+            awaitChange(seen, written);
+          } else if (changed.await(seen, retry)) {
+            retry = FIRST_RETRY;
+          } else if (retry.multipliedBy(2).compareTo(POLL) < 0) {
+            retry = retry.multipliedBy(2);
+          }
+        }
+      } finally {
+        followed.remove(holder);
+        if (isAlarmed && !closed) {
+          log.protectedAgain(holder.guest(), holder.guest() + " has ended on this host");
+        }
+      }
+    }
+
+    /** Returns the version of the signal at the end of the wait. */
+    private long awaitQuiet() {
+      for (int i = 0; i < BURST; i++) {
+        if (!changed.await(changed.version(), QUIET) && !holder.isBusy()) {
+          break;
+        }
+      }
+      return changed.version();
+    }
+
+    private void awaitChange(long seen, Optional<Instant> written) {
+      while (!changed.await(seen, POLL)
+          && holder.alive()
+          && holder.statusWritten().equals(written)) {
+        // Nothing has changed.
+      }
+    }
+
+    /** Returns whether there is nothing to do until the status file changes. */
+    private boolean reconcile() {
+      try {
+        GuestHolder.Outcome outcome = holder.reconcile();
+        if (holder.alive()) {
+          tell(outcome);
+        }
+        return outcome.isSettled();
+      } catch (RuntimeException e) {
+        log.say(System.Logger.Level.ERROR, holder.guest() + ": internal error, tried again: " + e);
+        return false;
+      }
+    }
+
+    private void tell(GuestHolder.Outcome outcome) {
+      Guest guest = holder.guest();
+      if (outcome.failures().isEmpty()) {
+        if (outcome.runs() && !outcome.late().isEmpty()) {
+          String disks =
+              outcome.late().stream().map(Wanted::described).collect(Collectors.joining(", "));
+          log.protectedAgain(
+              guest, guest + " ran without the lease of " + disks + ", and has it now");
+        } else if (isAlarmed) {
+          log.protectedAgain(guest, guest + " has all its leases now");
+        }
+        failingSince = Optional.empty();
+        trouble = Optional.empty();
+        isAlarmed = false;
+        return;
+      }
+      long now = world.clock().bootNanos();
+      failingSince = failingSince.or(() -> Optional.of(now));
+      if (now - failingSince.orElse(now) >= ALARM.toNanos()) {
+        tellFailure(outcome);
+      }
+    }
+
+    private void tellFailure(GuestHolder.Outcome outcome) {
+      Guest guest = holder.guest();
+      Optional<LeaseFailure> busy =
+          outcome.failures().stream().filter(it -> it.kind() == LeaseFailure.Kind.BUSY).findFirst();
+      boolean isSplitBrain = busy.isPresent() && outcome.runs();
+      String why = busy.orElse(outcome.failures().getFirst()).words();
+      String words =
+          isSplitBrain
+              ? ("SPLIT BRAIN: guest %s runs on this host, but %s. Both may be writing to the disk:"
+                      + " end one of them now (here: kill -9 %s), then check the disk")
+                  .formatted(guest.name(), why, guest.pid())
+              : "guest %s lacks a lease: %s".formatted(guest.name(), why);
+      boolean isNews = trouble.filter(known -> known.words().equals(words)).isEmpty();
+      trouble = Optional.of(new DiskLeases.Trouble(words, busy.isPresent() || outcome.runs()));
+      if (isSplitBrain && !isAlarmed) {
+        isAlarmed = true;
+        log.splitBrain(guest, words);
+      } else if (isNews && !isSplitBrain) {
+        log.warn(words);
+      }
+    }
+
+    Stream<DiskLeases.Trouble> troubles() {
+      return Stream.concat(trouble.stream(), holder.limitation().map(this::limited).stream());
+    }
+
+    private DiskLeases.Trouble limited(String why) {
+      return new DiskLeases.Trouble(
+          ("guest %s has its leases only while its CPUs run, because %s; do not start it on another"
+                  + " host while it has a process here")
+              .formatted(holder.guest().name(), why),
+          false);
+    }
+  }
+}

@@ -1,0 +1,571 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.port.Processes;
+import dev.leasehold.engine.resource.AcquireOptions;
+import dev.leasehold.engine.resource.GrantedLease;
+import dev.leasehold.engine.resource.LeaseHolder;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.DomainStatus.Operation;
+import dev.leasehold.guests.domain.StatusFile;
+import dev.leasehold.guests.leases.GuestLeases.Check;
+import dev.leasehold.guests.leases.GuestLeases.Terms;
+import dev.leasehold.guests.leases.Handover.Role;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.ondisk.LastWriter;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.locks.ReentrantLock;
+
+/**
+ * The QEMU process of one guest. This is the one place that compares the leases that a guest has
+ * with those that it needs, and mends the difference.
+ *
+ * <p><b>The process has the leases of its disks from before QEMU is executed until it cannot write
+ * to them any more.</b> What it needs is what libvirt's status file lists, and the {@link
+ * Announcements} that the file does not list yet. libvirt's calls are hints to look: they only
+ * bracket the time in which the guest's CPUs run, and QEMU uses its images outside that time, too.
+ * Only a migration takes leases from a process that lives ({@link Handover}). The engine watches
+ * the process, and releases its leases when it has ended.
+ *
+ * <p>Thread-safe: one command at a time. Commands block on storage.
+ */
+final class GuestHolder {
+  /** For how long the destination of a migration waits for the source to offer the leases. */
+  private static final Duration OFFER = Duration.ofSeconds(30);
+
+  /** For how long a process waits for the other process of a migration that is over to end. */
+  private static final Duration OTHER_END = Duration.ofSeconds(5);
+
+  private static final AcquireOptions NO_WAIT = AcquireOptions.DEFAULT.withoutWaiting();
+
+  /**
+   * What a comparison has found.
+   *
+   * @param runs whether the guest's CPUs run
+   * @param late the disks that the guest has been without, and has got now
+   * @param failures why the guest still lacks leases
+   * @param isSettled whether there is nothing to do until libvirt changes the status file
+   */
+  record Outcome(boolean runs, List<Wanted> late, List<LeaseFailure> failures, boolean isSettled) {
+    static final Outcome NOTHING_TO_DO = new Outcome(false, List.of(), List.of(), true);
+  }
+
+  private final GuestServices services;
+  private final Guest guest;
+  private final Processes.Handle process;
+  private final StatusFile statusFile;
+  private final HeldLeases held;
+  private final GuestLeases leases;
+  private final MigrationLease migration;
+  private final Handover handover;
+  private final DiskHistory history;
+  private final Announcements announcements = new Announcements();
+  private final ReentrantLock turn = new ReentrantLock(true);
+
+  /** The announcements as the engine has noted them. */
+  private String memo;
+
+  /** Whether the guest's CPUs have run in this process, or a revert has changed its disks. */
+  private boolean hasWritten;
+
+  /** Whether the start found no saved memory, so that a restore must still be checked. */
+  private boolean mayBeRestored;
+
+  private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();
+  private volatile Optional<String> limitation = Optional.empty();
+
+  /**
+   * @param memo what the daemon before this one has noted of the process; empty for a new one
+   */
+  GuestHolder(
+      GuestServices services, Guest guest, HolderId id, Processes.Handle process, String memo) {
+    this.services = services;
+    this.guest = guest;
+    this.process = process;
+    this.statusFile = new StatusFile(services.world().guests(), guest.name());
+    this.held = new HeldLeases(services.manager(), services.world(), guest, id, services.log());
+    this.leases = new GuestLeases(services, held);
+    this.migration = new MigrationLease(services, guest, held);
+    this.handover = new Handover(migration::hasDestination);
+    this.history = new DiskHistory(services, guest, id, process.id());
+    this.memo = memo;
+    GuestMemo.decode(memo).forEach(wanted -> announcements.add(wanted, Optional.empty()));
+  }
+
+  Guest guest() {
+    return guest;
+  }
+
+  Processes.Handle process() {
+    return process;
+  }
+
+  boolean alive() {
+    return process.alive();
+  }
+
+  /** Whether a command is under way; no promise about the next moment. */
+  boolean isBusy() {
+    return turn.isLocked();
+  }
+
+  /** Whether the process holds a lease for this thing; no promise about the next moment. */
+  boolean has(Wanted.Key key) {
+    return !held.forThing(key).isEmpty();
+  }
+
+  /** Whether the process holds any lease. */
+  boolean hasAny() throws LeaseFailure {
+    turn.lock();
+    try {
+      return !held.all().isEmpty();
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  /** Why some of the guest's leases follow libvirt's calls and not the process, if they do. */
+  Optional<String> limitation() {
+    return limitation;
+  }
+
+  /** The guest's status file as it is now; empty if it is missing or of an unknown shape. */
+  Optional<DomainStatus> status() {
+    return statusFile.read().filter(this::isOwn);
+  }
+
+  /** Like {@link #status}, but waits for the file if libvirt has only just made the process. */
+  Optional<DomainStatus> firstStatus() {
+    return FirstStatus.await(services.world(), guest.name(), guest.pid(), services.log())
+        .filter(this::isOwn);
+  }
+
+  private boolean isOwn(DomainStatus status) {
+    return status.domain().uuid().equals(guest.uuid());
+  }
+
+  /** When libvirt has written the guest's status file. */
+  Optional<Instant> statusWritten() {
+    return statusFile.written();
+  }
+
+  /** To be asked when the process has ended: whether libvirt may have ended it for a revert. */
+  boolean hasSuccessor() {
+    return status()
+        .filter(status -> status.is(Operation.START) || status.is(Operation.SNAPSHOT))
+        .filter(status -> !status.isStarting() && startedBy.filter(status.job()::isSame).isEmpty())
+        .isPresent();
+  }
+
+  /**
+   * Works out what the guest needs now.
+   *
+   * @throws LeaseFailure if its leases are not known yet, because the daemon was restarted
+   */
+  private GuestNeeds needs(Optional<DomainStatus> status) throws LeaseFailure {
+    List<GrantedLease> _ = held.all();
+    Map<Wanted.Key, Wanted> listed = status.map(services.planner()::wanted).orElse(Map.of());
+    announcements.expire(status, listed);
+    rememberAnnouncements();
+    Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>(listed);
+    announcements.all().forEach(announced -> Planner.add(wanted, announced));
+    return new GuestNeeds(status, listed, wanted);
+  }
+
+  private void rememberAnnouncements() {
+    String now = GuestMemo.encode(announcements.all());
+    if (!now.equals(memo)) {
+      services.manager().leases().remember(held.id(), now);
+      memo = now;
+    }
+  }
+
+  // ---- before QEMU is executed ----
+
+  /**
+   * Gives a new process all the leases that its status file calls for, or none. Waits for hosts
+   * that may be dead.
+   *
+   * @param inherited the leases that are kept for it, if it follows another process in a revert
+   * @throws LeaseFailure if QEMU must not be executed
+   */
+  void start(DomainStatus status, List<GrantedLease> inherited) throws LeaseFailure {
+    turn.lock();
+    try {
+      startedBy = Optional.of(status.job());
+      GuestNeeds needs = needs(Optional.of(status));
+      if (status.is(Operation.MIGRATION_IN)) {
+        prepareArrival(needs, status);
+      } else if (status.is(Operation.SNAPSHOT) || !inherited.isEmpty()) {
+        // A revert puts memory, disks and definition back together, so nothing can be stale.
+        leases.take(
+            needs.wanted().values(), waiting(this::requireNotMigrating).inheriting(inherited));
+        hasWritten = true;
+      } else {
+        Optional<SavedMemory> saved =
+            services.files().get("the memory of " + guest, () -> SavedMemory.ofStart(guest));
+        mayBeRestored = saved.isEmpty();
+        leases.take(
+            needs.wanted().values(), waiting((it, lease) -> requireFitToStart(it, lease, saved)));
+      }
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  private Terms waiting(Check check) {
+    return Terms.of(check, waiting());
+  }
+
+  private AcquireOptions waiting() {
+    return AcquireOptions.DEFAULT.reportingTo(
+        new WaitsInLog(guest, services.world().clock(), services.log()));
+  }
+
+  private void requireNotMigrating(Wanted wanted, Need lease) throws LeaseFailure {
+    Optional<LastWriter> last = history.read(lease);
+    if (last.isPresent()) {
+      migration.requireNotMigrating(wanted, lease, last.get(), waiting());
+    }
+  }
+
+  private void requireFitToStart(Wanted wanted, Need lease, Optional<SavedMemory> saved)
+      throws LeaseFailure {
+    Optional<LastWriter> last = history.read(lease);
+    if (last.isPresent()) {
+      migration.requireNotMigrating(wanted, lease, last.get(), waiting());
+    }
+    if (wanted instanceof Wanted.Disk(String path, boolean shared) && !shared) {
+      history.requireCurrentDefinition(path, last);
+      if (saved.isPresent()) {
+        history.requireUnchangedSince(saved.get(), lease, last);
+      }
+    }
+  }
+
+  /**
+   * An incoming QEMU takes every lease that is free: those of backing files, and of disks that the
+   * migration copies. The source keeps the disks that both sides share until the switch-over.
+   */
+  private void prepareArrival(GuestNeeds needs, DomainStatus status) throws LeaseFailure {
+    List<Wanted> shared = needs.wanted().values().stream().filter(Wanted::shared).toList();
+    leases.take(shared, waiting(Check.NONE));
+    Map<Wanted, List<Need>> own = leases.plan(needs.exclusive(), waiting(Check.NONE));
+    if (!own.isEmpty()) {
+      migration.take(waiting(), OTHER_END);
+    }
+    List<Refusal> imagesAtSource = new ArrayList<>();
+    for (Map.Entry<Wanted, List<Need>> plan : own.entrySet()) {
+      takeUnlessAtSource(plan.getValue())
+          .filter(_ -> Planner.isImage(plan.getKey()))
+          .ifPresent(imagesAtSource::add);
+    }
+    // libvirt does not say which disks it copies. But if none is a new one, it copies a shared one.
+    long images = own.keySet().stream().filter(Planner::isImage).count();
+    if (status.job().copiesStorage() && images > 0 && imagesAtSource.size() == images) {
+      throw Refusals.copiedOntoItself(imagesAtSource.getFirst(), services.planner());
+    }
+  }
+
+  /** Returns the refusal if the source of the migration seems to hold the leases. */
+  private Optional<Refusal> takeUnlessAtSource(List<Need> needs) throws LeaseFailure {
+    Optional<Refusal> refusal =
+        held.tryAcquire(needs.stream().map(need -> need.request(need.mode())).toList());
+    if (refusal.isPresent() && !mayBeOfSource(refusal.get())) {
+      throw Refusals.of(refusal.get(), guest, List.of(), services.planner());
+    }
+    return refusal;
+  }
+
+  /** A source with libvirt's sanlock plugin does not say which guest it holds a lease for. */
+  private boolean mayBeOfSource(Refusal refusal) {
+    Optional<LeaseHolder> holder = refusal.culprit();
+    return refusal.code().isInUse()
+        && holder.filter(LeaseHolder::local).isEmpty()
+        && holder.flatMap(LeaseHolder::guestUuid).map(guest.uuid()::equals).orElse(true);
+  }
+
+  // ---- libvirt's calls ----
+
+  /**
+   * libvirt asks for one thing: it is about to let QEMU open it, or to start the guest's CPUs.
+   *
+   * @return whether the guest did not have the thing, or has not run with it yet
+   * @throws LeaseFailure if libvirt must not go on
+   */
+  boolean acquire(Wanted asked) throws LeaseFailure {
+    turn.lock();
+    try {
+      GuestNeeds needs = needs(status());
+      // Clients other than libvirt have no status files, and know when they use their disks.
+      limitation = needs.limitation().filter(_ -> DomainStatus.isQemuOf(guest.uuid(), guest.pid()));
+      Optional<Wanted> listed =
+          Optional.ofNullable(needs.listed().get(asked.key()))
+              .filter(it -> asked.shared() || !it.shared() || isTransient(it, needs));
+      boolean isNew = needs.isStarting();
+      if (listed.isPresent()) {
+        startCpus(needs, needs.status().orElseThrow(), listed.get());
+      } else {
+        isNew = announce(needs, asked);
+      }
+      services.log().info(guest + " has " + asked.described());
+      return isNew;
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  /** At a start, libvirt may ask for a transient disk's image as if the guest wrote to it. */
+  private static boolean isTransient(Wanted shared, GuestNeeds needs) {
+    return needs.isStarting() && shared instanceof Wanted.Disk;
+  }
+
+  /** Returns whether the announcement is a new one. */
+  private boolean announce(GuestNeeds needs, Wanted asked) throws LeaseFailure {
+    Optional<Wanted> before = announcements.get(asked.key());
+    announcements.add(asked, needs.status());
+    rememberAnnouncements(); // before the leases are granted: what cannot be noted is refused
+    Wanted wanted = announcements.get(asked.key()).orElseThrow();
+    try {
+      leases.take(
+          List.of(wanted), waiting(this::requireNotMigrating).waitingForSameGuest(patience(needs)));
+      return !before.equals(Optional.of(wanted));
+    } catch (LeaseFailure e) {
+      announcements.remove(asked.key());
+      before.ifPresent(known -> announcements.add(known, needs.status()));
+      rememberAnnouncements();
+      throw e;
+    }
+  }
+
+  private static Duration patience(GuestNeeds needs) {
+    if (needs.is(Operation.MIGRATION_IN)) {
+      return OFFER;
+    }
+    return needs.is(Operation.MIGRATION_OUT) ? OTHER_END : Duration.ZERO;
+  }
+
+  /** The first call gets the guest all its own disks at once, because it may be in its downtime. */
+  private void startCpus(GuestNeeds needs, DomainStatus status, Wanted asked) throws LeaseFailure {
+    if (mayBeRestored && status.isRestored()) {
+      history.requireFreshManagedSave(needs, leases);
+      mayBeRestored = false;
+    }
+    leases.take(
+        needs.listed().values().stream().filter(it -> !it.shared() || it.equals(asked)).toList(),
+        waiting(staleProcessCheck(needs))
+            .waitingForSameGuest(patience(needs))
+            .withShareEnough(migration.isHeld()));
+    handover.cpusStart(status);
+    // The destination of a migration is recorded when it runs: until then the source may go on.
+    if (!status.is(Operation.MIGRATION_IN)) {
+      hasWritten = true;
+      boolean _ = history.update(needs, leases, true);
+    }
+  }
+
+  private Check staleProcessCheck(GuestNeeds needs) {
+    // A guest that runs writes anyway. For a destination the last writer is its own source.
+    if (needs.runs() || needs.is(Operation.MIGRATION_IN) || migration.isHeld()) {
+      return Check.NONE;
+    }
+    return (wanted, lease) -> {
+      if (!wanted.shared() && needs.isDevice(wanted)) {
+        history.requireNoLaterWriter(lease);
+      }
+    };
+  }
+
+  /**
+   * libvirt gives one thing up: the guest's CPUs have stopped, or QEMU has closed the image. The
+   * leases stay for as long as the status file lists the thing.
+   */
+  void release(Wanted.Key key) throws LeaseFailure {
+    turn.lock();
+    try {
+      announcements.withdraw(key);
+      GuestNeeds needs = needs(status());
+      if (needs.listed().containsKey(key)) {
+        handover.cpusStopped(needs.status().orElseThrow(), statusWritten());
+      }
+      if (!needs.wanted().containsKey(key) && !needs.isComplete()) {
+        held.release(held.forThing(key).stream().map(ResourceLocation::id).toList());
+        services.log().info(guest + " gave up " + key.described());
+      }
+      if (needs.status().isPresent()) {
+        boolean _ = giveUpUnneeded(needs, role(needs));
+      }
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  // ---- the comparison ----
+
+  /** Mends the difference between the guest's leases and its needs. Waits for no other holder. */
+  Outcome reconcile() {
+    turn.lock();
+    try {
+      handover.statusWritten(statusWritten());
+      Optional<DomainStatus> status = status().filter(it -> !it.hasEnded());
+      // A start takes its leases by itself, with the checks that a start needs.
+      if (status.isEmpty() || (status.get().isStarting() && held.all().isEmpty())) {
+        return Outcome.NOTHING_TO_DO;
+      }
+      return reconcile(needs(status));
+    } catch (LeaseFailure e) {
+      return new Outcome(false, List.of(), List.of(e), false);
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  private Outcome reconcile(GuestNeeds needs) throws LeaseFailure {
+    hasWritten |= needs.runs();
+    Role role = role(needs);
+    List<Wanted> late = new ArrayList<>();
+    List<LeaseFailure> failures = new ArrayList<>();
+    for (Wanted wanted : needs.wanted().values()) {
+      try {
+        if ((role == Role.OWNER || wanted.shared()) && takeMissing(needs, wanted)) {
+          late.add(wanted);
+        }
+      } catch (LeaseFailure e) {
+        failures.add(wanted instanceof Wanted.Backing image ? Refusals.ofBacking(image, e) : e);
+      }
+    }
+    boolean isRecorded = history.update(needs, leases, hasWritten);
+    if (role == Role.OFFERING) {
+      releaseWhatIsTaken(needs);
+    }
+    boolean isDone = giveUpUnneeded(needs, role) && isRecorded && failures.isEmpty();
+    boolean waitsForPeer = role != Role.ARRIVING && sharesOwnDisk(needs);
+    if (role == Role.OWNER && failures.isEmpty() && !waitsForPeer) {
+      migration.release();
+    }
+    return new Outcome(needs.runs(), late, failures, isDone && !waitsForPeer);
+  }
+
+  /** Returns whether the guest was without the lease of one of its disks, and has it now. */
+  private boolean takeMissing(GuestNeeds needs, Wanted wanted) throws LeaseFailure {
+    Terms terms = Terms.of(staleProcessCheck(needs), NO_WAIT);
+    List<Need> plan = leases.plan(List.of(wanted), terms).getOrDefault(wanted, List.of());
+    if (plan.stream().allMatch(held::meets)) {
+      return false;
+    }
+    if (!migration.isHeld()) {
+      boolean lacked = leases.heldFor(wanted).isEmpty();
+      leases.take(List.of(wanted), terms);
+      return lacked && needs.isDevice(wanted);
+    }
+    leases.take(List.of(wanted), terms.withShareEnough(true));
+    for (Need need : plan) {
+      // A ballot that must fail would only disturb the source, which still shares the lease.
+      if (!held.meets(need) && held.holdersOf(need.where()).stream().allMatch(LeaseHolder::local)) {
+        held.strengthen(need, Duration.ZERO);
+      }
+    }
+    return false;
+  }
+
+  private Role role(GuestNeeds needs) {
+    return needs.status().map(it -> handover.role(it, sharesOwnDisk(needs))).orElse(Role.OWNER);
+  }
+
+  /** Whether the process shares a lease that the guest needs for itself, as in a hand-over. */
+  private boolean sharesOwnDisk(GuestNeeds needs) {
+    return needs.exclusive().stream()
+        .flatMap(wanted -> leases.heldFor(wanted).stream())
+        .anyMatch(need -> held.holds(need.id(), HoldMode.SHARED));
+  }
+
+  /**
+   * Weakens and releases the leases that the process does not need in its role.
+   *
+   * @return false if something has to be tried again
+   */
+  private boolean giveUpUnneeded(GuestNeeds needs, Role role) throws LeaseFailure {
+    if (role == Role.OFFERING || role == Role.YIELDING) {
+      // If another process is in the record later, the guest has run there.
+      boolean _ = history.update(needs, leases, true);
+    }
+    Set<ResourceId> unneeded = formerLeases(needs);
+    Map<ResourceId, Need> needed = new HashMap<>();
+    for (Wanted wanted : needs.wanted().values()) {
+      leases.heldFor(wanted).forEach(need -> needed.merge(need.id(), need, Need::stronger));
+    }
+    unneeded.removeAll(needed.keySet());
+    unneeded.remove(migration.id());
+    List<ResourceId> tooStrong = new ArrayList<>();
+    for (Need need : needed.values()) {
+      boolean isOwn = need.mode() == HoldMode.EXCLUSIVE;
+      if (isOwn && role == Role.YIELDING) {
+        unneeded.add(need.id());
+      } else if (held.holds(need.id(), HoldMode.EXCLUSIVE) && (!isOwn || role == Role.OFFERING)) {
+        tooStrong.add(need.id());
+      }
+    }
+    boolean isDone = held.weaken(tooStrong);
+    unneeded.removeIf(lease -> held.mode(lease).isEmpty());
+    held.release(unneeded);
+    return isDone;
+  }
+
+  /** The leases that may be for nothing any more: all, if the guest's needs are known in full. */
+  private Set<ResourceId> formerLeases(GuestNeeds needs) throws LeaseFailure {
+    Set<ResourceId> former = new HashSet<>();
+    if (needs.isComplete()) {
+      held.all().forEach(lease -> former.add(lease.where().id()));
+    }
+    leases
+        .forgetAllBut(needs)
+        .forEach(
+            (wanted, plan) -> {
+              plan.forEach(need -> former.add(need.id()));
+              if (!needs.wanted().containsKey(wanted.key())
+                  && held.mode(plan.getFirst().id()).isPresent()) {
+                history.leave(wanted, plan.getFirst(), needs);
+                services.log().info(guest + " gave up " + wanted.described());
+              }
+            });
+    return former;
+  }
+
+  /**
+   * Gives up the offered leases that the destination shares. It takes its shares only when this
+   * process has made its images inactive.
+   */
+  private void releaseWhatIsTaken(GuestNeeds needs) {
+    held.release(
+        needs.exclusive().stream()
+            .flatMap(wanted -> leases.heldFor(wanted).stream())
+            .filter(this::isTaken)
+            .map(Need::id)
+            .distinct()
+            .toList());
+  }
+
+  private boolean isTaken(Need need) {
+    return held.holds(need.id(), HoldMode.SHARED)
+        && held.holdersOf(need.where()).stream().anyMatch(this::isSameGuestElsewhere);
+  }
+
+  /** Host ids would not do: a host may have another one in each store. */
+  private boolean isSameGuestElsewhere(LeaseHolder holder) {
+    return !holder.local() && holder.guestUuid().equals(Optional.of(guest.uuid()));
+  }
+}

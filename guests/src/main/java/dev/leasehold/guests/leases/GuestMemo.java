@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The {@link Announcements} of a guest as a text that outlives the daemon. It has a line for each
+ * announced thing, whose words are escaped as in a URL.
+ */
+final class GuestMemo {
+  private static final String DISK = "disk";
+  private static final String ELEMENT = "lease";
+
+  private GuestMemo() {}
+
+  static String encode(Collection<Wanted> announced) {
+    return announced.stream()
+        .map(
+            wanted ->
+                words(wanted).stream()
+                    .map(word -> URLEncoder.encode(word, StandardCharsets.UTF_8))
+                    .collect(Collectors.joining(" ", "", "\n")))
+        .collect(Collectors.joining());
+  }
+
+  private static List<String> words(Wanted wanted) {
+    String shared = Boolean.toString(wanted.shared());
+    return switch (wanted) {
+      case Wanted.Disk disk -> List.of(DISK, disk.path(), shared);
+      case Wanted.Backing image -> List.of(DISK, image.path(), shared);
+      case Wanted.Element it -> List.of(ELEMENT, it.file(), it.lockspace(), it.name(), shared);
+    };
+  }
+
+  /** Reads a memo. Lines and words that this version does not know are skipped. */
+  static List<Wanted> decode(String text) {
+    return text.lines().flatMap(line -> decodeLine(line).stream()).toList();
+  }
+
+  private static Optional<Wanted> decodeLine(String line) {
+    try {
+      List<String> words =
+          Stream.of(line.split(" ", -1))
+              .map(word -> URLDecoder.decode(word, StandardCharsets.UTF_8))
+              .toList();
+      if (words.getFirst().equals(DISK) && words.size() >= 3) {
+        return Optional.of(new Wanted.Disk(words.get(1), Boolean.parseBoolean(words.get(2))));
+      }
+      if (words.getFirst().equals(ELEMENT) && words.size() >= 5) {
+        boolean shared = Boolean.parseBoolean(words.get(4));
+        return Optional.of(new Wanted.Element(words.get(1), words.get(2), words.get(3), shared));
+      }
+      return Optional.empty();
+    } catch (IllegalArgumentException e) {
+      return Optional.empty();
+    }
+  }
+}

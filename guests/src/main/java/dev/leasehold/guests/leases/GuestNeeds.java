@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import dev.leasehold.guests.domain.DomainDisk;
+import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.DomainStatus.Operation;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * What a guest needs leases for at one moment.
+ *
+ * @param status the guest's status file; empty if it is missing or of an unknown shape
+ * @param listed what the status file lists
+ * @param wanted the same, together with the {@link Announcements}
+ */
+record GuestNeeds(
+    Optional<DomainStatus> status, Map<Wanted.Key, Wanted> listed, Map<Wanted.Key, Wanted> wanted) {
+
+  /** Whether libvirt is busy with this operation. */
+  boolean is(Operation operation) {
+    return status.filter(it -> it.is(operation)).isPresent();
+  }
+
+  /** Whether the guest's CPUs run. */
+  boolean runs() {
+    return status.filter(DomainStatus::isRunning).isPresent();
+  }
+
+  /** Whether libvirt is still setting the process up. */
+  boolean isStarting() {
+    return status.filter(DomainStatus::isStarting).isPresent();
+  }
+
+  /** Whether everything that QEMU has open is known, so that any other lease can be given up. */
+  boolean isComplete() {
+    return limitation().isEmpty();
+  }
+
+  /** Why not everything is known that QEMU has open, in words for people. */
+  Optional<String> limitation() {
+    return status.isEmpty()
+        ? Optional.of("libvirt's status file of it is missing or cannot be read")
+        : status.get().domain().unresolvedVolumes().stream()
+            .findFirst()
+            .map(volume -> "only libvirt knows the path of its volume " + volume);
+  }
+
+  /** The wanted things that the guest needs for itself alone. */
+  List<Wanted> exclusive() {
+    return wanted.values().stream().filter(thing -> !thing.shared()).toList();
+  }
+
+  /** Whether the guest itself uses a thing, and not only its disks or its block jobs do. */
+  boolean isDevice(Wanted thing) {
+    return Planner.isImage(thing)
+        ? disks().anyMatch(disk -> thing.key().equals(new Wanted.DiskKey(disk.path())))
+        : !(thing instanceof Wanted.Backing);
+  }
+
+  /** Whether a disk of the guest is based on an image; a commit may be writing to it even so. */
+  boolean isBackingFile(String path) {
+    return disks().anyMatch(disk -> disk.backing().contains(path));
+  }
+
+  private Stream<DomainDisk> disks() {
+    return status.stream().flatMap(it -> it.domain().disks().stream());
+  }
+}

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.host.TimedCalls;
+import dev.leasehold.engine.LeaseManager;
+
+/**
+ * What the guests of one host have in common.
+ *
+ * @param files for file calls that may hang
+ */
+record GuestServices(
+    LeaseManager manager,
+    DiskLeases.World world,
+    LeaseholdConfig config,
+    Planner planner,
+    Cluster cluster,
+    TimedCalls files,
+    Log log) {}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.DomainStatus.Operation;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Which part one QEMU process plays in a migration, and so what becomes of the leases that the
+ * guest needs for itself alone (docs/decisions/0081).
+ *
+ * <p>The role follows from libvirt's status file. libvirt's calls come a moment before it writes
+ * that file, so they count as news about the CPUs. Nothing here has to outlive the daemon.
+ *
+ * <p>Not thread-safe.
+ */
+final class Handover {
+  /** The part that a process plays. */
+  enum Role {
+    /** The guest lives in this process, which needs its leases. */
+    OWNER,
+    /** The guest is on its way to this process, whose images are inactive. It takes no lease. */
+    ARRIVING,
+    /** The CPUs are stopped for a destination with Leasehold. The leases are shared with it. */
+    OFFERING,
+    /** The CPUs are stopped for a destination with libvirt's sanlock plugin. It needs them free. */
+    YIELDING
+  }
+
+  private final BooleanSupplier hasDestination;
+
+  /** The migration that the following fields are about. */
+  private Optional<DomainStatus.Job> migration = Optional.empty();
+
+  /** Stays true after the destination has ended: the leases must not be freed because of that. */
+  private boolean hadDestination;
+
+  private boolean wasOffered;
+  private boolean cpusStart;
+
+  /** The status file that still says "running" although the CPUs have stopped. */
+  private Optional<Outdated> outdated = Optional.empty();
+
+  /** A guest that resumes by itself may get the same text again, but with another time. */
+  private record Outdated(DomainStatus status, Optional<Instant> written) {}
+
+  /**
+   * @param hasDestination looks whether another host holds the guest's migration lease
+   */
+  Handover(BooleanSupplier hasDestination) {
+    this.hasDestination = hasDestination;
+  }
+
+  /** libvirt asks for a disk that the guest has: it is about to start the CPUs. */
+  void cpusStart(DomainStatus status) {
+    follow(status);
+    cpusStart = true;
+    outdated = Optional.empty();
+  }
+
+  /** libvirt gives up a disk that the guest has: the CPUs have stopped. */
+  void cpusStopped(DomainStatus status, Optional<Instant> written) {
+    follow(status);
+    cpusStart = false;
+    outdated = Optional.of(new Outdated(status, written));
+  }
+
+  /** Tells when the status file was written. To be called before that file is read. */
+  void statusWritten(Optional<Instant> written) {
+    outdated = outdated.filter(it -> it.written().equals(written));
+  }
+
+  private void follow(DomainStatus status) {
+    if (migration.filter(status.job()::isSame).isEmpty()) {
+      migration = Optional.of(status.job());
+      hadDestination = false;
+      wasOffered = false;
+      cpusStart = false;
+      outdated = Optional.empty();
+    }
+  }
+
+  /**
+   * The role of the process now. May block on storage.
+   *
+   * @param sharesOwnDisk whether the process holds shared what the guest needs for itself
+   */
+  Role role(DomainStatus status, boolean sharesOwnDisk) {
+    follow(status);
+    if (status.is(Operation.MIGRATION_IN)) {
+      return status.isStarting() && !cpusStart ? Role.ARRIVING : Role.OWNER;
+    }
+    if (!status.is(Operation.MIGRATION_OUT)) {
+      return Role.OWNER;
+    }
+    // Before the phase "perform" the destination has no process, and may not have its lease.
+    boolean transfers = status.job().phase().startsWith("perform");
+    boolean hasBegun = !status.job().phase().isEmpty() && !status.job().phase().startsWith("begin");
+    hadDestination = hadDestination || (hasBegun && hasDestination.getAsBoolean());
+    boolean justStopped = outdated.filter(it -> it.status().equals(status)).isPresent();
+    if (cpusStart || !hasBegun || (status.isRunning() && !justStopped)) {
+      return Role.OWNER;
+    }
+    wasOffered |= hadDestination || sharesOwnDisk;
+    if (wasOffered) {
+      return Role.OFFERING;
+    }
+    return status.isPausedForSwitchOver() || (justStopped && transfers)
+        ? Role.YIELDING
+        : Role.OWNER;
+  }
+}

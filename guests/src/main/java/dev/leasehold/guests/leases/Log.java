@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import dev.leasehold.cluster.ClusterLog;
+
+/** Where an administrator reads what happens to the leases of guests. Thread-safe. */
+@FunctionalInterface
+public interface Log extends ClusterLog {
+  /** A guest runs here, and somebody else holds the lease of one of its disks. */
+  default void splitBrain(Guest guest, String words) {
+    say(System.Logger.Level.ERROR, words);
+  }
+
+  /** A guest that ran without a lease has got it, or has ended. */
+  default void protectedAgain(Guest guest, String words) {
+    warn(words);
+  }
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.engine.resource.CreatePolicy;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.lease.HoldMode;
+import java.util.Optional;
+
+/**
+ * One lease that a wanted thing needs.
+ *
+ * @param where the lease
+ * @param mode how it is to be held at least
+ * @param create how to make it if it is missing; empty: it must be there
+ * @param disk the disk that it protects
+ */
+record Need(
+    ResourceLocation where, HoldMode mode, Optional<CreatePolicy> create, Optional<String> disk) {
+
+  ResourceId id() {
+    return where.id();
+  }
+
+  /** Of the lease, and of its file. */
+  String name() {
+    return id().resource().toString();
+  }
+
+  /** What the lease protects, for messages. */
+  String described() {
+    return disk.map(path -> "disk " + path).orElse("lease " + id());
+  }
+
+  /** Of two needs for one lease, the one that satisfies both. */
+  Need stronger(Need other) {
+    return mode == HoldMode.EXCLUSIVE ? this : other;
+  }
+
+  /** The lease of the same name in a store. */
+  Need in(StoreAddress store) {
+    return at(store.lease(name()));
+  }
+
+  Need at(ResourceLocation other) {
+    return new Need(other, mode, create, disk);
+  }
+
+  /** The same lease, of something that is only read. */
+  Need shared() {
+    return new Need(where, HoldMode.SHARED, create, disk);
+  }
+
+  /** As a request, in this mode. */
+  LeaseRequest request(HoldMode as) {
+    LeaseRequest request = LeaseRequest.of(where, as);
+    if (create.isPresent()) {
+      request = request.creating(create.get());
+    }
+    return disk.isPresent() ? request.forDisk(disk.get()) : request;
+  }
+}

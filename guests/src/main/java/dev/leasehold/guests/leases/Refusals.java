@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.engine.resource.LeaseHolder;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LastWriter;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.ShellWord;
+import java.util.Collection;
+import java.util.Optional;
+
+/** Refusals of the engine as a person at {@code virsh} should read them. */
+final class Refusals {
+  /** {@code (EROFS, read-only file system): mount …}. */
+  private Refusals() {}
+
+  /**
+   * A refused acquisition.
+   *
+   * @param guest that has asked
+   * @param things what the leases were asked for
+   */
+  static LeaseFailure of(Refusal refusal, Guest guest, Collection<Wanted> things, Planner planner) {
+    if (isBusy(refusal.code())) {
+      // One guest has the same disks on every host, so the hint would lead its owner astray.
+      boolean isSameGuest =
+          refusal.culprit().flatMap(LeaseHolder::guestUuid).equals(Optional.of(guest.uuid()));
+      String hint = isSameGuest ? "" : hint(refusal, planner);
+      return busy(refusal.message() + relation(refusal, things) + hint);
+    }
+    return new LeaseFailure(
+        refusal.code() == ErrorCode.LEADER_LOCKSPACE
+            ? LeaseFailure.Kind.ELSEWHERE
+            : LeaseFailure.Kind.UNAVAILABLE,
+        LeaseFailure.withRemedy(refusal.message(), refusal.code()));
+  }
+
+  /** Whoever reads it may not know that the disks of the two guests have to do with each other. */
+  private static String relation(Refusal refusal, Collection<Wanted> things) {
+    for (Wanted thing : things) {
+      if (thing instanceof Wanted.Backing(String path, Wanted.Disk disk)
+          && disk(refusal).filter(path::equals).isPresent()) {
+        return "; disk "
+            + disk.path()
+            + " is based on it, and would be damaged: end that guest first";
+      }
+    }
+    boolean isAlone = refusal.lease().filter(it -> it.mode() == HoldMode.EXCLUSIVE).isPresent();
+    return isAlone && refusal.culprit().filter(it -> it.mode() == HoldMode.SHARED).isPresent()
+        ? "; that one shares it, or has a disk that is based on it"
+        : "";
+  }
+
+  /** A failure for a backing file, with the disk that it is about, unless it names that disk. */
+  static LeaseFailure ofBacking(Wanted.Backing image, LeaseFailure failure) {
+    return failure.words().contains(image.disk().path())
+        ? failure
+        : new LeaseFailure(
+            failure.kind(),
+            "a backing file of " + image.disk().described() + ": " + failure.words());
+  }
+
+  /** Another host may have a different file under the same path. */
+  private static String hint(Refusal refusal, Planner planner) {
+    return disk(refusal)
+        .filter(_ -> refusal.culprit().filter(holder -> !holder.local()).isPresent())
+        .flatMap(planner::localDirectoryHint)
+        .map(words -> "; " + words)
+        .orElse("");
+  }
+
+  private static Optional<String> disk(Refusal refusal) {
+    return refusal.lease().flatMap(LeaseRequest::diskPath);
+  }
+
+  /**
+   * A disk is spoken for, because its guest migrates.
+   *
+   * @param migration the refusal of that guest's migration lease
+   */
+  static LeaseFailure migrating(Need disk, LastWriter owner, Refusal migration) {
+    return busy(
+        "%s is in use by guest %s, which is being migrated to %s"
+            .formatted(disk.described(), owner.guestName(), host(migration)));
+  }
+
+  /** A guest cannot come to this host, because an earlier migration of it is not complete. */
+  static LeaseFailure stillMigrating(Guest guest, Refusal migration) {
+    return busy(
+        ("the migration of guest %s to %s is not complete: its source has not given the disks up;"
+                + " try again when \"leasehold who %s\" shows one host only")
+            .formatted(guest.name(), host(migration), ShellWord.of(guest.name())));
+  }
+
+  private static String host(Refusal refusal) {
+    return refusal
+        .culprit()
+        .flatMap(LeaseHolder::hostName)
+        .map(name -> "host " + HostNames.shown(name))
+        .orElse("another host");
+  }
+
+  /** A migration would copy a disk to the path that the source holds the lease of. */
+  static LeaseFailure copiedOntoItself(Refusal refusal, Planner planner) {
+    return busy(
+        refusal.message()
+            + "; this migration copies storage, and would write over that disk while it is in use:"
+            + " if both hosts share the disk, migrate without copying it"
+            + hint(refusal, planner));
+  }
+
+  private static LeaseFailure busy(String words) {
+    return new LeaseFailure(LeaseFailure.Kind.BUSY, words);
+  }
+
+  /** A refused conversion or registration, of that thing. */
+  static LeaseFailure of(String subject, LeaseException e) {
+    return isBusy(e.code())
+        ? new LeaseFailure(LeaseFailure.Kind.BUSY, LeaseFailure.inWords(subject, e))
+        : LeaseFailure.unavailable(subject, e);
+  }
+
+  private static boolean isBusy(ErrorCode code) {
+    return code.isInUse() || code == ErrorCode.EUCLEAN;
+  }
+}

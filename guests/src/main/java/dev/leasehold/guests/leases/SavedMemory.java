@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The file from which a guest gets its memory ({@code virsh restore}, or a start after {@code virsh
+ * managedsave}; docs/spec/libvirt-lockd.md 7.5).
+ *
+ * @param written when the file was written last, or copied
+ */
+record SavedMemory(Path file, Instant written) {
+  /** Where libvirt keeps those of {@code managedsave}. */
+  private static final Path MANAGED = Path.of("/var/lib/libvirt/qemu/save");
+
+  private static final String MAGIC = "LibvirtQemudSave";
+
+  /** Its XML begins after some words, with name and UUID. */
+  private static final int HEAD = 4096;
+
+  /**
+   * Looks for it. Reads files, so it takes as long as their storage does.
+   *
+   * @param guest whose process is still one of libvirt's, with all files that libvirt has open
+   */
+  static Optional<SavedMemory> ofStart(Guest guest) {
+    try (Stream<Path> open = Files.list(Path.of("/proc", Integer.toString(guest.pid()), "fd"))) {
+      return first(guest, open.toList());
+    } catch (IOException | UncheckedIOException e) {
+      return Optional.empty(); // it has ended
+    }
+  }
+
+  /** Of a guest whose file another process reads, past the page cache. */
+  static Optional<SavedMemory> managed(Guest guest) {
+    return first(guest, List.of(MANAGED.resolve(guest.name() + ".save")));
+  }
+
+  private static Optional<SavedMemory> first(Guest guest, List<Path> files) {
+    return files.stream().flatMap(file -> of(guest, file).stream()).findFirst();
+  }
+
+  private static Optional<SavedMemory> of(Guest guest, Path file) {
+    try {
+      BasicFileAttributes is = Files.readAttributes(file, BasicFileAttributes.class);
+      if (!is.isRegularFile() || !isOf(guest, file)) {
+        return Optional.empty();
+      }
+      Path name = Files.isSymbolicLink(file) ? Files.readSymbolicLink(file) : file;
+      Instant begun = is.creationTime().toInstant();
+      Instant written = is.lastModifiedTime().toInstant();
+      return Optional.of(new SavedMemory(name, written.isAfter(begun) ? written : begun));
+    } catch (IOException e) {
+      return Optional.empty(); // closed meanwhile, or nothing to read
+    }
+  }
+
+  private static boolean isOf(Guest guest, Path file) throws IOException {
+    try (InputStream in = Files.newInputStream(file)) {
+      String head = new String(in.readNBytes(HEAD), StandardCharsets.ISO_8859_1);
+      return head.startsWith(MAGIC) && head.contains(guest.uuid().toString());
+    }
+  }
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import dev.leasehold.engine.resource.AcquireProgress;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.OwnerWait;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.ShellWord;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * Tells the log why the start of a guest takes so long: {@code virsh start} says nothing while it
+ * waits for the end of a silent host. One line for each lease. Thread-safe.
+ */
+final class WaitsInLog implements AcquireProgress {
+  /** A live host whose next renewal is only a moment away is not worth a line. */
+  private static final int CALLS_BEFORE_A_WORD = 3;
+
+  private final Guest guest;
+  private final Clock clock;
+  private final Log log;
+  private final Map<String, Integer> calls = new HashMap<>();
+
+  WaitsInLog(Guest guest, Clock clock, Log log) {
+    this.guest = guest;
+    this.clock = clock;
+    this.log = log;
+  }
+
+  @Override
+  public void waitingForDeadHost(LeaseRequest lease, OwnerWait wait) {
+    synchronized (this) {
+      if (calls.merge(lease.described(), 1, Integer::sum) != CALLS_BEFORE_A_WORD) {
+        return;
+      }
+    }
+    String host = HostNames.shown(wait.ownerName());
+    Duration left = Duration.ofNanos(wait.untilBootNanos() - clock.bootNanos());
+    Instant end = clock.wallTime().plus(left);
+    log.info(
+        ("%s waits for %s: host %s (host id %s), which has it, shows no sign of life; it counts as"
+                    + " dead at ")
+                .formatted(guest, lease.described(), host, wait.leader().ownerId())
+            + DateTimeFormatter.ofPattern("HH:mm:ss", Locale.ROOT)
+                .format(end.atZone(ZoneId.systemDefault()))
+            + " (in "
+            + left.toSeconds()
+            + " s); if you know that it is off: leasehold fenced "
+            + ShellWord.ofHost(host, wait.leader().ownerId()));
+  }
+
+  @Override
+  public void waitingForHolder(Refusal refusal, long untilBootNanos) {}
+}

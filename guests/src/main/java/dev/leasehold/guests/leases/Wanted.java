@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.leases;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.naming.GuestLease;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.engine.resource.ResourceId;
+import java.util.UUID;
+
+/** One thing that a guest needs leases for: a disk, a backing file, or a lease element. */
+public sealed interface Wanted {
+
+  /** Identifies the thing, whatever use the guest makes of it. */
+  Key key();
+
+  /** Whether other guests may have the thing, too. */
+  boolean shared();
+
+  /** The thing in words, for messages. */
+  default String described() {
+    return key().described();
+  }
+
+  /** What a {@code <lease>} element of a guest stands for. */
+  static Wanted ofElement(UUID guest, String file, String lockspace, String key, boolean shared) {
+    GuestLease own = new GuestLease(guest);
+    return lockspace.equals(LeaseholdConfig.LOCKSPACE) && key.equals(own.key())
+        ? new Disk(own.disk(), shared)
+        : new Element(file, lockspace, key, shared);
+  }
+
+  /** The identity of a wanted thing. */
+  sealed interface Key {
+    /** The thing in words, for messages. */
+    String described();
+
+    /** Whether a lease is for this thing, as far as the lease itself tells. */
+    boolean isOf(LeaseSnapshot lease);
+  }
+
+  /** An image by its path as the guest's XML has it. */
+  record DiskKey(String path) implements Key {
+    @Override
+    public String described() {
+      return "disk " + path;
+    }
+
+    @Override
+    public boolean isOf(LeaseSnapshot lease) {
+      return lease.diskPath().filter(path::equals).isPresent();
+    }
+  }
+
+  /** A {@code <lease>} element. */
+  record ElementKey(String lockspace, String key) implements Key {
+    @Override
+    public String described() {
+      return "lease " + key + " in lockspace " + lockspace;
+    }
+
+    @Override
+    public boolean isOf(LeaseSnapshot lease) {
+      return lease.where().id().equals(ResourceId.of(lockspace, key));
+    }
+  }
+
+  /**
+   * An image that the guest has as a disk, or that one of its block jobs writes to.
+   *
+   * @param path as the XML has it; absolute
+   */
+  record Disk(String path, boolean shared) implements Wanted {
+    @Override
+    public Key key() {
+      return new DiskKey(path);
+    }
+  }
+
+  /**
+   * An image that a disk of the guest is based on. Nobody may write to it.
+   *
+   * @param disk the top image of its chain
+   */
+  record Backing(String path, Disk disk) implements Wanted {
+    @Override
+    public Key key() {
+      return new DiskKey(path);
+    }
+
+    @Override
+    public boolean shared() {
+      return true;
+    }
+  }
+
+  /**
+   * A lease that the guest's XML names.
+   *
+   * @param file the lease file or device; the lease is at its start
+   */
+  record Element(String file, String lockspace, String name, boolean shared) implements Wanted {
+    @Override
+    public Key key() {
+      return new ElementKey(lockspace, name);
+    }
+  }
+}

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+/**
+ * The leases of a guest's QEMU process: which it needs, when it gets them and gives them up, and
+ * why a start is refused, in words that a person can act on.
+ *
+ * <p>This package must know nothing of sockets or messages, and nothing of stores but what {@link
+ * dev.leasehold.cluster.Cluster} answers.
+ */
+@NullMarked
+package dev.leasehold.guests.leases;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,348 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import static dev.leasehold.guests.failover.SampleRecords.KVM1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.guests.failover.Restarter.Leader;
+import dev.leasehold.guests.failover.Restarter.Life;
+import dev.leasehold.lease.Member;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+
+/** One rule each, as kvm2 sees the guests of kvm1. */
+class RestarterTest implements Restarter.Site {
+  private static final Member KVM2 = new Member(2, 1);
+
+  private final Map<UUID, GuestRecord> records = new HashMap<>();
+  private final Map<String, Leader> leases = new HashMap<>();
+  private final List<String> told = new ArrayList<>();
+  private final RestartPolicy policy =
+      new RestartPolicy(RestartPolicy.Which.ALL, List.of("dns", "db*"), 0);
+  private final Restarter restarter = new Restarter(this, "m2", policy::rank);
+  private Optional<String> failure = Optional.empty();
+  private Member kvm1IsNow = KVM1;
+  private long second;
+  private long room = 100;
+
+  private void ran(GuestRecord record) {
+    records.put(record.uuid(), record);
+    record.leases().forEach(it -> leases.put(it.name(), new Leader(KVM1, it.lver(), false)));
+  }
+
+  private List<GuestRecord> look(Life kvm1) throws IOException {
+    return restarter.look(new Restarter.Cluster(KVM2, Map.of(KVM1, kvm1, KVM2, Life.LIVES)));
+  }
+
+  private void pass(int seconds, Life kvm1) throws IOException {
+    for (int i = 0; i < seconds; i++, second++) {
+      look(kvm1).forEach(restarter::attempt);
+    }
+  }
+
+  @Test
+  void aFewAtATimeInTheOrderThatIsSet() throws IOException {
+    List.of("app", "db2", "web", "dns", "db1").forEach(name -> ran(SampleRecords.of(name)));
+    assertThat(look(Life.OFF))
+        .extracting(it -> it.guest().name())
+        .containsExactly("dns", "db1", "db2");
+    assertThat(look(Life.OFF)).isEmpty();
+  }
+
+  @Test
+  void aGuestForWhichThereIsNoRoomIsToldOfAndHoldsUpNoOther() throws IOException {
+    ran(SampleRecords.of("a", 60, "", 0));
+    ran(SampleRecords.of("b", 60, "", 0));
+    ran(SampleRecords.of("c", 30, "", 0));
+    pass(30, Life.OFF);
+    assertThat(told)
+        .containsExactly(
+            "a runs",
+            "c runs",
+            "b: it needs 60 MiB, and this host has 10 to spare; make room on a host");
+    assertThat(restarter.troubles()).singleElement().asString().startsWith("guest b, lost with");
+    room = 60;
+    pass(5, Life.OFF);
+    assertThat(told).endsWith("b runs");
+    assertThat(restarter.troubles()).isEmpty();
+  }
+
+  @Test
+  void aHostThatMayBeComingBackHasAMinuteForItsOwn() throws IOException {
+    ran(SampleRecords.of("web"));
+    pass(60, Life.DEAD);
+    assertThat(told).isEmpty();
+    pass(1, Life.DEAD);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  /** Its old host id is dead only long after it has joined. */
+  @Test
+  void aHostThatIsBackUnderAnotherIdHasItsMinuteToo() throws IOException {
+    ran(SampleRecords.of("web"));
+    kvm1IsNow = new Member(3, 1);
+    pass(140, Life.SILENT);
+    told.clear();
+    pass(60, Life.DEAD);
+    assertThat(told).isEmpty();
+    pass(1, Life.DEAD);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  /** It alone knows which of its guests were ended by hand while the storage was away. */
+  @Test
+  void aHostThatHasLeftAfterALossHasItsMinuteToo() throws IOException {
+    ran(SampleRecords.of("web"));
+    pass(100, Life.LIVES);
+    pass(60, Life.LEFT);
+    assertThat(told).isEmpty();
+    pass(1, Life.LEFT);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  @Test
+  void underAnotherIdAHostTakesItsOwnBeforeOthersDo() throws IOException {
+    ran(SampleRecords.of("web"));
+    Restarter home = new Restarter(this, "m1", _ -> 0);
+    Restarter.Cluster hosts = new Restarter.Cluster(new Member(3, 1), Map.of(KVM1, Life.DEAD));
+    assertThat(home.look(hosts)).isEmpty(); // its watchdog had 30 s more
+    second += 30;
+    assertThat(home.look(hosts)).hasSize(1);
+  }
+
+  @Test
+  void aHostWhoseWatchdogFiresLaterIsWaitedForThatMuchLonger() throws IOException {
+    ran(SampleRecords.of("web"));
+    pass(100, Life.LIVES);
+    pass(30, Life.DEAD);
+    assertThat(told).isEmpty();
+    pass(1, Life.DEAD);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  @Test
+  void peopleAreToldIfLibvirtHangs() throws IOException {
+    List.of("a", "b", "c", "d").forEach(name -> ran(SampleRecords.of(name)));
+    assertThat(look(Life.OFF)).hasSize(3);
+    pass(140, Life.OFF);
+    assertThat(told).hasSize(4).allMatch(words -> words.contains("whether libvirt answers"));
+  }
+
+  @Test
+  void aSilentHostIsWantedOnlyForAGuestThatRanThere() throws IOException {
+    ran(SampleRecords.of("web"));
+    leases.put("/web", new Leader(KVM1, 5, true));
+    pass(10, Life.SILENT);
+    assertThat(told).isEmpty();
+    ran(SampleRecords.of("web"));
+    pass(3, Life.SILENT);
+    assertThat(told).containsExactly("host 1 is wanted");
+  }
+
+  @Test
+  void whatIsNotSureIsLeftToPeople() throws IOException {
+    ran(SampleRecords.of("snap", 1, "", 0, "/snap", "/overlay"));
+    ran(SampleRecords.of("tpm", 1, "a TPM", 0));
+    pass(30, Life.OFF);
+    assertThat(told).hasSize(2);
+    assertThat(restarter.troubles().getFirst()).contains("which of /snap, /overlay have its data");
+    assertThat(restarter.troubles().getLast()).contains("a TPM, which stays with host kvm1");
+    records.clear();
+    pass(5, Life.OFF);
+    assertThat(told).hasSize(4).contains("snap is settled", "tpm is settled");
+  }
+
+  @Test
+  void aStartThatFailsIsNoRestartAndIsTriedAgain() throws IOException {
+    ran(SampleRecords.of("web"));
+    failure = Optional.of("no such network");
+    pass(600, Life.OFF);
+    assertThat(told).containsExactly("web: it cannot be started on this host: no such network");
+    failure = Optional.empty();
+    pass(301, Life.OFF);
+    assertThat(told).endsWith("web runs");
+  }
+
+  @Test
+  void aDefinitionIsOlderIfItHasAnotherDiskInThePlaceOfOne() {
+    GuestRecord web = SampleRecords.of("web");
+    Optional<Instant> before = Optional.of(SampleRecords.THEN.minusSeconds(1));
+    Optional<Instant> after = Optional.of(SampleRecords.THEN.plusSeconds(1));
+    assertThat(web.newerThan(List.of("/base"), List.of(), after)).containsExactly("/web");
+    assertThat(web.newerThan(List.of("/left"), List.of(), after)).containsExactly("/web");
+    assertThat(web.newerThan(List.of("/left"), List.of(), Optional.empty()))
+        .containsExactly("/web");
+    assertThat(web.newerThan(List.of("/new"), List.of(), before)).containsExactly("/web");
+    assertThat(web.newerThan(List.of("/new"), List.of(), after)).isEmpty();
+    assertThat(web.newerThan(List.of("/web", "/left"), List.of(), before)).isEmpty();
+    assertThat(web.newerThan(List.of("/new"), List.of("/left", "/web"), after))
+        .containsExactly("/web");
+    assertThat(web.newerThan(List.of("/new"), List.of("/web", "/base"), after)).isEmpty();
+    assertThat(web.leftFor(List.of("/left"))).containsExactly("/web");
+  }
+
+  /** Its first disk has a snapshot, and the second one was plugged in for that run only. */
+  @Test
+  void aDefinitionWithFewerDisksIsNotOlder() {
+    GuestRecord web = SampleRecords.of("web");
+    List<String> base = List.of("/base");
+    GuestRecord.Traits both =
+        new GuestRecord.Traits(
+            web.uuid(),
+            "web",
+            true,
+            false,
+            1,
+            List.of("/web", "/plugged"),
+            List.of(),
+            base,
+            base,
+            List.of(),
+            "",
+            "",
+            0);
+    GuestRecord last =
+        new GuestRecord(both, web.run(), List.of(), List.of(), false, Optional.empty());
+    assertThat(last.newerThan(List.of("/web"), base, Optional.empty())).isEmpty();
+    assertThat(last.newerThan(List.of("/new"), base, Optional.empty())).contains("/web");
+  }
+
+  @Test
+  void whoHasADiskAfterAFailedTryIsNotTakenForThatTry() throws IOException {
+    ran(SampleRecords.of("web"));
+    failure = Optional.of("another guest has its name");
+    pass(2, Life.OFF);
+    leases.put("/web", new Leader(KVM2, 6, true)); // that one has run, and was stopped
+    failure = Optional.empty();
+    pass(600, Life.OFF);
+    assertThat(told).doesNotContain("web runs");
+  }
+
+  @Test
+  void aCloneDoesNotTakeTheGuestsOfItsTwinForItsOwn() throws IOException {
+    ran(SampleRecords.of("tpm", 1, "a TPM", 0));
+    Restarter clone = new Restarter(this, "m1", _ -> 0);
+    assertThat(clone.look(new Restarter.Cluster(KVM2, Map.of(KVM1, Life.OFF)))).isEmpty();
+  }
+
+  @Test
+  void atBootNoGuestStartsWhoseDiskAnotherHostHadOrThatIsForgotten() throws IOException {
+    Member again = new Member(1, 2);
+    Restarter.Cluster hosts = new Restarter.Cluster(again, Map.of(again, Life.LIVES));
+    Restarter home = new Restarter(this, "m1", _ -> 0);
+    GuestRecord web = SampleRecords.of("web");
+    ran(web);
+    assertThat(home.atBoot(web, hosts)).isEqualTo(Restarter.AtBoot.LOST);
+    leases.put("/web", new Leader(KVM1, 5, true));
+    assertThat(home.atBoot(web, hosts)).isEqualTo(Restarter.AtBoot.STARTS);
+    assertThat(home.atBoot(web.forgotten(), hosts)).isEqualTo(Restarter.AtBoot.MOVED);
+    leases.put("/web", new Leader(KVM2, 6, true));
+    assertThat(home.atBoot(web, hosts)).isEqualTo(Restarter.AtBoot.MOVED);
+  }
+
+  @Override
+  public long nanos() {
+    return second * 1_000_000_000L;
+  }
+
+  @Override
+  public Instant now() {
+    return SampleRecords.THEN.plusSeconds(second);
+  }
+
+  @Override
+  public int fireTimeout() {
+    return 30;
+  }
+
+  @Override
+  public String shown(Instant at) {
+    return at.toString();
+  }
+
+  @Override
+  public List<GuestRecord> records() {
+    return List.copyOf(records.values());
+  }
+
+  @Override
+  public Optional<GuestRecord> record(UUID guest) {
+    return Optional.ofNullable(records.get(guest));
+  }
+
+  @Override
+  public boolean replace(GuestRecord before, GuestRecord after) {
+    return records.replace(before.uuid(), before, after);
+  }
+
+  @Override
+  public Optional<Leader> leader(String lease) {
+    return Optional.ofNullable(leases.get(lease));
+  }
+
+  @Override
+  public Optional<Instant> pausedUntil(GuestRecord guest) {
+    return Optional.empty();
+  }
+
+  @Override
+  public Optional<Member> lastAs(String machine) {
+    return Optional.of(kvm1IsNow);
+  }
+
+  @Override
+  public boolean endedOnPurpose(GuestRecord guest) {
+    return false;
+  }
+
+  @Override
+  public long room() {
+    return room;
+  }
+
+  @Override
+  public void wanted(Member silent) {
+    told.add("host " + silent.hostId() + " is wanted");
+  }
+
+  @Override
+  public Optional<Restarter.Start> claim(GuestRecord guest) {
+    return Optional.of(
+        new Restarter.Start() {
+          @Override
+          public Optional<String> run(GuestRecord begun) {
+            if (failure.isEmpty()) {
+              room -= begun.guest().memory();
+              records.remove(begun.uuid());
+            }
+            return failure;
+          }
+
+          @Override
+          public void close() {}
+        });
+  }
+
+  @Override
+  public void restarted(GuestRecord guest) {
+    told.add(guest.guest().name() + " runs");
+  }
+
+  @Override
+  public void notRestarted(GuestRecord guest, String why) {
+    told.add(guest.guest().name() + ": " + why);
+  }
+
+  @Override
+  public void settled(GuestRecord guest) {
+    told.add(guest.guest().name() + " is settled");
+  }
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import dev.leasehold.lease.Member;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/** SampleRecords of guests that ran on kvm1, each with the disk /NAME. */
+final class SampleRecords {
+  static final Member KVM1 = new Member(1, 1);
+  static final Instant THEN = Instant.parse("2026-05-03T10:00:00Z");
+
+  private SampleRecords() {}
+
+  static UUID uuid(String name) {
+    return UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8));
+  }
+
+  /** With these leases in version 5, if not that of its disk. */
+  static GuestRecord of(String name, long memory, String bound, long digest, String... leases) {
+    List<String> disks = List.of("/" + name);
+    return new GuestRecord(
+        new GuestRecord.Traits(
+            uuid(name),
+            name,
+            true,
+            false,
+            memory,
+            disks,
+            List.of(),
+            List.of("/base"),
+            List.of("/left"),
+            List.of(),
+            bound,
+            "",
+            digest),
+        new GuestRecord.Run("m1", "kvm1", KVM1, true, 60, 42, THEN, THEN),
+        (leases.length == 0 ? disks : List.of(leases))
+            .stream().map(disk -> new GuestRecord.Held(disk, disk, 5)).toList(),
+        List.of(),
+        false,
+        Optional.empty());
+  }
+
+  static GuestRecord of(String name) {
+    return of(name, 1, "", 0);
+  }
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.virtlockd.rpc;
+
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.util.UUID;
+
+/** Reads XDR values one after the other; never beyond the end, whatever the bytes say. */
+final class XdrReader {
+  /** The longest string of the protocol, in bytes (docs/spec/libvirt-lockd.md 3). */
+  static final int MAX_STRING = 65536;
+
+  private final ByteBuffer bytes;
+
+  XdrReader(byte[] bytes) {
+    this.bytes = ByteBuffer.wrap(bytes);
+  }
+
+  int number() throws XdrFault {
+    need(Integer.BYTES);
+    return bytes.getInt();
+  }
+
+  UUID uuid() throws XdrFault {
+    need(2 * Long.BYTES);
+    return new UUID(bytes.getLong(), bytes.getLong());
+  }
+
+  /** Text: libvirt's strings come from XML, so they are UTF-8; anything else is refused. */
+  String text() throws XdrFault {
+    int length = number();
+    if (length < 0 || length > MAX_STRING) {
+      throw new XdrFault("a string of " + Integer.toUnsignedString(length) + " bytes");
+    }
+    int padding = padding(length);
+    need(length + padding);
+    ByteBuffer content = bytes.slice(bytes.position(), length);
+    bytes.position(bytes.position() + length);
+    for (int i = 0; i < padding; i++) {
+      if (bytes.get() != 0) {
+        throw new XdrFault("a string is padded with something else than zeros");
+      }
+    }
+    try {
+      return StandardCharsets.UTF_8.newDecoder().decode(content).toString();
+    } catch (CharacterCodingException e) {
+      throw new XdrFault("a string is not UTF-8");
+    }
+  }
+
+  static int padding(int length) {
+    return -length & 3;
+  }
+
+  private void need(int count) throws XdrFault {
+    if (bytes.remaining() < count) {
+      throw new XdrFault("the message ends too early");
+    }
+  }
+}

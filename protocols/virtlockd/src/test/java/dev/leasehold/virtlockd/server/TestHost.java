@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.virtlockd.server;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.LostLeaseAction;
+import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.cluster.config.WatchdogChoice;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.naming.LeaseIdentity;
+import dev.leasehold.engine.Engine;
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.EnginePorts;
+import dev.leasehold.engine.LeaseJournal;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.guests.leases.DiskLeases;
+import dev.leasehold.lease.DeviceStorage;
+import dev.leasehold.linux.LinuxClock;
+import dev.leasehold.linux.NoWatchdog;
+import dev.leasehold.linux.VirtualTasks;
+import dev.leasehold.linux.io.LinuxStorage;
+import dev.leasehold.linux.process.LinuxProcesses;
+import dev.leasehold.linux.socket.SocketFile;
+import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.SplittableRandom;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+/** A host with the virtlockd socket on the real ports, without watchdog, io timeout 3 s. */
+final class TestHost implements AutoCloseable {
+  private static final int IO_TIMEOUT = 3;
+
+  final List<String> log = new CopyOnWriteArrayList<>();
+  final List<String> failures = new CopyOnWriteArrayList<>();
+  final UnixSockets sockets = new UnixSockets();
+  final Path socket;
+  private final Path notes;
+  final LeaseManager manager;
+  private final DiskLeases.World world;
+  final HostSystem system;
+  final Cluster cluster;
+  final DiskLeases leases;
+  private final VirtlockdServer server;
+  private final List<Process> guests = new ArrayList<>();
+
+  /** What may be told of the configuration. */
+  record Setting(int hostId, boolean autoDiskLeases, boolean requireLease) {
+    static final Setting PLAIN = new Setting(1, true, false);
+  }
+
+  TestHost(Path directory, Path leaseDirectory, String hostName, Setting setting)
+      throws IOException {
+    this(directory, hostName, config(leaseDirectory, setting));
+  }
+
+  TestHost(Path directory, String hostName, LeaseholdConfig config) throws IOException {
+    this(directory, hostName, config, LeaseJournal.NONE);
+  }
+
+  TestHost(Path directory, String hostName, LeaseholdConfig config, LeaseJournal journal)
+      throws IOException {
+    LinuxClock clock = new LinuxClock();
+    VirtualTasks tasks =
+        new VirtualTasks(clock, (task, failure) -> failures.add(task + ": " + failure));
+    LinuxProcesses processes = new LinuxProcesses(tasks);
+    EnginePorts ports =
+        new EnginePorts(
+            clock,
+            tasks,
+            new DeviceStorage(new LinuxStorage()),
+            processes,
+            new NoWatchdog(),
+            new SplittableRandom(7));
+    this.manager =
+        Engine.start(ports, EngineConfig.of(Name.of(hostName)).withIoTimeout(IO_TIMEOUT), journal);
+    this.notes = Files.createDirectories(directory.resolve("guests"));
+    this.world = new DiskLeases.World(tasks, processes, clock, notes);
+    this.system = new LinuxHost(ports.storage(), clock, directory.resolve("state"));
+    this.cluster = cluster(config);
+    this.leases = leases(cluster, config);
+    this.socket = directory.resolve("virtlockd-sock");
+    this.server =
+        new VirtlockdServer(
+            sockets.listen(SocketFile.ownedByUs(socket)),
+            leases,
+            0,
+            100,
+            (level, line) -> log.add(level + " " + line));
+    server.start();
+  }
+
+  /** Begins to join, and to follow guests. */
+  void start() {
+    cluster.start();
+    leases.start();
+  }
+
+  /** For a daemon that goes on with another configuration. */
+  Cluster cluster(LeaseholdConfig config) {
+    return new Cluster(
+        manager,
+        system,
+        world.tasks(),
+        config,
+        () -> new HostFacts("test", false, 0),
+        (level, line) -> log.add(level + " " + line));
+  }
+
+  DiskLeases leases(Cluster of, LeaseholdConfig config) {
+    return new DiskLeases(
+        manager,
+        of,
+        world,
+        config,
+        DiskLeases.Witness.NONE,
+        (level, line) -> log.add(level + " " + line));
+  }
+
+  static LeaseholdConfig config(Path leaseDirectory, Setting setting) {
+    return new LeaseholdConfig(
+        setting.autoDiskLeases(),
+        leaseDirectory.toString(),
+        setting.hostId() == 0 ? OptionalInt.empty() : OptionalInt.of(setting.hostId()),
+        setting.requireLease(),
+        IO_TIMEOUT,
+        OptionalInt.empty(),
+        OptionalInt.empty(),
+        LeaseIdentity.PATH,
+        true,
+        LostLeaseAction.KILL,
+        0,
+        WatchdogChoice.NONE,
+        "/dev/watchdog",
+        60,
+        Optional.empty(),
+        14,
+        2000,
+        Optional.empty(),
+        Optional.empty(),
+        "qemu:///system",
+        Optional.empty(),
+        List.of(),
+        Optional.empty(),
+        Optional.empty(),
+        List.of(),
+        RestartPolicy.USUAL,
+        List.of(),
+        List.of());
+  }
+
+  /** A process that stands for a guest's; it is gone with this host. */
+  Process guest() throws IOException {
+    Process process = new ProcessBuilder("sleep", "600").start();
+    guests.add(process);
+    return process;
+  }
+
+  /** Like {@link #guest}, but with the guest's UUID on its command line, as QEMU has it. */
+  Process qemu(String guest) throws IOException {
+    Process process = new ProcessBuilder("cat", "-", LibvirtClient.uuid(guest).toString()).start();
+    guests.add(process);
+    return process;
+  }
+
+  /** All of them are killed. */
+  void endGuests() {
+    guests.forEach(Process::destroyForcibly);
+  }
+
+  /**
+   * Writes the status file of a guest, as libvirt does.
+   *
+   * @param disks each the paths of its images, from the top down, with spaces between them; what
+   *     stands before a {@code =} is copied to what stands behind it
+   */
+  void notes(String guest, GuestState state, String... disks) throws IOException {
+    StringBuilder text = new StringBuilder(state.xml() + "<domain id='6'>");
+    text.append(
+        "<name>" + guest + "</name><uuid>" + LibvirtClient.uuid(guest) + "</uuid><devices>");
+    for (String disk : disks) {
+      String[] parts = disk.split("=");
+      text.append("<disk type='file' device='disk'>").append(images(parts[0]));
+      if (parts.length > 1) {
+        text.append("<mirror type='file' job='copy'>").append(images(parts[1])).append("</mirror>");
+      }
+      text.append("<target dev='vda' bus='virtio'/></disk>");
+    }
+    Path file = notes.resolve(guest + ".xml");
+    Path next =
+        Files.writeString(notes.resolve(guest + ".new"), text + "</devices></domain></domstatus>");
+    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+  }
+
+  /** Writes the pid file of a guest, as libvirt's child does before it calls the lock manager. */
+  void notesPid(String guest, Process process) throws IOException {
+    Files.writeString(notes.resolve(guest + ".pid"), Long.toString(process.pid()));
+  }
+
+  private static String images(String paths) {
+    String[] images = paths.split(" ");
+    StringBuilder text = new StringBuilder("<source file='" + images[0] + "' index='1'/>");
+    for (int i = 1; i < images.length; i++) {
+      text.append("<backingStore type='file'><format type='raw'/>");
+      text.append("<source file='" + images[i] + "'><privateData/></source>");
+    }
+    return text + "<backingStore/>" + "</backingStore>".repeat(images.length - 1);
+  }
+
+  LibvirtClient connect() throws IOException {
+    return new LibvirtClient(sockets, socket);
+  }
+
+  @Override
+  public void close() {
+    guests.forEach(Process::destroyForcibly);
+    server.close();
+    leases.close();
+    cluster.close();
+    try {
+      manager.shutdown(true);
+    } catch (LeaseException e) {
+      failures.add("shutdown: " + e);
+    }
+    manager.close();
+    sockets.close();
+  }
+}

@@ -1,0 +1,42 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>dev.leasehold</groupId>
+    <artifactId>leasehold-parent</artifactId>
+    <version>0.1.0</version>
+    <relativePath>../../pom.xml</relativePath>
+  </parent>
+  <artifactId>leasehold-bench</artifactId>
+  <name>Leasehold: bench</name>
+  <description>Measurements beside the C programs.</description>
+
+  <properties>
+    <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>
+    <test.parallel>true</test.parallel>
+    <test.parallelism>6</test.parallelism>
+  </properties>
+
+  <dependencies>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-cli</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-linux</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-engine</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-interop</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-testkit</artifactId>
+    </dependency>
+  </dependencies>
+</project>

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.bench;
+
+import dev.leasehold.interop.FaultFs;
+import dev.leasehold.interop.Programs;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/** Entry point: measures our daemon beside the C daemon on one disk, in turns. */
+public final class Bench {
+  static final List<String> SECTIONS = List.of("door", "storm", "doorusage", "cost", "guest");
+
+  private final Path root;
+  private final Path dir;
+  private final Path cbench;
+  private final List<String> leasehold;
+  private final Length length;
+  private final Report report = new Report(System.out);
+
+  /** How much is measured. */
+  enum Length {
+    /** For figures. */
+    FULL,
+    /** For a look. */
+    QUICK,
+    /** To see that it works. */
+    ONCE;
+
+    int of(int full, int quick) {
+      return switch (this) {
+        case FULL -> full;
+        case QUICK -> quick;
+        case ONCE -> 1;
+      };
+    }
+
+    /** Seconds: the shortest there is, but a test is to pass on a busy machine, too. */
+    int ioTimeout() {
+      return this == ONCE ? 3 : 1;
+    }
+  }
+
+  private Bench(Path root, Path dir, Path cbench, List<String> leasehold, Length length) {
+    this.root = root;
+    this.dir = dir;
+    this.cbench = cbench;
+    this.leasehold = leasehold;
+    this.length = length;
+  }
+
+  /**
+   * Arguments: the source tree, the directory to measure in, then --quick and names of sections
+   * (all if none).
+   */
+  public static void main(String[] args) throws Exception {
+    List<String> options = Arrays.asList(args).subList(2, args.length);
+    Set<String> sections = new HashSet<>(options);
+    boolean quick = sections.remove("--quick");
+    if (!SECTIONS.containsAll(sections)) {
+      System.err.println("bench: sections are " + SECTIONS + ", not " + sections);
+      System.exit(64);
+    }
+    Programs.missingSanlock().ifPresent(Bench::giveUp);
+    Path root = Path.of(args[0]);
+    run(
+        root,
+        Path.of(args[1]),
+        List.of(root.resolve("leasehold").toString()),
+        quick ? Length.QUICK : Length.FULL,
+        sections);
+    System.exit(0); // what a failed section left behind does not keep us
+  }
+
+  /**
+   * Measures.
+   *
+   * @param root the source tree
+   * @param disk a directory on the disk to be measured
+   * @param leasehold how our program is started
+   * @param sections all if there are none
+   */
+  static void run(Path root, Path disk, List<String> leasehold, Length length, Set<String> sections)
+      throws Exception {
+    Path dir = Files.createTempDirectory(Files.createDirectories(disk), "bench");
+    try {
+      Path cbench = CClient.compile(root.resolve("testing/bench/src/main/c/cbench.c"), dir);
+      new Bench(root, dir, cbench, leasehold, length)
+          .run(sections.isEmpty() ? Set.copyOf(SECTIONS) : sections);
+    } finally {
+      Workshop.delete(dir);
+    }
+  }
+
+  private static void giveUp(String missing) {
+    System.err.println("bench: " + missing);
+    System.exit(69);
+  }
+
+  private void run(Set<String> sections) throws Exception {
+    report.line("measured in %s (%s)", dir, Files.getFileStore(dir).type());
+    SocketBench.Sizes sizes =
+        switch (length) {
+          case FULL -> SocketBench.Sizes.FULL;
+          case QUICK -> SocketBench.Sizes.QUICK;
+          case ONCE -> SocketBench.Sizes.ONCE;
+        };
+    if (sections.contains("door")) {
+      try (Workshop workshop = new Workshop(dir.resolve("door"), cbench)) {
+        SocketBench bench = new SocketBench(workshop, leasehold, report, sizes);
+        bench.warm();
+        bench.latencies();
+        bench.storm("plain storage");
+      }
+    }
+    if (sections.contains("storm")) {
+      storm(sizes);
+    }
+    if (sections.contains("doorusage")) {
+      try (Workshop workshop = new Workshop(dir.resolve("doorusage"), cbench)) {
+        new SocketUsageBench(workshop, leasehold, report, sizes, length.ioTimeout()).run();
+      }
+    }
+    if (sections.contains("cost")) {
+      try (Workshop workshop = new Workshop(dir.resolve("cost"), cbench)) {
+        new CostBench(workshop, leasehold, report, length.of(1000, 50))
+            .run(Stream.of(0, length.of(2000, 100), length.of(10_000, 200)).distinct().toList());
+      }
+    }
+    if (sections.contains("guest")) {
+      try (Workshop workshop = new Workshop(dir.resolve("guest"), cbench)) {
+        new GuestBench(workshop, leasehold, report).run(length.of(100, 10));
+      }
+    }
+    report.targets();
+  }
+
+  private void storm(SocketBench.Sizes sizes) throws Exception {
+    if (Programs.missingFuse().isPresent()) {
+      report.line("storm: left out, %s", Programs.missingFuse().get());
+      return;
+    }
+    Path mounted = Files.createDirectories(dir.resolve("slowdoor"));
+    try (FaultFs slow = FaultFs.mount(root.resolve("testing/lab/faultfs/faultfs.c"), mounted);
+        Workshop workshop = new Workshop(slow.mount().resolve("door"), cbench)) {
+      SocketBench bench = new SocketBench(workshop, leasehold, report, sizes);
+      bench.prepareStorm();
+      bench.warm();
+      slow.command("read delay 2");
+      slow.command("write delay 2");
+      bench.storm("2 ms more for every transfer");
+      slow.heal();
+    }
+  }
+}

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.bench;
+
+import dev.leasehold.interop.SanlockDaemon;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * What an acquire and release costs a daemon, and whether that grows with the leases it holds.
+ * Processor time and changes of thread hardly depend on what else the machine does.
+ */
+final class CostBench {
+  private static final int IO_TIMEOUT = 10;
+  private static final int TURNS = 10;
+
+  /** Who needs more processor time than this in 100 ms is at work. */
+  private static final long BUSY_NANOS = 5_000_000;
+
+  /** As many as fit into a line for the client. */
+  private static final int LINE = 1000;
+
+  private final Workshop workshop;
+  private final Report report;
+  private final int rounds;
+  private final List<String> command;
+  private final Side ours;
+  private final Side theirs;
+
+  /** Ours once more, which holds none: the speed of a machine changes within minutes. */
+  private final Side empty;
+
+  /** One daemon, and one client that both holds and measures, as lvmlockd would. */
+  private record Side(String name, SanlockDaemon daemon, CClient client) {}
+
+  /**
+   * Of one acquire and release.
+   *
+   * @param cpu milliseconds of processor time
+   * @param switches changes of thread
+   */
+  private record Cost(Samples acquire, Samples release, double cpu, double switches) {}
+
+  CostBench(Workshop workshop, List<String> leasehold, Report report, int rounds) throws Exception {
+    this.workshop = workshop;
+    this.report = report;
+    this.rounds = rounds;
+    this.command = SocketBench.command(leasehold, "our-cost");
+    this.ours = side("o", workshop.daemon(command));
+    this.theirs = side("c", workshop.daemon("c-cost"));
+    this.empty = side("e", workshop.daemon(SocketBench.command(leasehold, "our-empty")));
+    Path space = workshop.lockspace("costs", IO_TIMEOUT);
+    ours.client.send("join %s 1 %s %d".formatted(Workshop.SPACE, space, IO_TIMEOUT));
+    theirs.client.send("join %s 2 %s %d".formatted(Workshop.SPACE, space, IO_TIMEOUT));
+    empty.client.send("join %s 3 %s %d".formatted(Workshop.SPACE, space, IO_TIMEOUT));
+    for (Side side : List.of(ours, theirs, empty)) {
+      side.client.receive();
+      side.client.call("register");
+    }
+  }
+
+  private Side side(String name, SanlockDaemon daemon) throws IOException {
+    return new Side(name, daemon, workshop.client(daemon));
+  }
+
+  /**
+   * Measures.
+   *
+   * @param held numbers of leases that are held meanwhile, ascending
+   */
+  void run(List<Integer> held) throws Exception {
+    report.line("");
+    report.line("Cost to the daemon of an acquire and release: ours, C, ours / C");
+    report.line(
+        "%-9s %-8s %28s %28s %24s %24s",
+        "num_hosts",
+        "held",
+        "processor time, ms",
+        "changes of thread",
+        "acquire, ms",
+        "release, ms");
+    for (Side side : List.of(ours, empty)) {
+      for (int hosts : List.of(Workshop.FEW_HOSTS, Workshop.ALL_HOSTS)) {
+        measure(side, hosts, "warm", rounds); // a daemon runs for months
+      }
+    }
+    int before = 0;
+    for (int count : held) {
+      if (count > before) {
+        String times = row(hold(ours, before, count), hold(theirs, before, count));
+        report.line("to take each of the leases %d to %d, ms: %s", before + 1, count, times);
+      }
+      before = count;
+      compare(Workshop.FEW_HOSTS, count);
+      if (count == 0) {
+        compare(Workshop.ALL_HOSTS, count);
+      } else {
+        report.target(
+            "processor time with %d held / none, ours".formatted(count),
+            inTurns(ours, empty, "t" + count),
+            1.1);
+      }
+    }
+    Side emptyAgain = restarted(empty, 0);
+    Side oursAgain = restarted(ours, before);
+    report.target("the same right after a restart", inTurns(oursAgain, emptyAgain, "r"), 1.1);
+  }
+
+  /** The processor time of one by that of the other. */
+  private double inTurns(Side one, Side other, String what) throws Exception {
+    double first = 0;
+    double second = 0;
+    int turns = Math.min(TURNS, rounds);
+    for (int i = 0; i < turns; i++) {
+      first += measure(one, Workshop.FEW_HOSTS, what + "-" + i, rounds / turns).cpu;
+      second += measure(other, Workshop.FEW_HOSTS, what + "-" + i, rounds / turns).cpu;
+    }
+    return first / second;
+  }
+
+  /** Kills our daemon; the next one goes on with the leases. The original cannot do that. */
+  private Side restarted(Side side, int held) throws Exception {
+    side.daemon.kill();
+    side.daemon.awaitEnd();
+    long begin = System.nanoTime();
+    SanlockDaemon next =
+        workshop.keep(SanlockDaemon.start(side.daemon.socket().resolveSibling(""), command));
+    double seconds = (System.nanoTime() - begin) / 1e9;
+    // Clients are let in after 10 s. What is left to take up then is no cost of their commands.
+    long cpu = 0;
+    for (long before = -1; before < 0 || cpu - before > BUSY_NANOS; ) {
+      before = cpu;
+      Thread.sleep(100);
+      cpu = side.client.call("cpu " + next.process().pid())[0];
+    }
+    double all = (System.nanoTime() - begin) / 1e9;
+    long kept = next.client("status").output().lines().filter(one -> one.startsWith("r ")).count();
+    report.line(
+        "after kill -9 ours answers in %.2f s, and has taken up %d of %d leases after %.1f s (%.1f"
+            + " s of processor time)",
+        seconds, kept, held, all, cpu / 1e9);
+    side.client.call("register");
+    return new Side(side.name, next, side.client);
+  }
+
+  private void compare(int hosts, int held) throws Exception {
+    Cost our = measure(ours, hosts, "h" + held, rounds);
+    Cost their = measure(theirs, hosts, "h" + held, rounds);
+    report.line(
+        "%-9d %-8d %s %s %s %s",
+        hosts,
+        held,
+        row(our.cpu, their.cpu),
+        row(our.switches, their.switches),
+        row(our.acquire.median(), their.acquire.median()),
+        row(our.release.median(), their.release.median()));
+  }
+
+  private static String row(double ours, double theirs) {
+    return "%8.2f %8.2f %6.2f".formatted(ours, theirs, ours / theirs);
+  }
+
+  private Cost measure(Side side, int hosts, String what, int rounds) throws Exception {
+    Path lease = workshop.lease("cost-" + side.name + hosts + what, hosts);
+    String cycles = "cycle " + Workshop.SPACE + " %d" + Workshop.arguments(List.of(lease));
+    side.client.call(cycles.formatted(1));
+    long pid = side.daemon.process().pid();
+    long cpu = side.client.call("cpu " + pid)[0];
+    long switches = switches(pid);
+    long[] nanos = side.client.call(cycles.formatted(rounds));
+    double changed = (double) (switches(pid) - switches) / rounds;
+    double used = (side.client.call("cpu " + pid)[0] - cpu) / 1e6 / rounds;
+    Cost cost = new Cost(new Samples(), new Samples(), used, changed);
+    for (int i = 0; i < nanos.length; i += 2) {
+      cost.acquire.add(nanos[i]);
+      cost.release.add(nanos[i + 1]);
+    }
+    return cost;
+  }
+
+  /** Takes more leases; the milliseconds for each. */
+  private double hold(Side side, int from, int to) throws IOException {
+    long nanos = 0;
+    for (int first = from; first < to; first += LINE) {
+      StringBuilder names = new StringBuilder();
+      for (int i = first; i < Math.min(to, first + LINE); i++) {
+        Path lease = workshop.sparseLease("held-" + side.name + i, Workshop.FEW_HOSTS);
+        names.append(Workshop.arguments(List.of(lease)));
+      }
+      nanos += side.client.call("hold " + Workshop.SPACE + names)[0];
+    }
+    return nanos / 1e6 / (to - from);
+  }
+
+  /** Of all its threads that there are. */
+  private static long switches(long pid) throws IOException {
+    long sum = 0;
+    try (Stream<Path> threads = Files.list(Path.of("/proc/" + pid + "/task"))) {
+      for (Path thread : threads.toList()) {
+        for (String line : status(thread)) {
+          if (line.contains("ctxt_switches:")) {
+            sum += Long.parseLong(line.substring(line.indexOf(':') + 1).trim());
+          }
+        }
+      }
+    }
+    return sum;
+  }
+
+  private static List<String> status(Path thread) {
+    try {
+      return Files.readAllLines(thread.resolve("status"));
+    } catch (IOException e) {
+      return List.of(); // it has just ended
+    }
+  }
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.leasehold.interop.FaultFs;
+import dev.leasehold.interop.Programs;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.ResourceLock;
+
+/** The storage of one host's lease directory does not answer any more, and then it does. */
+@Tag("lab")
+@ResourceLock(LibvirtLab.FEW_GUESTS)
+class FrozenStorageTest {
+  private static final Path SOURCE =
+      Path.of(System.getProperty("leasehold.root"), "testing", "lab", "faultfs", "faultfs.c");
+  private static final String LEASES = "/var/lib/libvirt/sanlock";
+  private static final Duration LONG = Duration.ofMinutes(5);
+
+  /** With the date if it is not today's. */
+  private static final String TIME = "([-0-9]{10} )?[0-9:]{8}";
+
+  private Path directory;
+  private LibvirtLab lab;
+
+  @BeforeEach
+  void up() throws Exception {
+    LibvirtLab.require();
+    assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
+    directory = Files.createTempDirectory("lh");
+    Path conf =
+        Files.write(
+            directory.resolve("l.conf"),
+            List.of("io_timeout = 5", "watchdog_fire_timeout = 5", "grace_period = 2"));
+    lab = LibvirtLab.configured(directory, _ -> "--leases " + conf);
+    // A daemon that ends while it joins leaves a record behind that the next one waits for.
+    eventually("it has joined", LONG, () -> status().contains("this host        host id"));
+    lab.run("stop-svc", "a", "virtlockd").succeeded();
+    String mount = FaultFs.compiled(SOURCE) + " " + lab.leases() + " " + LEASES;
+    lab.on("a", "sh", "-c", "setsid " + mount + " </dev/null >/dev/null 2>&1 &").succeeded();
+    eventually(
+        "it is mounted", LONG, () -> lab.on("a", "test", "-e", LEASES + "/.fault").code() == 0);
+    lab.run("start-svc", "a", "virtlockd").succeeded();
+  }
+
+  @AfterEach
+  void down() throws IOException {
+    if (lab != null) {
+      storage("ok");
+      lab.close();
+    }
+  }
+
+  private void storage(String how) {
+    // All at once: a renewal in between would fail in another way.
+    String each = "for kind in read write open stat; do echo $kind ";
+    lab.on("a", "sh", "-ec", each + how + " >" + LEASES + "/.fault; done").succeeded();
+  }
+
+  private String status() {
+    return lab.leasehold("a", "status").output();
+  }
+
+  private String awaitStatus(String words) {
+    String[] last = {""};
+    eventually(
+        "status says " + words,
+        LONG,
+        () -> {
+          last[0] = status();
+          return last[0].contains(words);
+        });
+    return last[0];
+  }
+
+  @Test
+  void statusAndTheRefusalNameTheStorage() {
+    lab.define("a", "web1", lab.disk("web1.raw"));
+    lab.define("a", "db2", lab.disk("db2.raw"));
+    lab.start("a", "web1").succeeded();
+    storage("hang");
+    assertThat(awaitStatus("AT RISK"))
+        .containsPattern(
+            "AT RISK: the storage has not answered for [0-9]+ s; guest web1 is stopped at "
+                + TIME
+                + " unless it does; look at the storage now\n");
+    assertThat(awaitStatus("guest web1 was stopped"))
+        .containsPattern(
+            "LOST since " + TIME + ": the storage has not answered for [4-9][0-9] s; ");
+    // While libvirt has it stopped, it may still be a holder.
+    assertThat(awaitStatus("ended at")).doesNotContain("exclusive");
+    long begin = System.nanoTime();
+    assertThat(lab.start("a", "db2").failed().output())
+        .contains("the storage of the lease directory " + LEASES + " does not answer");
+    assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(Duration.ofSeconds(120));
+
+    storage("ok");
+    assertThat(awaitStatus("; start it again")).contains("guest web1 was stopped at ");
+    lab.start("a", "web1").succeeded();
+    // It is noted down a moment after the grant that the guest is back.
+    eventually("nobody is told to", LONG, () -> !status().contains("start it again"));
+  }
+}

@@ -1,0 +1,312 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.leasehold.interop.FaultFs;
+import dev.leasehold.interop.Programs;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+
+/**
+ * {@code restart_guests} with two libvirt hosts (docs/restarts.md). The stories mostly wait for
+ * hosts to count as dead, so they run side by side.
+ */
+@Tag("lab")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Order(1)
+class GuestsRunAgainTest {
+  private static final Duration LONG = Duration.ofMinutes(8);
+  private static final String FAULT = "/var/lib/libvirt/sanlock/.fault";
+  private static final String CONF =
+      """
+      restart_guests = "all"
+      restart_reserve = 0
+      io_timeout = 5
+      watchdog_fire_timeout = 30
+      grace_period = 20
+      """;
+
+  private final SideBySide stories = new SideBySide();
+
+  @BeforeAll
+  void begin() {
+    LibvirtLab.require();
+    assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
+    Path source =
+        Path.of(System.getProperty("leasehold.root"), "testing", "lab", "faultfs", "faultfs.c");
+    stories.begin("dead", () -> play(Map.of("WDMD_FIRE", "30"), GuestsRunAgainTest::deadBesideNbd));
+    stories.begin("power", () -> play(Map.of(), GuestsRunAgainTest::power));
+    stories.begin(
+        "storage",
+        () ->
+            play(
+                Map.of("WDMD_FIRE", "30", "LEASES_FS", FaultFs.compiled(source).toString()),
+                GuestsRunAgainTest::storage));
+  }
+
+  @AfterAll
+  void end() {
+    stories.close();
+  }
+
+  @Test
+  void theGuestsOfADeadHostRunAgainAndItStartsNoOldCopy() throws Exception {
+    stories.await("dead");
+  }
+
+  @Test
+  void afterAPowerCutEachHostStartsItsOwnAndWithoutAWatchdogNobodyElseDoes() throws Exception {
+    stories.await("power");
+  }
+
+  @Test
+  void afterLostStorageGuestsRunAgainButNoneThatWasEndedByHand() throws Exception {
+    stories.await("storage");
+  }
+
+  private interface Story {
+    void tell(LibvirtLab lab) throws Exception;
+  }
+
+  private static void play(Map<String, String> more, Story story) throws Exception {
+    Map<String, String> settings = new HashMap<>(more);
+    settings.put("CONF_LINES", CONF);
+    try (LibvirtLab lab = LibvirtLab.up(settings)) {
+      lab.explained(() -> story.tell(lab));
+    }
+  }
+
+  private static void deadBesideNbd(LibvirtLab lab) throws Exception {
+    Path image = lab.image(lab.disk("net.raw"));
+    Path socket = image.resolveSibling("nbd");
+    Process server =
+        new ProcessBuilder("qemu-nbd", "-t", "-e", "4", "-f", "raw", "-k", socket + "", image + "")
+            .redirectError(ProcessBuilder.Redirect.DISCARD)
+            .start();
+    try {
+      await(() -> Files.exists(socket));
+      Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-rw-rw-"));
+      networkDisk(lab, socket);
+      dead(lab);
+    } finally {
+      server.destroyForcibly().waitFor();
+    }
+  }
+
+  /** Guest net gets its lease while it runs, is refused on the other host, and migrates to a. */
+  private static void networkDisk(LibvirtLab lab, Path socket) {
+    String disk =
+        "<disk type='network'><source protocol='nbd' name=''><host transport='unix' socket='%s'/></source><target dev='vda'/></disk>"
+            .formatted(socket);
+    String uuid = new UUID(1, 1).toString();
+    lab.define(Map.of("DOMUUID", uuid, "LEASE_XML", disk), "b", "net");
+    virsh(lab, "b", "start net");
+    String remedy = "guests net --lease | virsh attach-device net /dev/stdin --persistent";
+    assertThat(lab.leasehold("b", "check").output()).contains("guest net writes to nbd:", remedy);
+    lab.on("b", "sh", "-c", lab.leasehold() + " " + remedy).succeeded();
+    String lease = lab.leasehold("b", "guests", "net", "--lease").succeeded().output();
+    lab.define(Map.of("DOMUUID", uuid, "LEASE_XML", disk + lease), "a", "net");
+    assertThat(lab.start("a", "net").failed().output())
+        .contains("disk network:" + uuid + " is in use by guest net", "on host labb");
+    lab.run("migrate", "b", "net").succeeded();
+    assertThat(lab.leasehold("b", "why", "net").output()).contains("guest net runs on host laba");
+  }
+
+  private static void dead(LibvirtLab lab) {
+    String older = guest(lab, "snap", "", "a", "b");
+    String newer = older.replace(".raw", ".qcow2");
+    String plugged = lab.disk("plugged.raw");
+    guest(lab, "saved", "", "a", "b");
+    guest(lab, "off", "", "a");
+    String common = lab.disk("common.raw");
+    lab.define("a", "held", lab.disk("held.raw"), common + ":shared");
+    lab.define("b", "blocks", common);
+    virsh(lab, "b", "start saved; managedsave saved");
+    lab.startSoon("a", "saved");
+    virsh(lab, "a", "start snap; autostart snap; start off; destroy off; start held");
+    guest(lab, "asleep", "", "a", "b");
+    virsh(lab, "a", "start asleep; suspend asleep");
+    guest(lab, "stalled", "", "a");
+    virsh(lab, "a", "start stalled; qemu-monitor-command stalled --hmp stop"); // as on an I/O error
+    lab.leasehold("a", "guests", "held", "--pause", "1h").succeeded();
+    assertThat(lab.leasehold("a", "check").output())
+        .contains("if this host died now, 4 of its 6 guests would run again")
+        .doesNotContain("network disk")
+        .contains("guest held would not run again: restarts are paused");
+    virsh(
+        lab, "a", "snapshot-create-as snap --disk-only --no-metadata --diskspec vda,file=" + newer);
+    virsh(lab, "a", "attach-disk snap " + plugged + " vdb --live");
+    await(() -> lab.leasehold("b", "guests", "snap", "--xml").output().contains(plugged));
+
+    lab.run("cut", "a").succeeded();
+    awaitLog(lab, "b", "guest snap runs again, on host labb; it was lost with host laba, and down");
+    awaitLog(lab, "b", "guest saved runs again");
+    awaitLog(lab, "b", "guest net runs again");
+    awaitLog(lab, "b", "guest stalled runs again");
+    await(() -> running(lab, "b").contains("stalled"));
+    lab.destroy("b", "stalled");
+    assertThat(running(lab, "b")).containsExactly("net", "saved", "snap");
+    assertThat(virsh(lab, "b", "domblklist snap")).contains(newer, plugged);
+    assertThat(virsh(lab, "b", "domblklist snap --inactive"))
+        .contains(newer)
+        .doesNotContain(plugged);
+    assertThat(virsh(lab, "b", "dominfo snap")).containsPattern("Autostart: +enable");
+    assertThat(virsh(lab, "b", "dominfo saved")).containsPattern("Managed save: +yes");
+    assertThat(virsh(lab, "b", "domstate saved --reason")).contains("running (booted)");
+    assertThat(
+            lab.on("b", "sh", "-c", "cat /var/lib/leasehold/guests/replaced/snap.xml.*").output())
+        .contains(older);
+
+    awaitLog(lab, "b", "event=guest_down");
+    assertThat(lab.leasehold("b", "status").output())
+        .contains("guest held, lost with host laba, is DOWN: restarts are paused until");
+    // Its start fails when it has its own disk already, and is tried again.
+    lab.startSoon("b", "blocks");
+    lab.leasehold("b", "guests", "held", "--pause", "0").succeeded();
+    await(
+        () ->
+            lab.leasehold("b", "why", "held").output().contains("cannot be started on this host"));
+    lab.destroy("b", "blocks");
+    awaitLog(lab, "b", "guest held runs again");
+    // The suspended guest was not restarted, and counts as down until a person starts it.
+    assertThat(running(lab, "b")).doesNotContain("asleep");
+    lab.startSoon("b", "asleep");
+    lab.destroy("b", "asleep");
+    await(() -> !lab.leasehold("b", "status").output().contains("DOWN"));
+
+    lab.destroy("b", "snap");
+    lab.run("boot", "a").succeeded();
+    assertThat(running(lab, "a")).isEmpty();
+    awaitLog(
+        lab,
+        "a",
+        "guest snap is marked to start at boot, and was not started here: it lives on host labb");
+    assertThat(running(lab, "a")).isEmpty();
+    assertThat(running(lab, "b")).containsExactly("held", "net", "saved");
+    assertThat(lab.leasehold("a", "who", "snap").output()).contains("it lives on host labb since");
+
+    // A snapshot at its new home: the definition here has the image below.
+    String newest = older.replace(".raw", ".2");
+    virsh(lab, "b", "start snap");
+    virsh(
+        lab,
+        "b",
+        "snapshot-create-as snap --disk-only --no-metadata --diskspec vda,file=" + newest);
+    await(() -> lab.leasehold("a", "guests", "snap", "--xml").output().contains(newest));
+    lab.destroy("b", "snap");
+    String refusal = "the definition of guest snap on this host is OLDER than its data";
+    assertThat(lab.start("a", "snap").failed().output()).contains(refusal, newest);
+    assertThat(lab.leasehold("a", "why", "snap").failed().output()).startsWith(refusal);
+    lab.on("a", "sh", "-c", lab.leasehold() + " guests snap --xml | virsh define /dev/stdin")
+        .succeeded();
+    lab.startSoon("a", "snap");
+  }
+
+  private static void power(LibvirtLab lab) {
+    for (String host : List.of("a", "b")) {
+      guest(lab, "of" + host, "", "a", "b");
+      virsh(lab, host, "start of" + host);
+    }
+    guest(lab, "marked", "", "b");
+    virsh(lab, "b", "autostart marked");
+    lab.run("cut", "a", "b").succeeded();
+    lab.run("boot", "a").succeeded();
+    lab.run("boot", "b").succeeded();
+    awaitLog(lab, "a", "guest ofa runs again");
+    awaitLog(lab, "b", "guest ofb runs again");
+    await(() -> running(lab, "b").equals(List.of("marked", "ofb")));
+    assertThat(running(lab, "a")).containsExactly("ofa");
+
+    // Only its daemon stands still: its guest goes on writing.
+    lab.run("stop-svc", "a", "virtlockd", "STOP").succeeded();
+    awaitLog(lab, "b", "guest ofa, lost with host laba, is DOWN: host laba has no watchdog");
+    assertThat(running(lab, "b")).containsExactly("marked", "ofb");
+    lab.run("cut", "a").succeeded();
+    lab.leasehold("b", "fenced", "--yes", "laba").succeeded();
+    await(() -> running(lab, "b").equals(List.of("marked", "ofa", "ofb")));
+  }
+
+  private static void storage(LibvirtLab lab) {
+    guest(lab, "stopped", "", "a");
+    guest(lab, "paused", "pause", "a");
+    guest(lab, "early", "", "a");
+    guest(lab, "asleep", "", "a");
+    virsh(lab, "a", "start stopped; start paused; start early; start asleep");
+    storage(lab, "a", "hang");
+    storage(lab, "b", "hang");
+    virsh(lab, "a", "destroy early; suspend asleep"); // the other host cannot be told of it
+    await(() -> lab.state("a", "stopped").equals("shut off"));
+    await(() -> lab.state("a", "paused").equals("shut off"));
+    await(() -> lab.state("a", "asleep").equals("shut off"));
+    storage(lab, "b", "ok");
+    storage(lab, "a", "ok");
+    awaitLog(lab, "a", "guest stopped runs again");
+    awaitLog(lab, "a", "guest paused runs again");
+    assertThat(running(lab, "a")).containsExactly("paused", "stopped");
+
+    // Now one host alone, for good.
+    storage(lab, "a", "hang");
+    awaitLog(lab, "b", "guest stopped runs again");
+    awaitLog(lab, "b", "guest paused runs again");
+    assertThat(running(lab, "b")).containsExactly("paused", "stopped");
+    assertThat(virsh(lab, "a", "list --name").strip()).isEmpty();
+    storage(lab, "a", "ok");
+  }
+
+  /** Defines a guest with one UUID on some hosts, and returns its disk. */
+  private static String guest(LibvirtLab lab, String name, String onLoss, String... hosts) {
+    String disk = lab.disk(name + ".raw");
+    String uuid = UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8)).toString();
+    for (String host : hosts) {
+      lab.define(Map.of("DOMUUID", uuid, "ON_LOCKFAILURE", onLoss), host, name, disk);
+    }
+    return disk;
+  }
+
+  private static String virsh(LibvirtLab lab, String host, String commands) {
+    String said = lab.virsh(host, commands).succeeded().output();
+    assertThat(said).doesNotContain("error:");
+    return said;
+  }
+
+  private static List<String> running(LibvirtLab lab, String host) {
+    return virsh(lab, host, "list --name --state-running").strip().lines().sorted().toList();
+  }
+
+  private static void storage(LibvirtLab lab, String host, String how) {
+    String each = "for kind in read write open stat; do echo $kind ";
+    lab.on(host, "sh", "-ec", each + how + " >" + FAULT + "; done").succeeded();
+  }
+
+  private static void awaitLog(LibvirtLab lab, String host, String words) {
+    eventually("host " + host + " says: " + words, LONG, () -> lab.log(host).contains(words));
+  }
+
+  /** For what takes a process to find out. */
+  private static void await(BooleanSupplier condition) {
+    eventually(
+        "it has happened",
+        LONG,
+        () -> {
+          LibvirtLab.pause(1000);
+          return condition.getAsBoolean();
+        });
+  }
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.host;
+
+import dev.leasehold.engine.port.Watchdog;
+import org.junit.jupiter.api.Test;
+
+/** The machine's watchdog as one daemon sees it. */
+public final class SimWatchdog implements Watchdog {
+
+  private final Seat seat;
+  private final SimWdmd device;
+  private final boolean protects;
+  private final boolean handedOver;
+
+  /**
+   * Sets it up.
+   *
+   * @param seat whose view this is
+   * @param device the machine's watchdog
+   * @param protects false for a machine without one: then every call succeeds and arms nothing
+   * @param handedOver whether the connections of the daemon before this one are still open
+   */
+  public SimWatchdog(Seat seat, SimWdmd device, boolean protects, boolean handedOver) {
+    this.handedOver = handedOver;
+    this.seat = seat;
+    this.device = device;
+    this.protects = protects;
+  }
+
+  @Override
+  public boolean protects() {
+    return protects;
+  }
+
+  @Override
+  public String description() {
+    return protects ? "simulated" : "none";
+  }
+
+  @Override
+  public Test open(String name) {
+    seat.enter();
+    SimWdmd.Test test = device.open(name, handedOver);
+    return new Test() {
+      @Override
+      public void live(long renewalSeconds, long expireSeconds) {
+        seat.enter();
+        if (protects) {
+          test.expireAt(expireSeconds);
+        }
+      }
+
+      @Override
+      public void clear() {
+        seat.enter();
+        test.expireAt(0);
+      }
+
+      @Override
+      public void close() {
+        if (!seat.group().dead()) {
+          test.close();
+        }
+      }
+    };
+  }
+}

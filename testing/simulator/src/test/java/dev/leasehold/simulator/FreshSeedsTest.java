@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.fail;
+
+import dev.leasehold.simulator.cluster.Fault;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.Stream;
+import java.util.zip.CRC32;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Fresh seeds for every change of the code: where they begin is a digest of the sources, so two
+ * builds of the same code play the same runs and have the same result. {@code
+ * -Dleasehold.simulate.seconds=N} plays seeds that nobody has seen for so long instead, {@code
+ * -Dleasehold.simulate.seed=N} says where to begin.
+ */
+class FreshSeedsTest {
+
+  private static final int SEEDS = 200;
+  private static final int TOLD_LINES = 60;
+  private static final Path MODULES = Path.of("../..");
+  private static final Path TARGET = Path.of("target");
+  private static final Path COMPLETE = TARGET.resolve("simulator-timeline.txt");
+
+  /** All but one that nothing can make harmless: a host that was saved may not get to know it. */
+  private static final Set<Fault> ALLOWED = EnumSet.complementOf(EnumSet.of(Fault.VM_SAVE));
+
+  private static long seedOfCode() throws IOException {
+    CRC32 digest = new CRC32();
+    for (String module :
+        List.of("core/ondisk", "core/storage", "core/lease", "core/engine", "testing/simulator")) {
+      try (Stream<Path> files = Files.walk(MODULES.resolve(module).resolve("src/main/java"))) {
+        for (Path source : files.filter(Files::isRegularFile).sorted().toList()) {
+          digest.update(Files.readAllBytes(source));
+        }
+      }
+    }
+    return digest.getValue();
+  }
+
+  @Test
+  void noViolation() throws IOException {
+    Long seconds = Long.getLong("leasehold.simulate.seconds");
+    long seed =
+        Long.getLong(
+            "leasehold.simulate.seed", seconds == null ? seedOfCode() : Simulation.freshSeed());
+    System.out.println("simulator: seeds from " + seed);
+    SimulationReport report =
+        Simulation.run(
+            new SimulateOptions(
+                OptionalLong.of(seed),
+                seconds == null ? OptionalLong.of(SEEDS) : OptionalLong.empty(),
+                seconds == null ? OptionalLong.empty() : OptionalLong.of(seconds),
+                3,
+                20,
+                ALLOWED),
+            Simulation.Progress.SILENT);
+    System.out.println("simulator: " + report.verdict());
+    if (report.failure().isPresent()) {
+      SimulationReport.Failure failure = report.failure().get();
+      Files.createDirectories(TARGET);
+      Files.write(COMPLETE, failure.timeline());
+      fail(failure.told(TOLD_LINES) + "The complete timeline: " + COMPLETE.toAbsolutePath() + "\n");
+    }
+    assertThat(report.grants()).isPositive();
+  }
+}

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.model;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * Has TLC check the models of docs/tla (docs/tla.md): no error in them as they are, and every
+ * variant that leaves out what safety rests on is found to break it. Run by name only, since only a
+ * change of the models can change the result: {@link TlaModelsTest} notices that.
+ */
+class TlaModels {
+
+  private static final long MINUTES = 10;
+
+  @TempDir Path work;
+
+  @ParameterizedTest
+  @CsvSource({"DeltaLease", "PaxosLease"})
+  void hasNoError(String model) throws Exception {
+    assertThat(check(model, List.of()))
+        .contains("Model checking completed. No error has been found.")
+        .containsPattern("[0-9]{6,} distinct states found, 0 states left on queue");
+  }
+
+  @ParameterizedTest(name = "{0} with {1}: {2}")
+  @CsvSource({
+    // taken over without waiting for the watchdog; hosts with one io timeout show it soonest
+    "DeltaLease, Wait = 0; SlowFail = 4; SlowDelay = 3; SlowIo = 1, OneUser",
+    "DeltaLease, ReadBack = FALSE, OneUser", // the second read of a join left out
+    "DeltaLease, Again = FALSE, OneUser", // a join counts although its write was slow
+    "PaxosLease, SecondRead = FALSE, OneHolder", // the second read of a ballot left out
+    "PaxosLease, Adopt = FALSE, OneHolder", // accepted values not adopted
+    "PaxosLease, Settle = FALSE, OneHolder", // a write sent while another one is in flight
+  })
+  void losesItsSafetyWithout(String model, String constants, String invariant) throws Exception {
+    assertThat(check(model, List.of(constants.split("; ", -1))))
+        .contains("Error: Invariant " + invariant + " is violated.");
+  }
+
+  private String check(String model, List<String> constants) throws Exception {
+    Path models = Path.of(System.getProperty("leasehold.root")).resolve("docs/tla");
+    Files.copy(models.resolve(model + ".tla"), work.resolve(model + ".tla"));
+    Files.write(
+        work.resolve(model + ".cfg"),
+        changed(Files.readAllLines(models.resolve(model + ".cfg")), constants));
+    Path said = work.resolve("said");
+    Process tlc =
+        new ProcessBuilder(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:+UseSerialGC",
+                "-Xmx1g",
+                "-Djava.io.tmpdir=" + work,
+                "-cp",
+                System.getProperty("java.class.path"),
+                "tlc2.TLC",
+                "-workers",
+                "1",
+                "-metadir",
+                work.resolve("states").toString(),
+                model)
+            .directory(work.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(said.toFile())
+            .start();
+    try {
+      assertThat(tlc.waitFor(MINUTES, TimeUnit.MINUTES)).as("TLC ends").isTrue();
+    } finally {
+      tlc.destroyForcibly().waitFor();
+    }
+    return Files.readString(said, StandardCharsets.UTF_8);
+  }
+
+  private static List<String> changed(List<String> lines, List<String> constants)
+      throws IOException {
+    List<String> changed = new ArrayList<>(lines);
+    for (String constant : constants) {
+      String start = "  " + constant.substring(0, constant.indexOf('=') + 1);
+      if (lines.stream().noneMatch(line -> line.startsWith(start))) {
+        throw new IOException("no constant " + constant);
+      }
+      changed.replaceAll(line -> line.startsWith(start) ? "  " + constant : line);
+    }
+    return changed;
+  }
+}

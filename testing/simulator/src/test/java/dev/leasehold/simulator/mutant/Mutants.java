@@ -1,0 +1,411 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.mutant;
+
+import static dev.leasehold.simulator.cluster.Fault.CLEANUP;
+import static dev.leasehold.simulator.cluster.Fault.COMPARE_AND_WRITE;
+import static dev.leasehold.simulator.cluster.Fault.CRASH;
+import static dev.leasehold.simulator.cluster.Fault.DAEMON_KILL;
+import static dev.leasehold.simulator.cluster.Fault.DAEMON_PAUSE;
+import static dev.leasehold.simulator.cluster.Fault.FAILED_IO;
+import static dev.leasehold.simulator.cluster.Fault.FENCED;
+import static dev.leasehold.simulator.cluster.Fault.GUEST_KILL;
+import static dev.leasehold.simulator.cluster.Fault.JOURNAL_LOST;
+import static dev.leasehold.simulator.cluster.Fault.LATE_IO;
+import static dev.leasehold.simulator.cluster.Fault.LATE_WATCHDOG;
+import static dev.leasehold.simulator.cluster.Fault.LEAVE;
+import static dev.leasehold.simulator.cluster.Fault.MIXED_TIMEOUTS;
+import static dev.leasehold.simulator.cluster.Fault.PATH_LOSS;
+import static dev.leasehold.simulator.cluster.Fault.SLOW_IO;
+import static dev.leasehold.simulator.cluster.Fault.STORAGE_LOSS;
+import static dev.leasehold.simulator.cluster.Fault.STUBBORN_GUEST;
+import static dev.leasehold.simulator.cluster.Fault.STUCK_IO;
+import static dev.leasehold.simulator.cluster.Fault.SUSPEND;
+import static dev.leasehold.simulator.cluster.Fault.TWIN_ID;
+import static dev.leasehold.simulator.cluster.Fault.TWIN_NAME;
+import static dev.leasehold.simulator.cluster.Fault.UNKILLABLE_GUEST;
+
+import dev.leasehold.simulator.cluster.Scenes;
+import dev.leasehold.simulator.cluster.WorstCase.Way;
+import java.util.List;
+
+/** The changes that the simulator must notice. */
+final class Mutants {
+
+  private Mutants() {}
+
+  static List<Mutant> all() {
+    return List.of(
+        Mutant.of("the second phase of a ballot is not looked at")
+            .from(2)
+            .patch("lease", "Ballot", "if (accept.aborts())", "if (false)")
+            .with(SLOW_IO)
+            .causing("two-holders"),
+        Mutant.of("a value that others accepted is not adopted")
+            .from(5)
+            .patch(
+                "lease", "Ballot", "prepare.best().map(Proposal::of).orElse(proposal)", "proposal")
+            .with(SLOW_IO)
+            .causing("two-holders"),
+        Mutant.of("the watchdog's time is not waited for")
+            .from(15)
+            .patch(
+                "lease",
+                "Timing",
+                "> hostDead(ownerIoTimeout).toSeconds()",
+                "> 8L * orOwn(ownerIoTimeout)")
+            .with(PATH_LOSS, STUBBORN_GUEST, UNKILLABLE_GUEST, LATE_WATCHDOG)
+            .causing("two-holders"),
+        Mutant.of("a host is taken over three seconds early")
+            .patch(
+                "lease",
+                "Timing",
+                "> hostDead(ownerIoTimeout).toSeconds()",
+                "> hostDead(ownerIoTimeout).toSeconds() - 3")
+            .with(DAEMON_KILL, JOURNAL_LOST, DAEMON_PAUSE, UNKILLABLE_GUEST, LATE_WATCHDOG)
+            .within(150)
+            .causing("two-holders"),
+        Mutant.of("a silent owner is taken over one second early")
+            .patch(
+                "lease",
+                "OwnerLiveness",
+                "isDead(since, before, ioTimeout(delta))",
+                "isDead(since - 1_000_000_000L, before, ioTimeout(delta))")
+            .inTheWorstCase(Way.OWNER, 10, 500)
+            .causing("two-holders"),
+        Mutant.of("a silent owner is taken over two seconds early, and all clocks agree")
+            .patch(
+                "lease",
+                "OwnerLiveness",
+                "isDead(since, before, ioTimeout(delta))",
+                "isDead(since - 2_000_000_000L, before, ioTimeout(delta))")
+            .inTheWorstCase(Way.OWNER, 10, 0)
+            .causing("two-holders"),
+        Mutant.of("a silent sharer counts as dead one second early")
+            .patch(
+                "lease",
+                "SharedHolders",
+                "isDead(since, before, last.ioTimeout())",
+                "isDead(since - 1_000_000_000L, before, last.ioTimeout())")
+            .inTheWorstCase(Way.SHARED, 10, 500)
+            .causing("two-holders"),
+        Mutant.of("a silent host's id is taken one second early")
+            .patch(
+                "lease",
+                "DeltaAcquire",
+                "ofOwner.isDead(since, before, recorded)",
+                "ofOwner.isDead(since - 1_000_000_000L, before, recorded)")
+            // A join looks every 3 s: now that 8N + W is a multiple of it.
+            .inTheWorstCase(Way.HOST_ID, 9, 500)
+            .causing("two-holders"),
+        Mutant.of("the owner's io timeout is taken to be our own")
+            .patch(
+                "lease",
+                "Timing",
+                "8L * orOwn(ownerIoTimeout) + watchdogFire",
+                "8L * ioTimeout + watchdogFire")
+            .with(PATH_LOSS, DAEMON_PAUSE, UNKILLABLE_GUEST, LATE_WATCHDOG, MIXED_TIMEOUTS)
+            .ioTimeout(0)
+            .within(150)
+            .causing("two-holders"),
+        Mutant.of("an owner of the same generation counts as replaced")
+            .patch(
+                "lease",
+                "OwnerLiveness",
+                "delta.ownerId() == owner && age > 0",
+                "delta.ownerId() == owner && age >= 0")
+            .causing("two-holders"),
+        Mutant.of("a dblock write drops the mode block")
+            .patch(
+                "lease",
+                "Ballot",
+                "new HostSector(mine, ownMode)",
+                "new HostSector(mine, ModeBlock.NONE)")
+            .with(SLOW_IO, FAILED_IO)
+            .causing("two-holders"),
+        Mutant.of("a release does not set RELEASED")
+            .from(51)
+            .patch(
+                "lease",
+                "PaxosRelease",
+                "Dblock.EMPTY : dblock.released()",
+                "Dblock.EMPTY : dblock")
+            .with(SLOW_IO)
+            .within(150)
+            .causing("liveness"),
+        Mutant.of("whoever was written by another host counts as having released")
+            .from(18)
+            .patch(
+                "ondisk",
+                "Dblock",
+                "return isValid() && (age > 0 || (isReleased() && (age == 0 || isBlank)));",
+                "return true;")
+            .with(SLOW_IO)
+            .within(150)
+            .causing("two-holders"),
+        Mutant.of("a failed acquisition is not retracted")
+            .from(91)
+            .patch(
+                "lease",
+                "Footprint",
+                "return wroteOwn && (proposesUs || namedByLeader);",
+                "return false;")
+            .with(FAILED_IO, LATE_IO)
+            .within(300)
+            .causing("liveness"),
+        Mutant.of("a lease is trusted after a pause")
+            .from(1137)
+            .patch(
+                "engine",
+                "lockspace.Membership",
+                "() -> lease.ensureValid(spec.name().toString())",
+                "() -> {}")
+            .with(SUSPEND, SLOW_IO)
+            .within(400)
+            .causing("two-holders"),
+        Mutant.of("a write is sent after one that is still in flight")
+            .from(33)
+            .patch(
+                "lease",
+                "LeaseArea",
+                "if (store.unsettledWrites() > 0 && !store.awaitWritesSettled(settle))",
+                "if (false)")
+            .with(LATE_IO, STUCK_IO, PATH_LOSS, GUEST_KILL)
+            .within(200),
+        Mutant.of("a new delta record is not read back")
+            .from(17)
+            .patch(
+                "lease",
+                "DeltaAcquire",
+                "if (!found.record().equals(written.record()))",
+                "if (false)")
+            .with(TWIN_ID, DAEMON_KILL, JOURNAL_LOST, CRASH, LEAVE, SLOW_IO)
+            .within(200)
+            .causing("host-id"),
+        Mutant.of("shared holders do not stand in the way")
+            .patch(
+                "lease",
+                "SharedHolders",
+                "return (seenLeft || silent || age < 0) && provenOnDisk(hostId, generation, last,"
+                    + " silent);",
+                "return true;")
+            .causing("two-holders"),
+        Mutant.of("our own name is always taken over at once, as sanlock does")
+            .from(10)
+            .patch(
+                "lease",
+                "DeltaAcquire",
+                "record.resourceName().sameName(own.name()) && policy == ReacquirePolicy.VOUCHED",
+                "record.resourceName().sameName(own.name())")
+            .with(DAEMON_KILL, JOURNAL_LOST)
+            .causing("two-holders"),
+        Mutant.of("holders of a lost lockspace are not killed")
+            .from(44)
+            .patch("engine", "lockspace.LockspaceMonitor", "kill(loss);", "")
+            .with(PATH_LOSS, STORAGE_LOSS)
+            .within(150)
+            .causing("two-holders"),
+        Mutant.of("the watchdog is disarmed although a holder lives")
+            .from(4)
+            .patch("engine", "lockspace.LockspaceMonitor", "if (inUse()) {", "if (false) {")
+            .with(PATH_LOSS, LEAVE)
+            .causing("two-holders"),
+        Mutant.of("the watchdog expires too late")
+            .patch(
+                "engine",
+                "lockspace.RenewalLoop",
+                "hold.timestamp() + lockspace.timing().renewalFail().toSeconds()",
+                "hold.timestamp() + 3 * lockspace.timing().renewalFail().toSeconds()")
+            .with(DAEMON_PAUSE, DAEMON_KILL, JOURNAL_LOST, UNKILLABLE_GUEST, PATH_LOSS)
+            .ioTimeout(5)
+            .within(100)
+            .causing("two-holders"),
+        Mutant.of("a lockspace is joined again while a write to our record hangs (bug 1)")
+            .from(106)
+            .patch("engine", "lockspace.LockspaceLife", "settle(store, failure);", "")
+            .patch(
+                "lease",
+                "SharedHolders",
+                "return (seenLeft || silent || age < 0) && provenOnDisk(hostId, generation, last,"
+                    + " silent);",
+                "return seenLeft || ((silent || age < 0) && provenOnDisk(hostId, generation, last,"
+                    + " silent));")
+            .with(LATE_IO, STUCK_IO, STORAGE_LOSS, PATH_LOSS, FAILED_IO)
+            .within(300),
+        Mutant.of("a host name counts as unique to its machine (bug 2)")
+            .from(54)
+            .patch(
+                "engine", "lockspace.LockspaceLife", "services.config().uniqueToMachine()", "true")
+            .with(TWIN_NAME, CRASH, DAEMON_KILL, JOURNAL_LOST, PATH_LOSS)
+            .within(150),
+        Mutant.of("a join does not wait for the host id's owner")
+            .patch("lease", "DeltaAcquire", ": ofOwner.isDead(since, before, recorded)", ": true")
+            .with(DAEMON_KILL, JOURNAL_LOST, TWIN_ID)
+            .within(100),
+        Mutant.of("a leader record that was set back is believed")
+            .from(74)
+            .patch("lease", "PaxosAcquire", "raiseTo(highestLver);", "")
+            .patch(
+                "lease",
+                "PaxosAcquire",
+                "raiseTo(from.own().isValid() ? from.own().lver() : 0);",
+                "")
+            .with(LATE_IO, STUCK_IO, PATH_LOSS, DAEMON_KILL, JOURNAL_LOST, CRASH)
+            .within(300),
+        Mutant.of("a lease is given back when its holder has ended, whatever it left in flight")
+            .patch(
+                "engine",
+                "holder.PendingWrites",
+                "if (!process.settled()) {",
+                "if (process.alive()) {")
+            .inScene(Scenes.LATE_WRITE)
+            .causing("late-write"),
+        Mutant.of("the time that no clock of ours has counted is not looked for")
+            .patch("engine", "lockspace.RenewalLoop", "lease().missed(look.missed());", "")
+            .inScene(Scenes.SAVED_HOST)
+            .causing("late-write"),
+        Mutant.of("nobody looks where the lockspace's name leads")
+            .patch(
+                "engine",
+                "lockspace.LockspaceLife",
+                ".start(\"name of \" + spec.name(), () ->"
+                    + " membership.file().watch(lockspace.stop()));",
+                ";")
+            .inScene(Scenes.REPLACED_LOCKSPACE)
+            .causing("two-holders"),
+        Mutant.of("a join whose write was slow counts all the same")
+            .patch(
+                "lease",
+                "DeltaAcquire",
+                "return took >= timing.shortestReadBack(found.record().ioTimeout()).toNanos();",
+                "return false;")
+            .inScene(Scenes.SLOW_JOIN)
+            .causing("liveness"),
+        Mutant.of("nobody ends the guests of a daemon that is gone, and there is no watchdog")
+            .patch("simulator", "cluster.Machine", "noted.ifPresent(this::guard);", "")
+            .inScene(Scenes.STOPPED_DAEMON)
+            .causing("two-holders"),
+        Mutant.of("a restart waits for its first renewal, and nobody looks at the time")
+            .patch(
+                "engine",
+                "lockspace.LockspaceLife",
+                "return patiently(timeout -> delta.resume(before.noted().renewed(), timeout));",
+                "DeltaHold found = patiently(timeout -> delta.resume(before.noted().renewed(),"
+                    + " timeout)); return delta.renew(dev.leasehold.ondisk.HostEvent.NONE,"
+                    + " dev.leasehold.ondisk.HostBitmap.EMPTY, (bytes, started, ended) -> {})"
+                    + " instanceof dev.leasehold.lease.RenewalResult.Renewed renewed ?"
+                    + " renewed.hold() : found;")
+            .inScene(Scenes.RESTART_WHILE_WRITES_HANG)
+            .causing("two-holders"),
+        Mutant.of("after a restart the note decides whether there is time, not the disk")
+            .patch(
+                "engine",
+                "lockspace.LockspaceLife",
+                ".map(runsOut -> Math.max(runsOut, now + timing.io().toNanos()))",
+                "")
+            .inScene(Scenes.OLD_JOURNAL)
+            .causing("stopped"),
+        Mutant.of("after a restart a host is silent since the last note, though it has renewed")
+            .patch(
+                "engine",
+                "lockspace.HostEntry",
+                "if (before.isLike(last.ownerId(), last.ownerGeneration(), last.timestamp())) {",
+                "if (true) {")
+            .inScene(Scenes.OLD_NOTE_OF_A_LIVING_HOST)
+            .causing("two-holders"),
+        Mutant.of("a shared lease is gone on with, though somebody else has it alone")
+            .patch(
+                "engine",
+                "resource.ResumeCommand",
+                "&& owner != resource.member().hostId()) {",
+                "&& owner == 0) {")
+            .inScene(Scenes.SAVED_SHARER)
+            .causing("late-write"),
+        Mutant.of("whoever gave a lease back is killed at a restart, if that was not noted")
+            .patch(
+                "engine",
+                "resource.ResumeCommand",
+                "lease.granted() && !open.lease().isGivenBack(lease.mode())",
+                "lease.granted()")
+            .inScene(Scenes.RELEASE_THAT_WAS_NOT_NOTED)
+            .causing("stopped"),
+        Mutant.of("what was written for a lease is left there, if the next daemon does not find it")
+            .patch(
+                "engine",
+                "resource.Releaser",
+                ".or(() -> resource.toTakeBack().flatMap(open -> takeBack(resource, open)))",
+                "")
+            .inScene(Scenes.LEADER_SET_BACK)
+            .causing("liveness"),
+        Mutant.of("lease files are made where the lockspace's file is gone")
+            .patch("engine", "resource.LeaseFiles", "resource.member().ensureNamed();", "")
+            .patch("engine", "resource.LeaseFiles", "member.lookAtName();", "")
+            .patch("engine", "resource.LeaseAcquirer", "resource.member().lookAtName();", "")
+            .inScene(Scenes.LOST_MOUNT)
+            .causing("not-on-disk"),
+        Mutant.of("a lease file is removed unmarked, and nobody looks at its name again")
+            .from(5)
+            .patch(
+                "lease",
+                "LeaseRemoval",
+                "clear(area, leader, validity); unlink(path, store, validity);",
+                "unlink(path, store, validity);")
+            .patch(
+                "lease",
+                "LeaseRemoval",
+                "if (!LeaderRecord.decode(head.bytes(), 0).isCleared()) {",
+                "if (false) {")
+            .patch(
+                "engine",
+                "resource.LeaseAcquirer",
+                "if (files.namesLeadTo(open, resource)) {",
+                "if (true) {")
+            .with(CLEANUP, SLOW_IO)
+            .causing("not-on-disk"),
+        Mutant.of("a host that is said to be off is not looked at")
+            .from(150)
+            .patch(
+                "lease",
+                "FencedHost",
+                "if (!found.sameCopy(expected) || found.timestamp() != expected.timestamp()) {",
+                "if (false) {")
+            .from(150)
+            .with(FENCED, UNKILLABLE_GUEST, LATE_WATCHDOG)
+            .within(150)
+            .causing("two-holders"),
+        Mutant.of("a leader record that is to be compared is just written")
+            .from(4)
+            .patch(
+                "lease",
+                "LeaseArea",
+                "if (!found.hasFlag(LeaderRecord.COMPARE_AND_WRITE)) {",
+                "if (true) {")
+            .with(COMPARE_AND_WRITE, SLOW_IO)
+            .causing("two-holders"),
+        Mutant.of("sharers are not looked for where there are no ballots")
+            .from(4)
+            .patch(
+                "lease",
+                "PaxosAcquire",
+                "HostBitmap sharers = disks.sharers(Math.max(found.numHosts(), ours.numHosts()));",
+                "HostBitmap sharers = HostBitmap.EMPTY;")
+            .with(COMPARE_AND_WRITE)
+            .causing("two-holders"),
+        Mutant.of("the loss of one place stops the guests of all")
+            .patch(
+                "engine",
+                "resource.ResourceTable",
+                "new TreeSet<>(); for (Resource resource : in(lockspace)) {",
+                "new TreeSet<>(); for (Resource resource : resources(_ -> true)) {")
+            .inScene(Scenes.TWO_PLACES)
+            .causing("stopped"),
+        Mutant.of("a lease is guarded by the lockspace of another place")
+            .patch(
+                "engine",
+                "lockspace.LockspaceTable",
+                "Optional<MemberLockspace> member = joined(name);",
+                "Optional<MemberLockspace> member = list().stream().flatMap(any ->"
+                    + " joined(any.spec().name()).stream()).findFirst();")
+            .inScene(Scenes.TWO_PLACES)
+            .causing("two-holders"));
+  }
+}
