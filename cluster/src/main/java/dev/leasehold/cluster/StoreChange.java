@@ -397,7 +397,7 @@ public record StoreChange(
               ? "%s does not respond, and its leases in %s do not expire, so the store stays. Once its power is off: leasehold fenced"
                   .formatted(hosts, store.path())
               : ("guests on %s have leases in %s, so it stays. Shut them down, or save them until"
-                     + " it is removed (virsh managedsave); \"leasehold status\" names them")
+                      + " it is removed (virsh managedsave); \"leasehold status\" names them")
                   .formatted(hosts, store.path()));
     }
 
@@ -548,7 +548,7 @@ public record StoreChange(
       if (!found.isOpen() && !found.has(closingIdentity(found.address()))) {
         throw LeaseFailure.unavailable(
             ("%s was said to be gone, and guests may have their leases elsewhere. On a host that"
-                 + " has seen that, \"leasehold status\" says what to do")
+                    + " has seen that, \"leasehold status\" says what to do")
                 .formatted(found.address().path()));
       }
     }
@@ -560,7 +560,7 @@ public record StoreChange(
               () ->
                   LeaseFailure.unavailable(
                       ("the cluster's lockspace is not in %s. Mount the right storage; if it is"
-                           + " gone for good: leasehold stores remove --gone %s")
+                              + " gone for good: leasehold stores remove --gone %s")
                           .formatted(store.path(), ShellWord.of(store.path()))));
     }
 

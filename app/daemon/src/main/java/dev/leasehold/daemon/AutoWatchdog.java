@@ -6,7 +6,6 @@ import dev.leasehold.linux.NoWatchdog;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
-import org.junit.jupiter.api.Test;
 
 /**
  * {@code watchdog = "auto"}: wdmd if it answers, else the device if there is one, else nothing.

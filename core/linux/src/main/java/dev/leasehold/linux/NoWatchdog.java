@@ -2,7 +2,6 @@
 package dev.leasehold.linux;
 
 import dev.leasehold.engine.port.Watchdog;
-import org.junit.jupiter.api.Test;
 
 /**
  * Stands where a watchdog would: nothing is armed, and it says so. A lost lease is then guarded by

@@ -4,7 +4,6 @@ package dev.leasehold.engine.lockspace;
 import dev.leasehold.engine.port.Watchdog;
 import java.util.ArrayList;
 import java.util.List;
-import org.junit.jupiter.api.Test;
 
 /** Records what it is told, and refuses what a test wants refused. */
 final class FakeWatchdog implements Watchdog {

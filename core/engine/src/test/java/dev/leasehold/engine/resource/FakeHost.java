@@ -33,7 +33,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Test;
 
 /** One host: the engine under test, its processes, and its view of the shared storage. */
 final class FakeHost {

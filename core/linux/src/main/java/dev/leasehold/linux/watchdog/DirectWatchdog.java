@@ -9,7 +9,6 @@ import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
-import org.junit.jupiter.api.Test;
 
 /**
  * The watchdog device without wdmd, by wdmd's own rules (docs/spec/algorithms.md 6.2), so that the

@@ -2,7 +2,6 @@
 package dev.leasehold.simulator.host;
 
 import dev.leasehold.engine.port.Watchdog;
-import org.junit.jupiter.api.Test;
 
 /** The machine's watchdog as one daemon sees it. */
 public final class SimWatchdog implements Watchdog {
