@@ -341,7 +341,7 @@ final class DirectoryStore extends LeaseStore {
         return files.read(name);
       }
 
-      /** Below a mount point whose mount is gone, no other host would see the record. */
+      // Below a mount point whose mount is gone, no other host would see the record.
       @Override
       public void replace(String name, byte[] content) throws IOException {
         if (host.typeOf(address.lockspacePath()) == FileType.MISSING) {
