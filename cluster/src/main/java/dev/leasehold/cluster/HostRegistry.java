@@ -149,13 +149,19 @@ final class HostRegistry implements FireTimeouts {
   /**
    * Checks that other hosts will wait long enough for this one, before it is granted a lease. They
    * do so anyway if its watchdog takes no longer than is usual, so a full disk refuses nothing
-   * then.
+   * then. The record is written in any case, because another host may have a shorter fire timeout.
    */
   void requirePublished(LockspaceView member) throws LeaseFailure {
     int usual = Timing.DEFAULT.watchdogFire();
     int assumed = Math.min(usual, clusterFireTimeout.get().orElse(usual));
-    if (services.fireTimeout() > assumed && !hasPublished(member, services.fireTimeout())) {
-      publish(member);
+    try {
+      if (!hasPublished(member, services.fireTimeout())) {
+        publish(member);
+      }
+    } catch (LeaseFailure e) {
+      if (services.fireTimeout() > assumed || e.kind() == LeaseFailure.Kind.HANGS) {
+        throw e;
+      }
     }
   }
 

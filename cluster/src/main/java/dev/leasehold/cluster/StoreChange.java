@@ -237,7 +237,7 @@ public record StoreChange(
         if (!requirePrimary().has(cluster)) { // else the list may be that of an empty mount point
           throw LeaseFailure.unavailable(primary.path() + " was replaced just now; try again");
         }
-      } catch (LeaseFailure | LeaseException | IOException e) {
+      } catch (LeaseFailure | LeaseException | IOException | RuntimeException e) {
         lock.close();
         throw e;
       }

@@ -110,7 +110,12 @@ public final class ConfigFiles {
    * @param state the directory in which this host keeps its memory
    */
   public ConfigFiles withClusterSettings(Path state) {
-    Records memory = RecordDirectory.readableByAll(state.resolve(ClusterSettings.MEMORY));
+    return withClusterSettings(
+        RecordDirectory.readableByAll(state.resolve(ClusterSettings.MEMORY)));
+  }
+
+  /** Like {@link #withClusterSettings(Path)}, with the records that have the copy. */
+  public ConfigFiles withClusterSettings(Records memory) {
     return new ConfigFiles(this, ClusterSettings.remembered(memory, config.diskLeaseDir()));
   }
 

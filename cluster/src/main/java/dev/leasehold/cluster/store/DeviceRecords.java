@@ -88,7 +88,9 @@ record DeviceRecords(Storage storage, String device) implements Records {
     }
     try (BlockStore open = storage.openReadOnly(device, LeaseStore.TIMEOUT)) {
       ByteBuffer content = copies(open, position).getLast().content();
-      return Optional.of(content.array()).filter(bytes -> bytes.length > 0);
+      byte[] bytes = new byte[content.remaining()];
+      content.get(bytes);
+      return bytes.length == 0 ? Optional.empty() : Optional.of(bytes);
     } catch (StorageException | LeaseException e) {
       throw new IOException(e.getMessage(), e);
     }

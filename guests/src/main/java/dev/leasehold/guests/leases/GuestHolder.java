@@ -167,8 +167,21 @@ final class GuestHolder {
   boolean hasSuccessor() {
     return status()
         .filter(status -> status.is(Operation.START) || status.is(Operation.SNAPSHOT))
-        .filter(status -> !status.isStarting() && startedBy.filter(status.job()::isSame).isEmpty())
+        .filter(status -> !mayBeOwnStart(status))
         .isPresent();
+  }
+
+  /**
+   * Whether libvirt's job may be the one that has made this process, or a later start. The state
+   * alone does not tell: a guest that was restored paused looks as if it were starting for as long
+   * as it stays paused.
+   */
+  private boolean mayBeOwnStart(DomainStatus status) {
+    if (startedBy.filter(status.job()::isSame).isPresent()) {
+      return true;
+    }
+    boolean isLaterJobOfThisProcess = startedBy.isPresent() && status.pid() == guest.pid();
+    return status.isStarting() && !isLaterJobOfThisProcess;
   }
 
   /**

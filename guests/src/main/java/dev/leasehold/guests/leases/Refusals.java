@@ -91,6 +91,12 @@ final class Refusals {
 
   /** A guest cannot come to this host, because an earlier migration of it is not complete. */
   static LeaseFailure stillMigrating(Guest guest, Refusal migration) {
+    if (migration.code() == ErrorCode.EBUSY) {
+      // No other host is involved: this one is still settling the lease, as after a crash.
+      return busy(
+          "guest %s cannot be migrated to this host yet: %s; try again in a moment"
+              .formatted(guest.name(), migration.message()));
+    }
     return busy(
         ("the migration of guest %s to %s is not complete: its source has not given the disks up;"
                 + " try again when \"leasehold who %s\" shows one host only")

@@ -15,7 +15,7 @@ import java.util.Optional;
  * @param holders whoever the file names, whether their hosts are still there or not
  * @param cleared whether it was taken away and is about to be removed
  * @param fault why it cannot be used
- * @param forwarding record whether that is because the lease lies in an additional store
+ * @param forwarded whether that is because the lease lies in an additional store
  */
 public record LeaseLine(
     String name,

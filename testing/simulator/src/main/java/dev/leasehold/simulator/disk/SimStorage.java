@@ -17,6 +17,9 @@ import java.util.Optional;
 /** The shared storage as one simulated daemon sees it. */
 public final class SimStorage implements Storage {
 
+  /** What is slow or late for a call that has no deadline. */
+  static final Duration USUAL_TIMEOUT = Duration.ofSeconds(10);
+
   private static final int ENOENT = 2;
 
   private final SimDisk disk;
@@ -110,6 +113,26 @@ public final class SimStorage implements Storage {
     return found;
   }
 
+  /**
+   * Carries out a call that has no deadline, such as a rename. It waits for as long as the path to
+   * the storage hangs, and takes effect then.
+   *
+   * @throws StorageException if it has failed; it may have taken effect all the same
+   */
+  public void callWithoutDeadline(String path, Runnable effect) throws StorageException {
+    Scheduler scheduler = seat.scheduler();
+    while (disk.pathHangs(seat.lane())) {
+      seat.enter();
+      scheduler.waitUntil(seat.deadline(Duration.ofSeconds(1)));
+    }
+    Fate fate = disk.faults.plan(seat.lane(), USUAL_TIMEOUT.toNanos(), false);
+    if (fate.completeAfter() == Fate.HELD) {
+      callWithoutDeadline(path, effect);
+    } else if (run(fate, Duration.ofDays(1), effect) instanceof Outcome.Failed failed) {
+      throw new StorageException(failed.errno(), path, path + ": I/O error");
+    }
+  }
+
   private String place(String path) {
     return disk.place(seat.lane(), path);
   }
@@ -150,6 +173,10 @@ public final class SimStorage implements Storage {
 
   /** Waits for something that takes effect on the name space. */
   private void await(String path, Duration timeout, Runnable effect) throws StorageException {
+    if (timeout.toDays() > 0) {
+      callWithoutDeadline(path, effect);
+      return;
+    }
     Fate fate = disk.faults.plan(seat.lane(), timeout.toNanos(), false);
     switch (run(fate, timeout, effect)) {
       case Outcome.Done _ -> {}

@@ -62,6 +62,11 @@ final class SimStore implements BlockStore {
   }
 
   @Override
+  public boolean blockDevice() {
+    return path.startsWith("/dev/");
+  }
+
+  @Override
   public int ioUnit() {
     return file.unit();
   }
@@ -157,7 +162,8 @@ final class SimStore implements BlockStore {
     } else {
       return new Outcome.Failed(Outcome.Failed.SHORT, refusal);
     }
-    long nanos = timeout.toNanos();
+    // A transfer is late by a part of its timeout, which would be for ever if it has none.
+    long nanos = (timeout.toDays() > 0 ? SimStorage.USUAL_TIMEOUT : timeout).toNanos();
     storage.disk().issue(transfer, storage.disk().faults.plan(lane(), nanos, write));
     return await(transfer, timeout);
   }

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.stores;
+
+import dev.leasehold.cluster.host.BoundedCalls;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.ConfiguredMounts;
+import dev.leasehold.simulator.host.ProcessTable;
+import dev.leasehold.simulator.host.Seat;
+import dev.leasehold.simulator.host.SimProcess;
+import dev.leasehold.simulator.host.SimTasks;
+import dev.leasehold.storage.Storage;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.ZoneId;
+import java.time.ZoneOffset;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * A simulated host as the cluster's code sees it. Transfers and records go through the simulated
+ * disk with all its faults. What the kernel answers from its caches is answered at once.
+ *
+ * @param storage the mounts, with the leases on devices as if they were files
+ * @param beforeCall runs before each call for a shared record, and may end the caller's command
+ */
+record SimHostSystem(
+    Site site,
+    SiteHost host,
+    Seat seat,
+    ProcessTable processes,
+    Mounts mounts,
+    Storage storage,
+    Runnable beforeCall)
+    implements HostSystem {
+
+  /** The same host for a command that may be interrupted. */
+  SimHostSystem interruptedBy(Runnable interruption) {
+    return new SimHostSystem(site, host, seat, processes, mounts, storage, interruption);
+  }
+
+  @Override
+  public Clock clock() {
+    return seat.clock();
+  }
+
+  @Override
+  public ZoneId zone() {
+    return ZoneOffset.UTC;
+  }
+
+  @Override
+  public UUID randomId() {
+    return new UUID(seat.dice().any(), seat.dice().any());
+  }
+
+  @Override
+  public BoundedCalls calls(Duration limit, int most) {
+    return new SimCalls(new SimTasks(seat), limit, most);
+  }
+
+  @Override
+  public Records memory(String topic) {
+    return host.memory(topic);
+  }
+
+  @Override
+  public Records records(String directory) {
+    return new MemoryRecords(
+        directory,
+        site.directory(directory),
+        effect -> {
+          beforeCall.run();
+          try {
+            mounts.of(directory).callWithoutDeadline(directory, effect);
+          } catch (StorageException e) {
+            throw new IOException(e.getMessage(), e);
+          }
+          beforeCall.run();
+        });
+  }
+
+  @Override
+  public FileType typeOf(String path) {
+    Optional<Volume> store = Volume.of(path).filter(it -> it.store().equals(path));
+    if (store.isPresent()) {
+      return store.get().isVolumeGroup() ? FileType.BLOCK_DEVICE : FileType.DIRECTORY;
+    }
+    return site.disk().find(path).isPresent() ? FileType.FILE : FileType.MISSING;
+  }
+
+  @Override
+  public void removeIfEmpty(String directory) {}
+
+  @Override
+  public long sizeOf(String path) {
+    return site.disk().find(path).orElseThrow().size();
+  }
+
+  @Override
+  public boolean isSameDevice(String one, String other) {
+    return one.equals(other);
+  }
+
+  @Override
+  public Optional<String> storageOf(String path) {
+    return host.storageOf(path).map(Volume::name);
+  }
+
+  @Override
+  public Optional<String> fileSystemType(String path) {
+    return Optional.of("gfs2");
+  }
+
+  @Override
+  public Optional<String> inodeOf(String file) {
+    return site.disk().find(file).map(found -> Long.toString(found.id()));
+  }
+
+  @Override
+  public Optional<String> deviceIdOf(String device) {
+    return inodeOf(device);
+  }
+
+  @Override
+  public Optional<ConfiguredMounts.Missing> missingMount(String path) {
+    return Optional.empty();
+  }
+
+  @Override
+  public int ioUnitIn(String directory) {
+    return site.disk().unit();
+  }
+
+  @Override
+  public void giveAway(String file, OptionalInt uid, OptionalInt gid) {}
+
+  @Override
+  public Set<String> networkCards() {
+    return Set.of("card of " + host);
+  }
+
+  @Override
+  public Placeholder startPlaceholder() {
+    SimProcess process = processes.start("placeholder", SimProcess.Temper.MEEK);
+    return new Placeholder(process.id().pid(), process::end);
+  }
+}

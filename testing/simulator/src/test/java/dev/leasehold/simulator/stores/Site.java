@@ -1,0 +1,351 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.stores;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.simulator.disk.DiskFaults;
+import dev.leasehold.simulator.disk.SimDisk;
+import dev.leasehold.simulator.host.SimProcess;
+import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Scheduler;
+import dev.leasehold.simulator.kernel.Trace;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * A simulated site: three hosts, two shared file systems and two volume groups. The hosts run the
+ * real engine and the real code of the module {@code cluster}. While guests come and go, an
+ * administrator adds and removes stores and changes the cluster's settings, paths to the storages
+ * fail, a storage may be lost for good, and hosts lose their power. The seed decides all of it.
+ *
+ * <p>Three things must hold:
+ *
+ * <ul>
+ *   <li>{@code two-holders}: no two guests that live have been granted the same disk, in whatever
+ *       stores their leases lie.
+ *   <li>{@code stopped}: a guest is stopped only if its host has had trouble with the store of its
+ *       lease.
+ *   <li>{@code liveness}: when all faults have ended, every host can start a guest on every disk.
+ * </ul>
+ */
+public final class Site implements AutoCloseable {
+  static final long SECOND = 1_000_000_000L;
+
+  private static final int HOSTS = 3;
+  private static final int BUSY_SECONDS = 400;
+  private static final long DEVICE_BYTES = 12L << 20;
+
+  /** After trouble with a store, a host may still find that it has lost its leases there. */
+  private static final long AFTERMATH = 120 * SECOND;
+
+  /** Within this time every guest has ended, every host has booted, and the dead have expired. */
+  private static final int RECOVERY_SECONDS = 1500;
+
+  private final Scheduler scheduler;
+  private final DiskFaults faults;
+  private final SimDisk disk;
+  private final Dice dice;
+  private final Volume primary;
+  private final List<String> guestDisks;
+  private final List<SiteHost> hosts;
+  private final SiteAdministrator administrator;
+  private final Map<String, SortedMap<String, byte[]>> directories = new HashMap<>();
+  private final Map<String, Grant> grants = new TreeMap<>();
+  private final Map<String, Integer> counts = new TreeMap<>();
+
+  /** Until when a host's path to a storage was or is down, by its lane. */
+  private final Map<Integer, Long> outages = new HashMap<>();
+
+  private Optional<Volume> lostForGood = Optional.empty();
+  private boolean isBusy = true;
+
+  /** The last guest that was granted a disk, and the store of its lease. */
+  private record Grant(SimProcess guest, Volume store) {}
+
+  /**
+   * What became of one seed.
+   *
+   * @param violation the invariant that did not hold, a colon, and the details
+   * @param counts how often each kind of event has happened
+   * @param timeline what has happened, if it was recorded
+   */
+  public record Result(
+      Optional<String> violation, Map<String, Integer> counts, List<Trace.Line> timeline) {}
+
+  private Site(long seed, boolean isRecorded) {
+    this.scheduler = new Scheduler(seed, new Trace(isRecorded));
+    this.faults = new DiskFaults(seed);
+    this.disk = new SimDisk(scheduler, faults, 512);
+    this.dice = Dice.named(seed, "site");
+    // A device can be the primary store only of a cluster that has no other.
+    this.primary = dice.chance(0.1) ? Volume.SAN1 : Volume.NAS1;
+    this.guestDisks =
+        IntStream.range(0, 3).mapToObj(i -> dice.pick(additionalVolumes()).disk("d" + i)).toList();
+    this.hosts =
+        IntStream.rangeClosed(1, HOSTS)
+            .mapToObj(number -> new SiteHost(this, number, Dice.named(seed, "host" + number)))
+            .toList();
+    this.administrator = new SiteAdministrator(this, Dice.named(seed, "administrator"));
+  }
+
+  /** Plays one seed. */
+  public static Result play(long seed, boolean isRecorded) {
+    try (Site site = new Site(seed, isRecorded)) {
+      site.setUp();
+      site.suffer();
+      site.recover();
+      return new Result(
+          site.scheduler.violation().map(found -> found.invariant() + ": " + found.message()),
+          site.counts,
+          site.scheduler.trace().lines());
+    }
+  }
+
+  // ---- the course of a run ----
+
+  private void setUp() {
+    for (Volume volume : Volume.values()) {
+      if (volume.isVolumeGroup()) {
+        disk.make(volume.store(), DEVICE_BYTES);
+      }
+    }
+    hosts.forEach(SiteHost::boot);
+    if (primary.isVolumeGroup()) {
+      SiteHost.Daemon first = hosts.getFirst().daemon().orElseThrow();
+      first.start("setup", () -> formatPrimary(first.system(), first.config()));
+    }
+    pass(30);
+  }
+
+  private void formatPrimary(SimHostSystem system, LeaseholdConfig config) {
+    try {
+      LeaseStore.at(system, config.primary()).prepare(system.randomId(), config, _ -> {});
+    } catch (LeaseFailure e) {
+      scheduler.fail("setup", e.words());
+    }
+  }
+
+  private void suffer() {
+    if (dice.chance(0.4)) {
+      faults.rates(new DiskFaults.Rates(0.002, 0.002, 0.001, 0, 0.2, 0.2));
+    }
+    double outageChance = dice.pick(List.of(0.0, 0.1, 0.25));
+    double powerCutChance = dice.pick(List.of(0.0, 0.03, 0.08));
+    double lossChance = dice.pick(List.of(0.0, 0.0, 0.04));
+    for (int second = 0; second < BUSY_SECONDS; second += 10) {
+      if (dice.chance(0.5)) {
+        dice.pick(hosts).daemon().ifPresent(administrator::act);
+      }
+      if (dice.chance(outageChance)) {
+        beginOutage();
+      }
+      if (dice.chance(powerCutChance)) {
+        SiteHost victim = dice.pick(hosts);
+        scheduler.after(dice.between(0, 10 * SECOND), () -> victim.reset("power cut"));
+      }
+      if (lostForGood.isEmpty() && dice.chance(lossChance)) {
+        lose(dice.pick(additionalVolumes().stream().filter(it -> it != primary).toList()));
+      }
+      pass(10);
+    }
+  }
+
+  /** One host loses its path to a storage, or all do. */
+  private void beginOutage() {
+    Volume volume = dice.chance(0.4) ? primary : dice.pick(additionalVolumes());
+    long nanos = dice.between(1, 300) * SECOND;
+    DiskFaults.Outage kind = dice.pick(List.of(DiskFaults.Outage.values()));
+    for (SiteHost host : dice.chance(0.2) ? hosts : List.of(dice.pick(hosts))) {
+      int lane = volume.lane(host.number());
+      if (!disk.pathDown(lane)) {
+        say(host.number(), "its path to " + volume + " " + kind + " for " + nanos / SECOND + " s");
+        outages.put(lane, scheduler.now() + nanos);
+        disk.takeDown(lane, kind);
+        scheduler.after(nanos, () -> endOutage(volume, lane));
+      }
+    }
+  }
+
+  private void endOutage(Volume volume, int lane) {
+    if (!isLostForGood(volume)) {
+      disk.bringUp(lane);
+    }
+  }
+
+  private void lose(Volume volume) {
+    say(0, volume + " is lost for good");
+    lostForGood = Optional.of(volume);
+    for (SiteHost host : hosts) {
+      int lane = volume.lane(host.number());
+      outages.put(lane, Long.MAX_VALUE - AFTERMATH);
+      disk.bringUp(lane);
+      disk.takeDown(lane, DiskFaults.Outage.FAILS);
+    }
+  }
+
+  /** Ends all faults. Nobody repeats an interrupted command, but a lost store must be removed. */
+  private void recover() {
+    isBusy = false;
+    faults.rates(DiskFaults.Rates.HEALTHY);
+    long end = scheduler.now() + RECOVERY_SECONDS * SECOND;
+    List<String> refusals;
+    do {
+      pass(30);
+      lostForGood.ifPresent(
+          volume ->
+              dice.pick(hosts).daemon().ifPresent(it -> administrator.removeLost(it, volume)));
+      refusals = startEverythingOnce();
+    } while (!refusals.isEmpty() && scheduler.now() < end && scheduler.violation().isEmpty());
+    if (!refusals.isEmpty()) {
+      scheduler.fail("liveness", refusals.getFirst());
+    }
+  }
+
+  /** Starts a guest on each disk on each host, one after the other, up to the first refusal. */
+  private List<String> startEverythingOnce() {
+    for (SiteHost host : hosts) {
+      for (String guestDisk : guestDisks) {
+        Optional<String> refusal = startOnce(host, guestDisk);
+        if (refusal.isPresent()) {
+          followAdvice(refusal.get(), guestDisk);
+          return List.of(host + " is refused " + guestDisk + ": " + refusal.get());
+        }
+      }
+    }
+    return List.of();
+  }
+
+  /** A host that has failed in the middle of moving a lease leaves a file that a person removes. */
+  private void followAdvice(String refusal, String guestDisk) {
+    if (refusal.contains("was given up for removal but is still there")) {
+      count("file removed by hand");
+      disk.remove(primary.store() + "/" + LeaseName.ofPath(guestDisk));
+    }
+  }
+
+  private Optional<String> startOnce(SiteHost host, String guestDisk) {
+    if (host.daemon().isEmpty()) {
+      return Optional.of("it is off");
+    }
+    SiteHost.Daemon daemon = host.daemon().get();
+    List<Optional<String>> answer = new ArrayList<>();
+    daemon.start(
+        "last guest",
+        () -> {
+          SimProcess guest = daemon.system().processes().start("last", SimProcess.Temper.MEEK);
+          Optional<String> refusal = host.tryToStart(daemon, guest, guestDisk);
+          guest.end();
+          daemon.tasks().sleep(Duration.ofMillis(500)); // for the release
+          answer.add(refusal);
+        });
+    for (int second = 0; second < 300 && answer.isEmpty(); second++) {
+      pass(1);
+    }
+    return answer.isEmpty() ? Optional.of("there is no answer") : answer.getFirst();
+  }
+
+  private void pass(int seconds) {
+    if (scheduler.violation().isEmpty()) {
+      scheduler.run(scheduler.now() + seconds * SECOND, Long.MAX_VALUE);
+    }
+  }
+
+  // ---- the checks ----
+
+  /** A guest has got the lease of a disk, and writes from now until it ends. */
+  void granted(SiteHost host, SimProcess guest, String guestDisk, Volume store) {
+    if (!guest.alive()) {
+      return;
+    }
+    say(host.number(), "has " + guestDisk + " by a lease in " + store);
+    count("grant in " + (store == primary ? "primary " : "additional ") + kindOf(store));
+    Grant before = grants.put(guestDisk, new Grant(guest, store));
+    if (before != null && before.guest().alive()) {
+      scheduler.fail(
+          "two-holders",
+          "%s: %s has a lease in %s, and %s has one in %s"
+              .formatted(guestDisk, before.guest().name(), before.store(), guest.name(), store));
+    }
+    guest.whenItEnds(() -> say(host.number(), "has ended its guest on " + guestDisk));
+    guest.whenStopped(
+        () -> {
+          if (!hasHadTrouble(store.lane(host.number()))) {
+            scheduler.fail("stopped", guest.name() + " is stopped, and " + store + " is well");
+          }
+        });
+  }
+
+  private static String kindOf(Volume store) {
+    return store.isVolumeGroup() ? "device" : "directory";
+  }
+
+  private boolean hasHadTrouble(int lane) {
+    long last = Math.max(outages.getOrDefault(lane, -1L), disk.lastTrouble(lane));
+    return last >= 0 && last + AFTERMATH > scheduler.now();
+  }
+
+  // ---- for the hosts and the administrator ----
+
+  Scheduler scheduler() {
+    return scheduler;
+  }
+
+  SimDisk disk() {
+    return disk;
+  }
+
+  Volume primary() {
+    return primary;
+  }
+
+  /** The storages that can get an additional store. The guests' disks lie there. */
+  List<Volume> additionalVolumes() {
+    return Stream.of(Volume.values()).filter(it -> it != Volume.NAS1).toList();
+  }
+
+  List<String> guestDisks() {
+    return guestDisks;
+  }
+
+  /** Whether guests are still started, and faults still happen. */
+  boolean isBusy() {
+    return isBusy;
+  }
+
+  boolean isLostForGood(Volume volume) {
+    return lostForGood.equals(Optional.of(volume));
+  }
+
+  boolean hasGuestsWithLeasesIn(Volume store) {
+    return grants.values().stream().anyMatch(it -> it.store() == store && it.guest().alive());
+  }
+
+  /** The small files in a shared directory. */
+  SortedMap<String, byte[]> directory(String path) {
+    return directories.computeIfAbsent(path, _ -> new TreeMap<>());
+  }
+
+  void count(String event) {
+    counts.merge(event, 1, Integer::sum);
+  }
+
+  /** Adds a line to the timeline. */
+  void say(int host, String line) {
+    scheduler.trace().line(scheduler.now(), host, 0, () -> "== " + line);
+  }
+
+  @Override
+  public void close() {
+    scheduler.close();
+  }
+}
