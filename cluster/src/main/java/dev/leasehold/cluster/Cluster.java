@@ -70,7 +70,7 @@ public final class Cluster implements AutoCloseable {
     stores.start();
     repeat("the list of stores", this::followPrimary);
     // Storage that is gone may hang, and must not hold up the list.
-    repeat("stores that are being removed", stores::reopenAbandoned);
+    repeat("stores that are being removed", stores::mendAbandoned);
     repeat("stores that were removed", stores::closeReturned);
   }
 
@@ -134,8 +134,7 @@ public final class Cluster implements AutoCloseable {
    */
   public boolean mayLieElsewhere() throws LeaseFailure {
     stores.readList();
-    return !stores.hasOnlyPrimary()
-        || stores.picture().list().filter(list -> !list.entries().isEmpty()).isPresent();
+    return !stores.hasOnlyPrimary();
   }
 
   /** The primary store. It has the leases that belong to no disk, too. */

@@ -37,7 +37,7 @@ import java.util.stream.Stream;
  * <p>A change is a sequence of {@link Step}s, made while the lease {@value #LOCK} in the primary
  * store is held. So only one change is made at a time, and the lock ends with its process. A change
  * may be interrupted anywhere and repeated. If nobody repeats it, the daemons put the store back in
- * use ({@link #reopen}) or finish its removal ({@link #finishRemoval}).
+ * use or finish its removal ({@link #mend}).
  *
  * <p>All methods block on storage. Thread-safe.
  *
@@ -72,7 +72,12 @@ public record StoreChange(
     CLOSE,
     /** Waits until every host has left the store or is dead. */
     DRAIN,
-    /** Lists the store as removed. From here on there is no way back. */
+    /**
+     * Closes the store for good. From here on there is no way back. The store itself tells that, so
+     * a write to the list that lands late cannot contradict a store that is in use again.
+     */
+    SEAL,
+    /** Lists the store as removed. */
     UNLIST,
     /** Removes the forwarding records to the store. */
     UNLINK,
@@ -143,19 +148,27 @@ public record StoreChange(
   }
 
   /**
-   * Puts a store back in use if its removal has ended before the store was unlisted.
+   * Mends a listed store whose removal was interrupted: puts it back in use, or finishes the
+   * removal if the store is closed for good.
    *
-   * @return whether there was such a removal
+   * @return whether the store was put back in use
    * @throws LeaseFailure also if the removal is still under way
    */
-  boolean reopen(StoreAddress address) throws LeaseFailure {
+  boolean mend(StoreAddress address) throws LeaseFailure {
     LeaseStore store = LeaseStore.at(host, address);
     if (!isThere(store)) {
       return false; // a host that can reach the store does it
     }
     try (Session session = new Session(1)) {
-      boolean isAbandoned =
-          session.list.in(Stage.CLOSING).contains(address) && session.isListed(address);
+      if (session.isRemoved(store) || !session.isListed(address)) {
+        return false;
+      }
+      LockspaceSnapshot found = Session.requireOwnLockspace(store);
+      if (isSealed(found)) {
+        session.run(store, Step.DRAIN);
+        return false;
+      }
+      boolean isAbandoned = !found.isOpen() || session.list.in(Stage.CLOSING).contains(address);
       if (isAbandoned) {
         session.run(store, Step.OPEN);
       }
@@ -212,6 +225,15 @@ public record StoreChange(
   /** The identity with which a store is closed for a removal that may still be given up. */
   private static UUID closingIdentity(StoreAddress store) {
     return UUID.nameUUIDFromBytes(store.lockspace().getBytes(StandardCharsets.UTF_8));
+  }
+
+  /** Whether a store is closed for good, and not only for a removal that may be given up. */
+  private static boolean isSealed(LockspaceSnapshot found) {
+    return !found.isOpen() && !found.has(closingIdentity(found.address()));
+  }
+
+  private static LeaseFailure changedByAnother(LeaseStore store) {
+    return LeaseFailure.unavailable(store.path() + " was changed by somebody else; try again");
   }
 
   /** The time in which one command or daemon holds the lock. */
@@ -318,6 +340,10 @@ public record StoreChange(
         }
         case DRAIN -> {
           requireDeserted(store);
+          yield Step.SEAL;
+        }
+        case SEAL -> {
+          seal(store);
           yield Step.UNLIST;
         }
         case UNLIST -> {
@@ -374,9 +400,20 @@ public record StoreChange(
                 .formatted(store.path(), ShellWord.of(store.path())));
       }
       LockspaceSnapshot found = requireOwnLockspace(store);
-      requireNotGivenUp(found);
-      list(store, Stage.CLOSING);
-      store.identify(found, closingIdentity(store.address()), lock::ensureValid);
+      if (!isSealed(found)) {
+        list(store, Stage.CLOSING);
+        store.identify(found, closingIdentity(store.address()), lock::ensureValid);
+      }
+    }
+
+    private void seal(LeaseStore store) throws LeaseFailure, LeaseException {
+      LockspaceSnapshot found = requireOwnLockspace(store);
+      if (found.isOpen()) {
+        throw changedByAnother(store);
+      }
+      if (!isSealed(found)) {
+        store.identify(found, host.randomId(), lock::ensureValid);
+      }
     }
 
     /** A host that stays has guests with leases there. Then the store is put back in use. */
@@ -386,7 +423,7 @@ public record StoreChange(
       if (staying.isEmpty()) {
         return;
       }
-      if (!isRemoved(store)) {
+      if (!isRemoved(store) && !isSealed(requireOwnLockspace(store))) {
         open(store);
       }
       String hosts =
@@ -408,7 +445,7 @@ public record StoreChange(
       while (true) {
         HeartbeatMonitor.Poll poll = monitor.poll();
         if (!poll.lockspace().address().equals(store.address()) || poll.lockspace().isOpen()) {
-          throw LeaseFailure.unavailable(store.path() + " was changed by somebody else; try again");
+          throw changedByAnother(store);
         }
         List<Sighting> staying = poll.present().stream().filter(it -> stays(it, begun)).toList();
         if (poll.present().isEmpty() || !staying.isEmpty()) {
@@ -545,7 +582,7 @@ public record StoreChange(
 
     /** The list may be from a backup, or new. Then only the store itself tells of its removal. */
     private static void requireNotGivenUp(LockspaceSnapshot found) throws LeaseFailure {
-      if (!found.isOpen() && !found.has(closingIdentity(found.address()))) {
+      if (isSealed(found)) {
         throw LeaseFailure.unavailable(
             ("%s was said to be gone, and guests may have their leases elsewhere. On a host that"
                     + " has seen that, \"leasehold status\" says what to do")

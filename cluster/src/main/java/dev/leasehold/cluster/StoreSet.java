@@ -103,10 +103,14 @@ final class StoreSet implements AutoCloseable {
     return Stream.concat(Stream.of(primary), picture.additional().stream());
   }
 
-  /** Whether nothing suggests that the cluster has, or should have, an additional store. */
+  /**
+   * Whether nothing suggests that the cluster has, has had, or should have an additional store. A
+   * store that was removed may have left forwarding records behind.
+   */
   boolean hasOnlyPrimary() {
     Picture now = picture;
     return now.additional().isEmpty()
+        && now.list().map(list -> list.entries().isEmpty()).orElse(true)
         && now.disagreement().isEmpty()
         && services.config().additionalStores().isEmpty();
   }
@@ -302,14 +306,17 @@ final class StoreSet implements AutoCloseable {
     }
   }
 
-  /** Opens the stores again whose removal was interrupted, so that their guests can start. */
-  void reopenAbandoned() {
+  /** Mends the stores whose removal was interrupted, so that their guests can start. */
+  void mendAbandoned() {
     for (StoreMembership member : picture.additional()) {
       StoreAddress store = member.store().address();
       try {
-        if (listed(Stage.CLOSING).contains(store) && primary.isWell()) {
+        boolean isClosing =
+            listed(Stage.CLOSING).contains(store)
+                || member.phase() == StoreMembership.Phase.STORE_CLOSED;
+        if (isClosing && primary.isWell()) {
           member.store().requireAnswer();
-          if (creations.get(store.path(), () -> services.storeChange().reopen(store))) {
+          if (creations.get(store.path(), () -> services.storeChange().mend(store))) {
             services.log().warn("the removal of " + store.path() + " was interrupted, so it stays");
           }
         }

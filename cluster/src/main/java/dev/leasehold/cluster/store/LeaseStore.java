@@ -232,7 +232,9 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
     try (BlockStore file = storage.openReadOnly(address.lockspacePath(), TIMEOUT)) {
       return Optional.of(LockspaceSnapshot.read(path(), file, TIMEOUT));
     } catch (StorageException e) {
-      if (e.toLeaseException().code() == ErrorCode.ENOENT) {
+      ErrorCode code = e.toLeaseException().code();
+      // The image of a device is just a file until it is formatted.
+      if (code == ErrorCode.ENOENT || (code == ErrorCode.ENOTDIR && absence().isEmpty())) {
         return Optional.empty();
       }
       throw e.toLeaseException();

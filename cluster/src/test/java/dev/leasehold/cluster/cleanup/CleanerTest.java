@@ -209,7 +209,7 @@ class CleanerTest {
       Files.createSymbolicLink(dir.file(link), dir.file(sound));
       Files.createDirectory(dir.file(directory));
       for (String name : List.of(link, directory)) {
-        assertThat(dir.entry(name).content()).isEqualTo(StoreEntry.Content.OTHER);
+        assertThat(dir.store().inspect(name)).isEmpty();
       }
       Path sparse = dir.file(LeaseDir.lease("sparse"));
       try (var file = new RandomAccessFile(sparse.toFile(), "rw")) {

@@ -108,7 +108,9 @@ class SharedDirectoryTest {
 
   private static void removeAllIn(Path directory) throws IOException {
     for (Path file : files(directory)) {
-      Files.delete(file);
+      if (Files.isRegularFile(file)) { // The directory of the hosts' records stays.
+        Files.delete(file);
+      }
     }
   }
 

@@ -5,6 +5,7 @@ import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.disk.SimFile;
 import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.node.Want;
+import dev.leasehold.simulator.stores.Site;
 import java.util.Map;
 import java.util.Optional;
 
@@ -302,11 +303,11 @@ public enum Scenes {
     }
   },
 
-  /** A cluster with two places, whose storages fail each for itself. */
-  TWO_PLACES {
+  /** A random {@link Site}, whose hosts have several stores. */
+  SITE {
     @Override
     Optional<String> play(long seed) {
-      return TwoPlaces.play(seed);
+      return Site.play(seed, false).violation();
     }
   };
 

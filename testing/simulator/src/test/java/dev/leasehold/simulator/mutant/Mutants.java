@@ -390,22 +390,78 @@ final class Mutants {
                 "HostBitmap sharers = HostBitmap.EMPTY;")
             .with(COMPARE_AND_WRITE)
             .causing("two-holders"),
-        Mutant.of("the loss of one place stops the guests of all")
+        Mutant.of("the loss of one store stops the guests of all")
             .patch(
                 "engine",
                 "resource.ResourceTable",
                 "new TreeSet<>(); for (Resource resource : in(lockspace)) {",
                 "new TreeSet<>(); for (Resource resource : resources(_ -> true)) {")
-            .inScene(Scenes.TWO_PLACES)
+            .inScene(Scenes.SITE)
             .causing("stopped"),
-        Mutant.of("a lease is guarded by the lockspace of another place")
+        Mutant.of("a lease is guarded by the lockspace of another store")
             .patch(
                 "engine",
                 "lockspace.LockspaceTable",
                 "Optional<MemberLockspace> member = joined(name);",
                 "Optional<MemberLockspace> member = list().stream().flatMap(any ->"
                     + " joined(any.spec().name()).stream()).findFirst();")
-            .inScene(Scenes.TWO_PLACES)
+            .inScene(Scenes.SITE)
+            .causing("liveness"),
+        Mutant.of("a host goes by its own view of the disk, not by the forwarding record")
+            .patch(
+                "cluster",
+                "LeaseLocator",
+                "-> follow(search, lockspace);",
+                "-> wished(search).or(() -> Optional.of(primary));")
+            .inScene(Scenes.SITE)
+            .causing("two-holders"),
+        Mutant.of("a lease moves to another store while it is held")
+            .patch(
+                "cluster",
+                "LeaseLocator",
+                "if (other.isEmpty()) { return Optional.of(primary); }",
+                "if (other.isEmpty()) { return wished(search).or(() -> Optional.of(primary)); }")
+            .inScene(Scenes.SITE)
+            .causing("two-holders"),
+        Mutant.of("a host guesses the store while the primary store is away")
+            .patch(
+                "cluster",
+                "LeaseLocator",
+                "found = holding(search).orElseThrow(() -> e);",
+                "found = holding(search).or(() -> wished(search)).orElseThrow(() -> e);")
+            .inScene(Scenes.SITE)
+            .causing("two-holders"),
+        Mutant.of("a store is removed without waiting for its hosts")
+            .patch("cluster", "StoreChange", "yield Step.DRAIN;", "yield Step.SEAL;")
+            .inScene(Scenes.SITE)
+            .causing(""),
+        Mutant.of("nobody reopens a store whose removal was interrupted")
+            .patch("cluster", "StoreChange", "if (isAbandoned) {", "if (false) {")
+            .inScene(Scenes.SITE)
+            .causing("liveness"),
+        Mutant.of("a host counts as dead when it has lost its leases, before its watchdog fires")
+            .patch(
+                "cluster",
+                "Heartbeat",
+                "Optional.of(deadAfter(timing));",
+                "Optional.of(lostAfter());")
+            .inScene(Scenes.SITE)
+            .causing("two-holders"),
+        Mutant.of("the removal of a store waits by the fire timeout of its own host")
+            .patch(
+                "cluster",
+                "HeartbeatMonitor",
+                "Math.max(own.watchdogFire(), published)",
+                "own.watchdogFire()")
+            .inScene(Scenes.SITE)
+            .causing("two-holders"),
+        Mutant.of("the engine waits by the fire timeout of its own host")
+            .patch(
+                "cluster",
+                "HostRegistry",
+                "return Math.max(published, clusterFireTimeout.get().orElse(0));",
+                "return 0;")
+            .inScene(Scenes.SITE)
             .causing("two-holders"));
   }
 }

@@ -70,7 +70,7 @@ public final class Site implements AutoCloseable {
   private boolean isBusy = true;
 
   /** The last guest that was granted a disk, and the store of its lease. */
-  private record Grant(SimProcess guest, Volume store) {}
+  private record Grant(SiteHost host, SimProcess guest, Volume store) {}
 
   /**
    * What became of one seed.
@@ -162,13 +162,27 @@ public final class Site implements AutoCloseable {
 
   /** One host loses its path to a storage, or all do. */
   private void beginOutage() {
-    Volume volume = dice.chance(0.4) ? primary : dice.pick(additionalVolumes());
-    long nanos = dice.between(1, 300) * SECOND;
+    List<Grant> running = grants.values().stream().filter(it -> it.guest().alive()).toList();
+    if (running.isEmpty() || dice.chance(0.5)) {
+      Volume volume = dice.chance(0.4) ? primary : dice.pick(additionalVolumes());
+      takeDown(dice.chance(0.3) ? hosts : List.of(dice.pick(hosts)), volume, dice.between(1, 300));
+      return;
+    }
+    // The hardest case for the others: a guest runs on, and somebody removes its failing store.
+    Grant victim = dice.pick(running);
+    takeDown(List.of(victim.host()), victim.store(), dice.between(100, 300));
+    if (victim.store() != primary && dice.chance(0.7)) {
+      dice.pick(hosts).daemon().ifPresent(it -> administrator.remove(it, victim.store()));
+    }
+  }
+
+  private void takeDown(List<SiteHost> victims, Volume volume, long seconds) {
+    long nanos = seconds * SECOND;
     DiskFaults.Outage kind = dice.pick(List.of(DiskFaults.Outage.values()));
-    for (SiteHost host : dice.chance(0.2) ? hosts : List.of(dice.pick(hosts))) {
+    for (SiteHost host : victims) {
       int lane = volume.lane(host.number());
       if (!disk.pathDown(lane)) {
-        say(host.number(), "its path to " + volume + " " + kind + " for " + nanos / SECOND + " s");
+        say(host.number(), "its path to " + volume + " " + kind + " for " + seconds + " s");
         outages.put(lane, scheduler.now() + nanos);
         disk.takeDown(lane, kind);
         scheduler.after(nanos, () -> endOutage(volume, lane));
@@ -269,7 +283,7 @@ public final class Site implements AutoCloseable {
     }
     say(host.number(), "has " + guestDisk + " by a lease in " + store);
     count("grant in " + (store == primary ? "primary " : "additional ") + kindOf(store));
-    Grant before = grants.put(guestDisk, new Grant(guest, store));
+    Grant before = grants.put(guestDisk, new Grant(host, guest, store));
     if (before != null && before.guest().alive()) {
       scheduler.fail(
           "two-holders",

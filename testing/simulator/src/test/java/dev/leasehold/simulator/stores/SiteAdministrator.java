@@ -42,11 +42,11 @@ record SiteAdministrator(Site site, Dice dice) {
     }
   }
 
-  void add(SiteHost.Daemon daemon, Volume volume) {
+  private void add(SiteHost.Daemon daemon, Volume volume) {
     begin(daemon, "add", volume, change -> change.add(volume.store()));
   }
 
-  private void remove(SiteHost.Daemon daemon, Volume volume) {
+  void remove(SiteHost.Daemon daemon, Volume volume) {
     begin(daemon, "remove", volume, change -> change.remove(volume.store(), false));
   }
 

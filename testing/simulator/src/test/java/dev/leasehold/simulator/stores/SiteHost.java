@@ -52,6 +52,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /** One machine of a {@link Site}. Each boot runs the real engine and the real {@link Cluster}. */
 final class SiteHost {
@@ -209,18 +210,24 @@ final class SiteHost {
   private void runGuests(Daemon running) {
     while (site.isBusy()) {
       running.tasks().sleep(Duration.ofSeconds(dice.between(1, 20)));
-      // A guest that hangs in the kernel ends only when the watchdog resets its host.
       SimProcess.Temper temper =
-          dice.chance(0.4) ? new SimProcess.Temper(true, true, 0) : SimProcess.Temper.MEEK;
+          dice.chance(0.5) ? new SimProcess.Temper(true, true, 0) : SimProcess.Temper.MEEK;
       SimProcess guest = running.system().processes().start("a guest of " + this, temper);
       if (tryToStart(running, guest, dice.pick(site.guestDisks())).isEmpty()) {
         long end = scheduler.now() + dice.between(1, dice.pick(List.of(20, 20, 300))) * Site.SECOND;
-        while (scheduler.now() < end && guest.alive() && site.isBusy()) {
+        while (guest.alive() && ((scheduler.now() < end && site.isBusy()) || hangs(guest))) {
           running.tasks().sleep(Duration.ofSeconds(5));
         }
       }
       guest.end();
     }
+  }
+
+  /** A guest that hangs in the kernel does so for as long as a path of its host is down. */
+  private boolean hangs(SimProcess guest) {
+    return guest.unkillable()
+        && Stream.of(Volume.values())
+            .anyMatch(it -> !site.isLostForGood(it) && site.disk().pathDown(it.lane(number)));
   }
 
   /** Gets a guest the lease of a disk, as a start does. Returns why it was refused, if it was. */
