@@ -36,6 +36,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.UnaryOperator;
 
 /** {@code leasehold daemon}: serves every door. */
@@ -102,7 +103,7 @@ final class DaemonCommand implements Command {
                 options(arguments, terminal, files, place.apply(sanlock)),
                 Environment.of(DaemonSocket.environment(files.config())),
                 leastUrgent,
-                doors(files.config(), arguments.value("metrics-listen")));
+                services(files.config(), arguments.value("metrics-listen")));
           },
           List.of(ours, ConfigFiles.QEMU_SANLOCK, sanlock));
     } catch (BadOption e) {
@@ -146,40 +147,45 @@ final class DaemonCommand implements Command {
   }
 
   /** What is served, in the order in which it is opened. */
-  private static List<Service.Maker> doors(LeaseholdConfig leases, Optional<String> named)
+  private static List<Service.Maker> services(LeaseholdConfig leases, Optional<String> named)
       throws BadOption {
-    List<Service.Maker> doors = new ArrayList<>();
+    List<Service.Maker> services = new ArrayList<>();
     if (leases.sanlockSocket().isPresent()) {
-      doors.add(SanlockService::new);
+      services.add(SanlockService::new);
     }
     // Before libvirt can ask for anything: it must not start marked guests by itself.
     List<FailoverService> restarts = new CopyOnWriteArrayList<>();
+    AtomicReference<Optional<LibvirtService>> libvirt = new AtomicReference<>(Optional.empty());
     if (leases.virtlockdSocket().isPresent()) {
       if (leases.restarts().isOn()) {
         LeaseStore primary = LeaseStore.at(HostPorts.system(), leases.primary());
         if (!primary.supports(LeaseStore.Use.FAILOVER)) {
           throw new BadOption(primary.noFailover());
         }
-        doors.add(
+        services.add(
             context -> {
               restarts.add(new FailoverService(context, leases));
               return restarts.getFirst();
             });
       }
-      doors.add(
-          context ->
-              new LibvirtService(
-                  context,
-                  leases,
-                  restarts.isEmpty() ? DiskLeases.Witness.NONE : restarts.getFirst().witness(),
-                  Version.TEXT));
+      services.add(
+          context -> {
+            LibvirtService service =
+                new LibvirtService(
+                    context,
+                    leases,
+                    restarts.isEmpty() ? DiskLeases.Witness.NONE : restarts.getFirst().witness(),
+                    Version.TEXT);
+            libvirt.set(Optional.of(service));
+            return service;
+          });
     }
     if (leases.fenceCommand().isPresent()) {
-      doors.add(
+      services.add(
           context -> {
             FencingService fence =
                 new FencingService(context, leases, leases.fenceCommand().orElseThrow());
-            restarts.forEach(door -> door.fenceBy(fence::wanted));
+            restarts.forEach(failover -> failover.fenceBy(fence::wanted));
             return fence;
           });
     }
@@ -187,11 +193,16 @@ final class DaemonCommand implements Command {
     if (listen.isPresent()) {
       try {
         ListenAddress address = ListenAddress.parse(listen.get()).calledToo(leases.metricsNames());
-        doors.add(HttpService.at(address, Path.of(leases.lockspacePath()), Version.TEXT));
+        services.add(
+            HttpService.at(
+                address,
+                Path.of(leases.lockspacePath()),
+                Version.TEXT,
+                () -> libvirt.get().map(LibvirtService::hostRecords).orElse(List.of())));
       } catch (IllegalArgumentException e) {
         throw new BadOption("metrics_listen " + e.getMessage());
       }
     }
-    return doors;
+    return services;
   }
 }

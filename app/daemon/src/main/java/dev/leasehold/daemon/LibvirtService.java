@@ -4,6 +4,7 @@ package dev.leasehold.daemon;
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.ClusterFault;
 import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -104,6 +105,11 @@ public final class LibvirtService implements Service {
                     - config.restarts().reserve());
     this.cluster = new Cluster(context.manager(), host, context.tasks(), config, facts, log);
     this.leases = new DiskLeases(context.manager(), cluster, world(context), config, witness, log);
+  }
+
+  /** The host records of the primary store, as they were read last. Does not block. */
+  public List<HostRecord> hostRecords() {
+    return cluster.hosts();
   }
 
   /** What the leases of guests need of this daemon and of its host. */

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
+import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.StoreList;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Service;
 import java.io.IOException;
 import java.io.InputStream;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /** Serves {@code /metrics}, {@code /status.json}, {@code /live} and the status page. */
 public final class HttpService implements Service {
@@ -32,8 +34,7 @@ public final class HttpService implements Service {
   private final ListenAddress address;
   private final DaemonView daemon;
   private final Metrics metrics;
-  private final Neighbours neighbours;
-  private final Optional<Peers> peers;
+  private final RemoteLeaseScanner remoteLeases;
   private final Recent state;
   private final Recent numbers;
   private final ConnectionLimit watchers = new ConnectionLimit(WATCHERS);
@@ -41,39 +42,35 @@ public final class HttpService implements Service {
   private volatile boolean closed;
 
   /**
-   * @param peers where the daemons of other hosts can be asked
+   * @param records the host records of the primary store; must not block
    */
-  HttpService(ListenAddress address, DaemonView daemon, Optional<Peers> peers) {
+  HttpService(ListenAddress address, DaemonView daemon, Supplier<List<HostRecord>> records) {
     this.address = address;
     this.daemon = daemon;
-    this.peers = peers;
     this.metrics = new Metrics(daemon);
-    this.neighbours =
-        new Neighbours(
+    this.remoteLeases =
+        new RemoteLeaseScanner(
             daemon.manager(),
             daemon.lockspace(),
             () ->
                 StoreList.Copy.of(HostPorts.system(daemon.context().environment().stateDirectory()))
                     .stores());
-    this.state = new Recent(() -> bytes(new StatusPage(daemon, neighbours, peers).text()));
+    this.state =
+        new Recent(() -> bytes(new StatusPage(daemon, remoteLeases, records.get()).text()));
     this.numbers = new Recent(metrics::text);
   }
 
   /**
-   * One of a daemon.
+   * Returns the maker of this service for a daemon.
    *
    * @param lockspace the configured one, beside which the leases of guests' disks are
    * @param version of the program
+   * @param records the host records of the primary store; must not block
    */
-  public static Service.Maker at(ListenAddress address, Path lockspace, String version) {
+  public static Service.Maker at(
+      ListenAddress address, Path lockspace, String version, Supplier<List<HostRecord>> records) {
     return (DaemonContext context) ->
-        new HttpService(
-            address,
-            new DaemonView(context, lockspace, version),
-            // Who can be reached by this host alone expects no more of the others.
-            address.isForOthers()
-                ? Optional.of(new Peers(address.port(), InetAddress::getByName))
-                : Optional.empty());
+        new HttpService(address, new DaemonView(context, lockspace, version), records);
   }
 
   @Override
@@ -175,8 +172,7 @@ public final class HttpService implements Service {
   @Override
   public void close() {
     closed = true;
-    neighbours.close();
-    peers.ifPresent(Peers::close);
+    remoteLeases.close();
     daemon.manager().removeListener(metrics);
     listener.ifPresent(HttpListener::close);
   }

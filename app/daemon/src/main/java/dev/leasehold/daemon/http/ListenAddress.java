@@ -74,15 +74,6 @@ public record ListenAddress(String host, int port, Optional<Path> socket, Set<St
     return new InetSocketAddress(address, port);
   }
 
-  /** Whether other hosts can reach it. */
-  boolean isForOthers() {
-    try {
-      return socket.isEmpty() && !internet().getAddress().isLoopbackAddress();
-    } catch (IOException e) {
-      return false; // said when it is opened
-    }
-  }
-
   /**
    * Whether a Host header names this server.
    *

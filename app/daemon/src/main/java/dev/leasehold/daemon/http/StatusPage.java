@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
+import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
+import dev.leasehold.daemon.http.RemoteLeaseScanner.HolderState;
+import dev.leasehold.daemon.http.RemoteLeaseScanner.RemoteLease;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.HostStanding;
@@ -20,6 +24,7 @@ import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.Name;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -32,13 +37,12 @@ import java.util.stream.Stream;
 
 /**
  * What the status page shows at one moment; its shape is in docs/metrics.md. All hosts of the
- * cluster are there as the storage shows them, and as their daemons say themselves where they can
- * be asked.
+ * cluster are there as their delta leases and their host records show them.
  */
 final class StatusPage {
   private final DaemonView daemon;
-  private final Optional<Peers> peers;
-  private final List<Neighbours.Held> others;
+  private final List<HostRecord> records;
+  private final List<RemoteLease> others;
   private final int leftOut;
   private final EngineSnapshot state;
   private final DaemonStanding standing;
@@ -49,14 +53,14 @@ final class StatusPage {
   private final List<LossReport> missing;
 
   /**
-   * @param peers where the daemons of other hosts can be asked
+   * @param records the host records of the primary store
    */
-  StatusPage(DaemonView daemon, Neighbours neighbours, Optional<Peers> peers) {
+  StatusPage(DaemonView daemon, RemoteLeaseScanner scanner, List<HostRecord> records) {
     this.daemon = daemon;
-    this.peers = peers;
-    boolean isComplete = neighbours.isComplete(); // before they are asked: a round may end now
-    this.others = neighbours.held();
-    this.leftOut = neighbours.leftOut();
+    this.records = records;
+    boolean isComplete = scanner.isComplete(); // before they are asked: a round may end now
+    this.others = scanner.held();
+    this.leftOut = scanner.leftOut();
     this.state = daemon.manager().state();
     this.standing = daemon.standing(state);
     this.now = daemon.clock().wallTime();
@@ -80,7 +84,7 @@ final class StatusPage {
             .map(HolderSnapshot::label);
     Stream<HolderLabel> theirs =
         others.stream()
-            .filter(one -> !one.state().equals(Neighbours.DEAD))
+            .filter(one -> one.state() != HolderState.DEAD)
             .map(one -> HolderLabel.ofWords(one.holding().who().orElse("")));
     return Stream.concat(ours, theirs)
         .filter(HolderLabel::guest)
@@ -122,19 +126,18 @@ final class StatusPage {
   }
 
   private List<StatusVerdict> gone(Name lockspace, List<SeenHost> seen) {
-    String answers = "its daemon answers, so that host is not off: look at its way to the storage";
     return SeenHost.gone(
         seen,
         host -> isOwn(lockspace, host),
         host -> guests(lockspace, host),
-        host -> peer(lockspace, host).isPresent() ? answers : host.fenced(),
+        SeenHost::fenced,
         now);
   }
 
   /** Whose disks a host keeps. */
   private HolderNames guests(Name lockspace, SeenHost host) {
     HolderNames guests = new HolderNames();
-    for (Neighbours.Held one : others) {
+    for (RemoteLease one : others) {
       LeaseHolder holding = one.holding();
       if (one.lease().lockspace().sameName(lockspace)
           && holding.hostId() == host.hostId()
@@ -160,14 +163,27 @@ final class StatusPage {
             .anyMatch(host.member()::equals);
   }
 
-  /** Asks no host that somebody names who could not ask it as root: he writes its lockspace. */
-  private Optional<Peers.Peer> peer(Name lockspace, SeenHost host) {
-    boolean isRoots =
-        state.lockspaces().stream()
-            .anyMatch(view -> view.user() == 0 && view.spec().name().equals(lockspace));
-    return peers
-        .filter(_ -> isRoots && host.state() != State.LEFT)
-        .flatMap(known -> known.find(Name.ofOwner(host.signed())));
+  /**
+   * What a host has published in the primary store. A record counts only if it has the generation
+   * of the host's delta lease. In other lockspaces, a host is recognized by its signature.
+   */
+  private Optional<HostFacts> published(LockspaceView view, SeenHost host) {
+    Stream<SeenHost> inPrimary =
+        isPrimary(view)
+            ? Stream.of(host)
+            : state.lockspaces().stream()
+                .filter(this::isPrimary)
+                .flatMap(primary -> hosts.getOrDefault(primary.spec().name(), List.of()).stream())
+                .filter(other -> other.signed().equals(host.signed()));
+    return inPrimary
+        .filter(seen -> seen.state() != State.LEFT)
+        .flatMap(seen -> records.stream().filter(record -> record.member().equals(seen.member())))
+        .map(HostRecord::facts)
+        .findFirst();
+  }
+
+  private boolean isPrimary(LockspaceView view) {
+    return Path.of(view.spec().path()).equals(daemon.lockspace());
   }
 
   private Json lockspace(LockspaceView view) {
@@ -186,10 +202,7 @@ final class StatusPage {
 
   private Json host(LockspaceView view, SeenHost host) {
     boolean own = host.hostId() == view.spec().hostId();
-    Optional<Peers.Peer> peer =
-        own
-            ? Optional.of(new Peers.Peer(daemon.version(), standing.disks().watchdog().isSound()))
-            : peer(view.spec().name(), host);
+    Optional<HostFacts> facts = published(view, host);
     return host.json(now)
         .put("name", own ? daemon.manager().config().shownHostName() : host.name())
         .put("own", own)
@@ -198,8 +211,13 @@ final class StatusPage {
             Optional.of(host)
                 .filter(SeenHost::isSilent)
                 .map(silent -> silent.age().silence("its disks are free", now)))
-        .put("version", peer.map(Peers.Peer::version))
-        .put("watchdog_protects", peer.map(Peers.Peer::watchdogProtects));
+        .put("version", own ? Optional.of(daemon.version()) : facts.map(HostFacts::version))
+        .put(
+            "watchdog_protects",
+            own
+                ? Optional.of(standing.disks().watchdog().isSound())
+                : facts.map(HostFacts::hasWatchdog))
+        .put("room_mib", facts.map(it -> Math.max(0, it.room())));
   }
 
   /** Age in seconds, read and write time in milliseconds, failures after it. */
@@ -259,7 +277,7 @@ final class StatusPage {
         .put("being_stopped", holder.filter(one -> one.killAttempts() > 0).isPresent());
   }
 
-  private static Json other(Neighbours.Held held) {
+  private static Json other(RemoteLease held) {
     LeaseHolder holding = held.holding();
     return new Json()
         .put("lockspace", held.lease().lockspace().toString())

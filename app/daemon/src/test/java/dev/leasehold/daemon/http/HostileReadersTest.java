@@ -28,13 +28,13 @@ class HostileReadersTest {
   private final List<Socket> open = new ArrayList<>();
   @TempDir Path directory;
   private TestHost host;
-  private HttpService door;
+  private HttpService service;
 
   @BeforeEach
   void start() throws Exception {
     host = new TestHost(directory, 1, EngineConfig.of(Name.of("kvm1")), false);
-    door = host.door(ListenAddress.parse("127.0.0.1:0").calledToo(Set.of("monitor.example")));
-    door.start();
+    service = host.service(ListenAddress.parse("127.0.0.1:0").calledToo(Set.of("monitor.example")));
+    service.start();
   }
 
   @AfterEach
@@ -42,12 +42,12 @@ class HostileReadersTest {
     for (Socket socket : open) {
       socket.close();
     }
-    door.close();
+    service.close();
     host.close();
   }
 
   private Socket send(String text) throws Exception {
-    Socket socket = new Socket(InetAddress.getLoopbackAddress(), door.listening().getPort());
+    Socket socket = new Socket(InetAddress.getLoopbackAddress(), service.listening().getPort());
     open.add(socket);
     socket.setSoTimeout(300_000);
     socket.getOutputStream().write(text.getBytes(StandardCharsets.ISO_8859_1));

@@ -25,7 +25,6 @@ import dev.leasehold.testkit.JsonReader;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.net.HttpURLConnection;
-import java.net.InetAddress;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -36,7 +35,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -58,7 +56,7 @@ class HttpServiceTest {
   private static Path directory;
   private static LeaseManager manager;
   private static TestHost host;
-  private static HttpService door;
+  private static HttpService service;
   private static LeaseSession session;
 
   @BeforeAll
@@ -73,8 +71,8 @@ class HttpServiceTest {
                 .withIoTimeout(IO_TIMEOUT),
             false);
     manager = host.manager();
-    door = host.door(ListenAddress.parse("127.0.0.1:0"));
-    door.start();
+    service = host.service(ListenAddress.parse("127.0.0.1:0"));
+    service.start();
     String area = directory.resolve("ls").toString();
     Name name = Name.of("__LIBVIRT__DISKS__");
     manager
@@ -109,8 +107,8 @@ class HttpServiceTest {
     if (session != null) {
       session.close();
     }
-    if (door != null) {
-      door.close();
+    if (service != null) {
+      service.close();
     }
     host.close();
     try (Stream<Path> paths = Files.walk(directory)) {
@@ -121,7 +119,7 @@ class HttpServiceTest {
   }
 
   private static HttpURLConnection open(String path, String method) throws Exception {
-    var address = door.listening();
+    var address = service.listening();
     var connection =
         (HttpURLConnection)
             URI.create("http://127.0.0.1:" + address.getPort() + path).toURL().openConnection();
@@ -310,27 +308,6 @@ class HttpServiceTest {
   }
 
   @Test
-  void aDaemonIsAskedByAnother() throws Exception {
-    List<String> asked = new CopyOnWriteArrayList<>();
-    Peers.Names names =
-        name -> {
-          asked.add(name);
-          return InetAddress.getLoopbackAddress();
-        };
-    try (Peers peers = new Peers(door.listening().getPort(), names)) {
-      Optional<Peers.Peer> answer = Optional.empty();
-      for (int i = 0; i < 10 && answer.isEmpty(); i++) { // a busy machine may answer too late
-        asked.clear();
-        answer = peers.ask(Name.ofOwner(SIGNED));
-      }
-      assertThat(answer).contains(new Peers.Peer("1.2.3", false));
-      assertThat(peers.ask(Name.of("kvm2"))).isEmpty(); // that name leads to another host
-      assertThat(peers.ask(Name.of("kvm1:80/x?"))).isEmpty();
-      assertThat(asked).containsExactly("kvm1", "kvm2");
-    }
-  }
-
-  @Test
   void nothingCanBeChanged() throws Exception {
     assertThat(open("/status.json", "POST").getResponseCode()).isEqualTo(405);
     assertThat(open("/nowhere", "GET").getResponseCode()).isEqualTo(404);
@@ -348,7 +325,7 @@ class HttpServiceTest {
   void aLocalSocketServesTheSame() throws Exception {
     Path socket = directory.resolve("m.sock");
     for (int round = 0; round < 2; round++) {
-      HttpService local = host.door(ListenAddress.parse("unix:" + socket));
+      HttpService local = host.service(ListenAddress.parse("unix:" + socket));
       local.start();
       assertThat(ask(socket, "GET /metrics HTTP/1.1"))
           .startsWith("HTTP/1.1 200 ")
@@ -362,7 +339,7 @@ class HttpServiceTest {
               java.nio.file.attribute.PosixFilePermissions.toString(
                   Files.getPosixFilePermissions(socket)))
           .isEqualTo("rw-rw----");
-      HttpService second = host.door(ListenAddress.parse("unix:" + socket));
+      HttpService second = host.service(ListenAddress.parse("unix:" + socket));
       assertThatThrownBy(second::start).hasMessageContaining("somebody listens at");
       second.close();
       local.close();

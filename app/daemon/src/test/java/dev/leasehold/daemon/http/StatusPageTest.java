@@ -3,17 +3,17 @@ package dev.leasehold.daemon.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.ondisk.Name;
 import java.io.InputStream;
-import java.net.InetAddress;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -48,7 +48,7 @@ class StatusPageTest {
   @TempDir Path dir;
   private final List<TestHost> hosts = new ArrayList<>();
   private Path shots;
-  private final List<HttpService> doors = new ArrayList<>();
+  private HttpService service;
   private Browser browser;
 
   @BeforeEach
@@ -72,24 +72,17 @@ class StatusPageTest {
     host(2).guest("web3", "/srv/images/web3.qcow2", "/srv/iso/debian.iso:shared");
     host(2).guest("mail", "/srv/images/mail.qcow2");
     host(3).guest("app", "/srv/images/app.qcow2");
-    HttpService second = open(2, 0, Optional.empty());
-    int port = second.listening().getPort();
-    HttpService third = open(3, port, Optional.empty());
-    Peers peers = new Peers(port, name -> InetAddress.ofLiteral("127.0.0." + name.charAt(3)));
-    HttpService first = open(1, 0, Optional.of(peers));
+    List<HostRecord> records =
+        List.of(
+            host(2).record(new HostFacts("1.2.4", true, 2048), 0),
+            host(3).record(new HostFacts("0.9", true, 1024), 1)); // of an earlier generation
+    service = host(1).service(ListenAddress.parse("127.0.0.1:0"), records);
+    service.start();
     browser = Browser.start();
     browser.look(1100, 900, false);
-    browser.open("http://127.0.0.1:" + first.listening().getPort() + "/");
+    browser.open("http://127.0.0.1:" + service.listening().getPort() + "/");
     browser.value("window.loadedOnce = 'still here'");
     browser.value("window.onerror = message => window.loadedOnce = message");
-  }
-
-  /** Every host has an address of its own, as the names of the others lead there. */
-  private HttpService open(int id, int port, Optional<Peers> peers) throws Exception {
-    HttpService door = host(id).door(ListenAddress.parse("127.0.0." + id + ":" + port), peers);
-    doors.add(door);
-    door.start();
-    return door;
   }
 
   private TestHost host(int id) {
@@ -101,7 +94,9 @@ class StatusPageTest {
     if (browser != null) {
       browser.close();
     }
-    doors.forEach(HttpService::close);
+    if (service != null) {
+      service.close();
+    }
     for (TestHost host : hosts) {
       host.close();
     }
@@ -111,7 +106,7 @@ class StatusPageTest {
   void saysFirstThatAnotherHostIsSilentOrDead() throws Exception {
     // All is well: guests, hosts, what happened, and the storage at the end.
     browser.until(TEXT, "app.qcow2"); // the leases of others are looked at one by one
-    browser.until(HOSTS, "kvm2.example alive 2 1.2.3 yes 5 s kvm3.example alive 1 1.2.3 yes 5 s");
+    browser.until(HOSTS, "kvm2.example alive 2 1.2.4 yes 2.0 GiB 5 s kvm3.example alive 1 5 s");
     assertThat(browser.value(FIRST)).isEqualTo("Protected guests db2 and web1");
     browser.until(
         GUESTS, "web3 runs kvm2.example /srv/images/web3.qcow2 /srv/iso/debian.iso shared");
@@ -122,13 +117,12 @@ class StatusPageTest {
     host(1).guest("new", "/srv/images/new.qcow2");
     browser.until(GUESTS, "new runs kvm1.example");
 
-    // One host has lost its storage, but its daemon can be asked.
+    // One host has lost its storage.
     host(3).freeze(true);
-    browser.until(FIRST, "its daemon answers, so that host is not off");
+    browser.until(FIRST, "host kvm3.example is silent");
     assertThat(browser.value(FIRST))
         .containsPattern("^Protected, but host kvm3.example is silent since " + CLOCK)
         .containsPattern("the disks of guest app are free at " + CLOCK);
-    doors.get(1).close();
     browser.until(FIRST, "host kvm3.example is dead");
     assertThat(browser.value(FIRST)).endsWith("start it on another host");
     assertThat(browser.value(GUESTS)).startsWith("Guest State Host Disks app host dead");
@@ -169,7 +163,7 @@ class StatusPageTest {
   }
 
   private String metrics() throws Exception {
-    int port = doors.getLast().listening().getPort();
+    int port = service.listening().getPort();
     URI address = URI.create("http://127.0.0.1:" + port + "/metrics");
     try (InputStream in = address.toURL().openStream()) {
       return new String(in.readAllBytes(), StandardCharsets.UTF_8);

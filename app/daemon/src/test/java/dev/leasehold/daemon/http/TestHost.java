@@ -3,6 +3,9 @@ package dev.leasehold.daemon.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Environment;
@@ -31,6 +34,7 @@ import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
@@ -47,9 +51,7 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 
-/**
- * A host in this JVM, with all that a daemon gives the door of the page. Its guests are processes.
- */
+/** A host in this JVM, with all that a daemon gives its HTTP service. Its guests are processes. */
 final class TestHost implements AutoCloseable {
   static final String SPACE = "__LIBVIRT__DISKS__";
   private static final int FIRE_TIMEOUT = 4;
@@ -137,15 +139,26 @@ final class TestHost implements AutoCloseable {
                     : InvocationHandler.invokeDefault(proxy, method, arguments)));
   }
 
-  /** Its door, not yet open. */
-  HttpService door(ListenAddress address) {
-    return door(address, Optional.empty());
+  /** Its HTTP service, not yet started, in a cluster without host records. */
+  HttpService service(ListenAddress address) {
+    return service(address, List.of());
   }
 
-  /** The same, which asks the daemons of other hosts. */
-  HttpService door(ListenAddress address, Optional<Peers> peers) {
+  /** Its HTTP service, not yet started. */
+  HttpService service(ListenAddress address, List<HostRecord> records) {
     DaemonView daemon = new DaemonView(context, leases.resolve(SPACE), "1.2.3");
-    return new HttpService(address, daemon, peers);
+    return new HttpService(address, daemon, () -> records);
+  }
+
+  /** The record that this host would publish, or would have published some generations ago. */
+  HostRecord record(HostFacts facts, int generationsAgo) {
+    long generation = manager.lockspaces().all().getFirst().generation() - generationsAgo;
+    return new HostRecord(
+        new Member(hostId, generation),
+        "kvm" + hostId,
+        facts,
+        FIRE_TIMEOUT,
+        new ClusterSettings(Map.of()));
   }
 
   LeaseManager manager() {

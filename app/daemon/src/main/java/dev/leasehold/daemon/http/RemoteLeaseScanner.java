@@ -37,110 +37,110 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What other hosts hold of the leases of guests' disks, as the files in the lease directory tell.
- * Looks only while somebody asks, on a thread of its own that storage may block: one file at a
- * time, few in a second, and none while the host lease itself waits for the storage. Decides
- * nothing. Thread-safe.
+ * Finds the disk leases that other hosts hold, by reading the leases on the storage. The result is
+ * shown on the status page and decides nothing.
+ *
+ * <p>The scan runs only while somebody reads the page, on a thread of its own that the storage may
+ * block. It reads one lease at a time, at most 20 in a second, and none while a renewal of this
+ * host's delta lease is late. Thread-safe.
  */
-final class Neighbours implements AutoCloseable {
-  /** Files that are looked at. */
+final class RemoteLeaseScanner implements AutoCloseable {
+  /** At most so many leases of one store are read. */
   static final int MOST = 1000;
 
-  /** Names that are read: nobody can fill the memory by filling the directory. */
+  /** At most so many names are listed, so that a full directory cannot fill the memory. */
   static final int MOST_NAMES = 20_000;
 
-  private static final String LIVE = "alive";
-
-  /** Of a host whose leases are free. */
-  static final String DEAD = "dead";
-
-  private static final String UNKNOWN = "unknown";
   private static final Duration LISTING = Duration.ofSeconds(10);
   private static final Duration BETWEEN_FILES = Duration.ofMillis(50);
   private static final Duration BETWEEN_ROUNDS = Duration.ofSeconds(3);
   private static final Comparator<ResourceId> ORDER = Comparator.comparing(ResourceId::toString);
-  private static final long WATCHED_NANOS = Duration.ofSeconds(10).toNanos();
+
+  /** The scan ends this long after the last request. */
+  private static final long IDLE_NANOS = Duration.ofSeconds(10).toNanos();
 
   private final LeaseManager manager;
   private final Path lockspace;
-  private final Supplier<List<StoreAddress>> further;
-  private final Map<ResourceId, List<Held>> found = new ConcurrentSkipListMap<>(ORDER);
-  private long asked;
-  private Optional<Thread> looking = Optional.empty();
+  private final Supplier<List<StoreAddress>> additionalStores;
+  private final Map<ResourceId, List<RemoteLease>> found = new ConcurrentSkipListMap<>(ORDER);
+  private long lastRequest;
+  private Optional<Thread> thread = Optional.empty();
   private volatile boolean closed;
   private volatile int leftOut;
   private volatile boolean complete;
 
-  /**
-   * A lease that another host holds, or never gave back.
-   *
-   * @param state of that host: {@code alive}, {@code dead} or {@code unknown}
-   */
-  record Held(ResourceId lease, LeaseHolder holding, String state) {}
+  /** A lease that another host holds, or has never released. */
+  record RemoteLease(ResourceId lease, LeaseHolder holding, HolderState state) {}
 
-  /**
-   * @param lockspace the configured one, in the lease directory. A client of the sanlock socket may
-   *     join others, but root does not look around in directories that a client names
-   * @param further the other places of the cluster
-   */
-  Neighbours(LeaseManager manager, Path lockspace, Supplier<List<StoreAddress>> further) {
-    this.further = further;
-    this.manager = manager;
-    this.lockspace = lockspace;
+  /** The state of the host that holds a lease. The leases of a dead host are free. */
+  enum HolderState {
+    ALIVE,
+    DEAD,
+    UNKNOWN
   }
 
-  /** What is known by now; somebody looks, so it is looked at again. */
-  List<Held> held() {
-    watch();
+  /**
+   * @param lockspace that of the primary store. A client of the sanlock socket may join other
+   *     lockspaces, but root does not list directories that a client names
+   */
+  RemoteLeaseScanner(
+      LeaseManager manager, Path lockspace, Supplier<List<StoreAddress>> additionalStores) {
+    this.manager = manager;
+    this.lockspace = lockspace;
+    this.additionalStores = additionalStores;
+  }
+
+  /** Returns the leases that were found so far, and starts or prolongs the scan. */
+  List<RemoteLease> held() {
+    request();
     return found.values().stream().flatMap(List::stream).toList();
   }
 
-  /** Whether every lease was looked at: who is not found until then may run all the same. */
+  /** Whether every lease was read once. Until then, a guest that was not found may still run. */
   boolean isComplete() {
     return complete;
   }
 
-  /** How many files of the directories are not looked at, because there are too many. */
+  /** How many leases are not read because their store has more than {@link #MOST}. */
   int leftOut() {
     return leftOut;
   }
 
-  /** Whether its thread runs. */
-  synchronized boolean isLooking() {
-    return looking.isPresent();
+  synchronized boolean isScanning() {
+    return thread.isPresent();
   }
 
-  private synchronized void watch() {
-    asked = System.nanoTime();
-    if (!isLooking() && !closed) {
-      looking = Optional.of(Threads.start("leasehold-neighbours", this::look));
+  private synchronized void request() {
+    lastRequest = System.nanoTime();
+    if (!isScanning() && !closed) {
+      thread = Optional.of(Threads.start("leasehold-remote-leases", this::scan));
     }
   }
 
-  private synchronized boolean watched() {
-    return !closed && System.nanoTime() - asked < WATCHED_NANOS;
+  private synchronized boolean isWanted() {
+    return !closed && System.nanoTime() - lastRequest < IDLE_NANOS;
   }
 
-  private void look() {
-    while (goOn()) {
+  private void scan() {
+    while (!stopIfIdle()) {
       try {
         round();
         Thread.sleep(BETWEEN_ROUNDS);
       } catch (InterruptedException e) {
-        // Closed: goOn says so.
+        // The scanner was closed, which ends the loop.
       }
     }
   }
 
-  /** What is known grows old when nobody looks, so it is forgotten. */
-  private synchronized boolean goOn() {
-    if (watched()) {
-      return true;
+  /** Forgets the results when the scan stops, because they would become stale. */
+  private synchronized boolean stopIfIdle() {
+    if (isWanted()) {
+      return false;
     }
     found.clear();
     complete = false;
-    looking = Optional.empty();
-    return false;
+    thread = Optional.empty();
+    return true;
   }
 
   private void round() throws InterruptedException {
@@ -159,7 +159,7 @@ final class Neighbours implements AutoCloseable {
         seen.add(lease);
         if (ours.contains(name)) {
           found.remove(lease);
-        } else if (!watched() || !look(lease, directory.get().resolve(name))) {
+        } else if (!isWanted() || !read(lease, directory.get().resolve(name))) {
           return;
         }
       }
@@ -169,7 +169,7 @@ final class Neighbours implements AutoCloseable {
     found.keySet().retainAll(Set.copyOf(seen));
   }
 
-  /** Where the leases of guests' disks are: beside the lockspace. */
+  /** The store of a lockspace; empty unless it is a joined store of this cluster. */
   Optional<Path> directory(LockspaceView view) {
     Path area = Path.of(view.spec().path());
     boolean usable = view.state() == LockspaceState.JOINED && !view.dead();
@@ -177,7 +177,7 @@ final class Neighbours implements AutoCloseable {
     boolean ofDisks =
         view.spec().offset() == 0
             && ((area.equals(lockspace) && area.endsWith(name))
-                || further.get().contains(StoreAddress.of(area.toString(), name)));
+                || additionalStores.get().contains(StoreAddress.of(area.toString(), name)));
     return usable && ofDisks ? Optional.ofNullable(area.getParent()) : Optional.empty();
   }
 
@@ -207,7 +207,7 @@ final class Neighbours implements AutoCloseable {
     }
   }
 
-  /** Nobody else can have these. */
+  /** The leases that this host holds exclusively, and that therefore need no read. */
   private Set<String> ours(Name lockspace) {
     return manager.leases().snapshot().leases().stream()
         .filter(lease -> lease.where().id().lockspace().sameName(lockspace))
@@ -216,18 +216,21 @@ final class Neighbours implements AutoCloseable {
         .collect(Collectors.toSet());
   }
 
-  /** Looks at one; false if the storage has other worries. */
-  private boolean look(ResourceId lease, Path file) throws InterruptedException {
-    if (!atEase(lease.lockspace())) {
+  /** Reads one lease. Returns false if the storage is slow, which ends the round. */
+  private boolean read(ResourceId lease, Path file) throws InterruptedException {
+    if (!renewsInTime(lease.lockspace())) {
       return false;
     }
     try {
       ResourceLocation where = ResourceLocation.of(lease, DiskLocation.of(file.toString()));
-      List<Held> others =
+      List<RemoteLease> others =
           manager.leases().whoHolds(where).stream()
               .filter(holding -> !holding.local())
-              .map(holding -> new Held(lease, holding, state(lease.lockspace(), holding)))
-              .filter(held -> held.holding().mode() != HoldMode.SHARED || held.state().equals(LIVE))
+              .map(holding -> new RemoteLease(lease, holding, state(lease.lockspace(), holding)))
+              // A sharer that is gone leaves its mark in the lease (decision 0031).
+              .filter(
+                  held ->
+                      held.holding().mode() != HoldMode.SHARED || held.state() == HolderState.ALIVE)
               .toList();
       if (others.isEmpty()) {
         found.remove(lease);
@@ -244,24 +247,23 @@ final class Neighbours implements AutoCloseable {
     return true;
   }
 
-  /** Sharers that are gone leave their mark (decision 0031): only those that live are shown. */
-  private String state(Name lockspace, LeaseHolder holding) {
+  private HolderState state(Name lockspace, LeaseHolder holding) {
     if (holding.alive().isPresent()) {
-      return holding.alive().get() ? LIVE : DEAD;
+      return holding.alive().get() ? HolderState.ALIVE : HolderState.DEAD;
     }
     try {
       List<HostView> now = manager.lockspaces().hosts(lockspace, OptionalLong.of(holding.hostId()));
       boolean joinedAnew =
           now.stream()
               .anyMatch(it -> Long.compareUnsigned(it.generation(), holding.generation()) > 0);
-      return joinedAnew ? DEAD : UNKNOWN;
+      return joinedAnew ? HolderState.DEAD : HolderState.UNKNOWN;
     } catch (LeaseException e) {
-      return UNKNOWN; // nobody has looked at the hosts yet
+      return HolderState.UNKNOWN; // the delta leases have not been read yet
     }
   }
 
-  /** Whether the renewals are in time: then more than half of the time is left. */
-  private boolean atEase(Name lockspace) {
+  /** Whether more than half of the time is left until this host's delta lease expires. */
+  private boolean renewsInTime(Name lockspace) {
     return manager
         .lockspaces()
         .find(lockspace)
@@ -273,7 +275,7 @@ final class Neighbours implements AutoCloseable {
   public void close() {
     closed = true;
     synchronized (this) {
-      looking.ifPresent(Thread::interrupt);
+      thread.ifPresent(Thread::interrupt);
     }
   }
 }

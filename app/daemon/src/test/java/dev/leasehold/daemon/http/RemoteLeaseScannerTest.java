@@ -40,7 +40,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** What is seen of the leases of another host that lives, and of one that has vanished. */
 @Execution(ExecutionMode.CONCURRENT) // mostly waits
-class NeighboursTest {
+class RemoteLeaseScannerTest {
   private static final Duration PATIENCE = Duration.ofMinutes(5);
   private static final String DISK = "/srv/web1.qcow2";
   private static final String SHARED = "/srv/a.iso"; // its lease is looked at before the others
@@ -83,7 +83,7 @@ class NeighboursTest {
             .forDisk(disk));
   }
 
-  private static String words(Neighbours.Held held) {
+  private static String words(RemoteLeaseScanner.RemoteLease held) {
     return "%s %s of host %d %s, %s, %s"
         .formatted(
             held.holding().mode(),
@@ -94,8 +94,8 @@ class NeighboursTest {
             held.state());
   }
 
-  private static List<String> seen(Neighbours neighbours) {
-    return neighbours.held().stream().map(NeighboursTest::words).sorted().toList();
+  private static List<String> seen(RemoteLeaseScanner scanner) {
+    return scanner.held().stream().map(RemoteLeaseScannerTest::words).sorted().toList();
   }
 
   private static void until(BooleanSupplier condition) throws InterruptedException {
@@ -108,10 +108,10 @@ class NeighboursTest {
 
   @Test
   void aDirectoryThatIsFilledDoesNotFillTheMemory() throws Exception {
-    for (int i = 0; i < Neighbours.MOST_NAMES + 10; i++) {
+    for (int i = 0; i < RemoteLeaseScanner.MOST_NAMES + 10; i++) {
       Files.createFile(dir.resolve("%032x".formatted(i)));
     }
-    assertThat(Neighbours.leases(dir)).hasSize(Neighbours.MOST_NAMES);
+    assertThat(RemoteLeaseScanner.leases(dir)).hasSize(RemoteLeaseScanner.MOST_NAMES);
   }
 
   /** Every client of the sanlock socket can have a lockspace joined, at a path that he chooses. */
@@ -119,9 +119,10 @@ class NeighboursTest {
   void onlyTheConfiguredDirectoryIsLookedAt() throws Exception {
     LeaseManager manager = join(dir, 1);
     LockspaceView joined = manager.lockspaces().all().getFirst();
-    try (Neighbours neighbours = new Neighbours(manager, dir.resolve("LS"), List::of);
-        Neighbours others = new Neighbours(manager, Path.of("/leases/LS"), List::of)) {
-      assertThat(neighbours.directory(joined)).contains(dir);
+    try (RemoteLeaseScanner scanner = new RemoteLeaseScanner(manager, dir.resolve("LS"), List::of);
+        RemoteLeaseScanner others =
+            new RemoteLeaseScanner(manager, Path.of("/leases/LS"), List::of)) {
+      assertThat(scanner.directory(joined)).contains(dir);
       assertThat(others.directory(joined)).isEmpty();
     }
   }
@@ -142,26 +143,25 @@ class NeighboursTest {
     }
     LeaseManager third = join(copy, 3); // nobody else renews there any more
 
-    try (Neighbours neighbours = new Neighbours(first, dir.resolve("LS"), List::of)) {
-      assertThat(neighbours.isLooking()).isFalse();
-      String exclusive = "EXCLUSIVE " + DISK + " of host 2 kvm2, guest web1, alive";
-      String shared = "SHARED " + SHARED + " of host 2 kvm2, guest web1, alive";
-      until(() -> seen(neighbours).equals(List.of(exclusive, shared)));
-      assertThat(neighbours.isLooking()).isTrue();
+    try (RemoteLeaseScanner scanner = new RemoteLeaseScanner(first, dir.resolve("LS"), List::of)) {
+      assertThat(scanner.isScanning()).isFalse();
+      String exclusive = "EXCLUSIVE " + DISK + " of host 2 kvm2, guest web1, ALIVE";
+      String shared = "SHARED " + SHARED + " of host 2 kvm2, guest web1, ALIVE";
+      until(() -> seen(scanner).equals(List.of(exclusive, shared)));
+      assertThat(scanner.isScanning()).isTrue();
       theirs.releaseAll();
-      until(() -> seen(neighbours).isEmpty());
-      assertThat(neighbours.leftOut()).isZero();
-      until(() -> !neighbours.isLooking()); // nobody has asked for a while
+      until(() -> seen(scanner).isEmpty());
+      assertThat(scanner.leftOut()).isZero();
+      until(() -> !scanner.isScanning()); // nobody has asked for a while
     }
 
     // A sharer that is gone has no lease, only its mark is left.
-    Neighbours neighbours = new Neighbours(third, copy.resolve("LS"), List::of);
-    try (neighbours) {
+    RemoteLeaseScanner scanner = new RemoteLeaseScanner(third, copy.resolve("LS"), List::of);
+    try (scanner) {
       until(
-          () ->
-              seen(neighbours).contains("EXCLUSIVE " + DISK + " of host 2 kvm2, guest web1, dead"));
-      assertThat(seen(neighbours)).noneMatch(line -> line.startsWith("SHARED"));
+          () -> seen(scanner).contains("EXCLUSIVE " + DISK + " of host 2 kvm2, guest web1, DEAD"));
+      assertThat(seen(scanner)).noneMatch(line -> line.startsWith("SHARED"));
     }
-    until(() -> !neighbours.isLooking());
+    until(() -> !scanner.isScanning());
   }
 }
