@@ -2,6 +2,7 @@
 package dev.leasehold.daemon;
 
 import dev.leasehold.cluster.config.LastStart;
+import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.OwnDirectory;
@@ -11,7 +12,6 @@ import dev.leasehold.engine.port.Processes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -50,7 +50,7 @@ final class ConfigurationFiles {
     try {
       now = Optional.of(source.read(UnaryOperator.identity()));
       Settings right = checked(now.get());
-      requirePlace(right.environment().runDirectory(), source);
+      requireSameRunDirectory(right.environment().runDirectory(), source);
       return new ConfigurationFiles(source, files, right, Optional.empty());
     } catch (BadOption e) {
       mistake = e;
@@ -67,7 +67,7 @@ final class ConfigurationFiles {
    * In another run directory nobody finds the journal, and the guard of the last daemon starts a
    * second one: two with one host lease.
    */
-  private static void requirePlace(Path now, Settings.Source source) throws BadOption {
+  private static void requireSameRunDirectory(Path now, Settings.Source source) throws BadOption {
     Optional<Environment> last = copied(source).map(Settings::environment);
     if (last.isPresent() && !last.get().runDirectory().equals(now) && isNeeded(last.get())) {
       throw new BadOption(
@@ -127,9 +127,8 @@ final class ConfigurationFiles {
         } catch (Failure e) {
           throw new IOException(e.getMessage(), e);
         }
-        Path next = copy.resolveSibling(copy.getFileName() + ".new");
-        Files.copy(file, next, StandardCopyOption.REPLACE_EXISTING);
-        Files.move(next, copy, StandardCopyOption.ATOMIC_MOVE);
+        // The copy is no record, because the same parsers read it as read the file.
+        AtomicFile.replaceWithoutFlush(copy, Files.readAllBytes(file), "rw-------").close();
       } else {
         Files.deleteIfExists(copy);
       }

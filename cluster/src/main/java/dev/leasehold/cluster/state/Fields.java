@@ -34,6 +34,36 @@ public final class Fields {
     return this;
   }
 
+  /**
+   * Adds a list of items that have fields of their own. The key {@code pid} of the first item of
+   * the list {@code holder} is stored as {@code holder.0.pid}.
+   *
+   * @param items each with at least one value
+   */
+  public Fields putItems(String list, List<Fields> items) {
+    for (int i = 0; i < items.size(); i++) {
+      String prefix = list + "." + i + ".";
+      items.get(i).values.forEach((key, all) -> putAll(prefix + key, all));
+    }
+    return this;
+  }
+
+  /** The items that {@link #putItems} has added, in their order. */
+  public List<Fields> items(String list) {
+    String prefix = list + ".";
+    Map<String, Fields> items = new LinkedHashMap<>();
+    values.forEach(
+        (key, all) -> {
+          int dot = key.indexOf('.', prefix.length());
+          if (key.startsWith(prefix) && dot >= 0) {
+            items
+                .computeIfAbsent(key.substring(0, dot), _ -> new Fields())
+                .putAll(key.substring(dot + 1), all);
+          }
+        });
+    return List.copyOf(items.values());
+  }
+
   /** All values of a key, in their order; none if the key is missing. */
   public List<String> all(String key) {
     return List.copyOf(values.getOrDefault(key, List.of()));
@@ -61,8 +91,28 @@ public final class Fields {
    * @throws DamagedRecordException if the key is missing, or the parser refuses its value
    */
   public <T> T get(String key, Function<String, T> parser) throws DamagedRecordException {
+    return parsed(key, text(key), parser);
+  }
+
+  /** Like {@link #get}, but empty if the key is missing. */
+  public <T> Optional<T> find(String key, Function<String, T> parser)
+      throws DamagedRecordException {
+    return all(key, parser).stream().findFirst();
+  }
+
+  /** All values of a key, each parsed as by {@link #get}; none if the key is missing. */
+  public <T> List<T> all(String key, Function<String, T> parser) throws DamagedRecordException {
+    List<T> parsed = new ArrayList<>();
+    for (String value : all(key)) {
+      parsed.add(parsed(key, value, parser));
+    }
+    return List.copyOf(parsed);
+  }
+
+  private static <T> T parsed(String key, String value, Function<String, T> parser)
+      throws DamagedRecordException {
     try {
-      return parser.apply(text(key));
+      return parser.apply(value);
     } catch (IllegalArgumentException | DateTimeException e) {
       throw new DamagedRecordException("its field " + key + " has a wrong value");
     }

@@ -6,8 +6,6 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -15,31 +13,38 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermission;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Stream;
 
 /**
- * Records as the files of one directory. A record is written under a temporary name, flushed, and
- * renamed. Symbolic links in the place of records are not followed. Thread-safe.
+ * Records as the files of one directory, each replaced through {@link AtomicFile}. Symbolic links
+ * in the place of records are not followed. Thread-safe.
  *
  * @param directory is made at the first write, with the owner and the mode of the one above it
  * @param permissions of the files, such as {@code rw-r--r--}, whatever the umask is
  * @param mostBytes a longer file counts as damaged, and is not read
+ * @param isRuntime whether the records matter only until the next boot, as in {@code /run}. Then
+ *     writes are not flushed, and the directory must exist already
  */
-public record RecordDirectory(Path directory, String permissions, int mostBytes)
+public record RecordDirectory(Path directory, String permissions, int mostBytes, boolean isRuntime)
     implements Records {
-  private static final String TEMPORARY = ".new-";
+
+  /** A directory whose records survive a power cut. */
+  public RecordDirectory(Path directory, String permissions, int mostBytes) {
+    this(directory, permissions, mostBytes, false);
+  }
+
+  /** An existing run-time directory, whose records only their owner may read. */
+  public static RecordDirectory runtime(Path directory, int mostBytes) {
+    return new RecordDirectory(directory, "rw-------", mostBytes, true);
+  }
 
   /** A directory whose records every user may read, and that are at most 64 KiB long. */
   public static RecordDirectory readableByAll(Path directory) {
@@ -69,30 +74,11 @@ public record RecordDirectory(Path directory, String permissions, int mostBytes)
 
   @Override
   public void replace(String name, byte[] content) throws IOException {
-    makeDirectory();
-    Path next =
-        directory.resolve(TEMPORARY + Long.toHexString(ThreadLocalRandom.current().nextLong()));
-    Set<PosixFilePermission> mode = PosixFilePermissions.fromString(permissions);
-    try {
-      try (FileChannel file =
-          FileChannel.open(
-              next,
-              Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-              PosixFilePermissions.asFileAttribute(mode))) {
-        ByteBuffer bytes = ByteBuffer.wrap(content);
-        while (bytes.hasRemaining()) {
-          file.write(bytes);
-        }
-        file.force(true);
-      }
-      attributes(next).setPermissions(mode);
-      Files.move(next, directory.resolve(name), StandardCopyOption.ATOMIC_MOVE);
-    } catch (IOException e) {
-      Files.deleteIfExists(next);
-      throw e;
-    }
-    try (FileChannel names = FileChannel.open(directory)) {
-      names.force(true);
+    if (isRuntime) {
+      AtomicFile.replaceWithoutFlush(directory.resolve(name), content, permissions).close();
+    } else {
+      makeDirectory();
+      AtomicFile.replace(directory.resolve(name), content, permissions);
     }
   }
 

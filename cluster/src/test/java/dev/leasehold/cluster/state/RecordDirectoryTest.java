@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -29,6 +30,45 @@ class RecordDirectoryTest {
     assertThat(read.<Integer>get("number", Integer::parseInt)).isEqualTo(7);
     assertThatThrownBy(() -> read.text("other")).hasMessage("it has no field other");
     assertThatThrownBy(() -> read.get("list", Long::parseLong)).hasMessageContaining("wrong value");
+  }
+
+  @Test
+  void nestedItemsComeBackInTheirOrder() throws IOException {
+    List<Fields> items =
+        IntStream.range(0, 12)
+            .mapToObj(i -> new Fields().putItems("inner", List.of(new Fields().put("number", i))))
+            .toList();
+    Fields read = KIND.decode(KIND.encode(new Fields().put("items", 1).putItems("item", items)));
+
+    assertThat(read.items("item"))
+        .extracting(item -> item.items("inner").getFirst().all("number").getFirst())
+        .containsExactlyElementsOf(IntStream.range(0, 12).mapToObj(Integer::toString).toList());
+    assertThat(read.items("missing")).isEmpty();
+  }
+
+  @Test
+  void aFailedReplacementLeavesNoTemporaryFile() throws IOException {
+    Files.createDirectories(directory.resolve("one/in-the-way"));
+
+    assertThatThrownBy(() -> RecordDirectory.readableByAll(directory).replace("one", new byte[1]))
+        .isInstanceOf(IOException.class);
+    assertThat(directory.toFile().list()).containsExactly("one");
+  }
+
+  @Test
+  void aPrivateDirectoryThatIsSwappedAfterItsCheckIsStillTheOneInUse() throws IOException {
+    Path path = directory.resolve("private");
+    PrivateDirectory.create(path);
+    try (PrivateDirectory records = PrivateDirectory.open(path)) {
+      Path moved = Files.move(path, directory.resolve("moved"));
+      Files.writeString(Files.createDirectory(path).resolve("forged"), "forged");
+      records.replace("one", "true".getBytes(UTF_8));
+
+      assertThat(records.read("forged")).isEmpty();
+      assertThat(records.names("")).containsExactly("one");
+      assertThat(moved.resolve("one")).hasContent("true");
+      assertThat(path.toFile().list()).containsExactly("forged");
+    }
   }
 
   @Test

@@ -2,45 +2,29 @@
 package dev.leasehold.guests.failover;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.PrivateDirectory;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.UntrustedDirectoryException;
 import dev.leasehold.guests.failover.GuestRecord.Held;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.lease.Member;
-import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
-import java.io.Serial;
-import java.nio.channels.Channels;
-import java.nio.channels.FileChannel;
-import java.nio.channels.SeekableByteChannel;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
-import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.SecureDirectoryStream;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.BasicFileAttributes;
-import java.nio.file.attribute.PosixFileAttributeView;
-import java.nio.file.attribute.PosixFileAttributes;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.time.DateTimeException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Properties;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
-import java.util.function.Function;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import java.util.zip.ZipEntry;
@@ -52,34 +36,28 @@ import java.util.zip.ZipOutputStream;
  * The directory {@code guests} beside the leases (docs/restarts.md, "What is kept"). Who may write
  * there decides what libvirt runs as root, so it is used only while it is root's alone.
  *
- * <p>Each file is a zip archive that is replaced by a rename: whole or not at all, and with
- * checksums. One that is damaged counts as missing. Every method blocks for as long as the storage
- * does. Thread-safe.
+ * <p>Offers and pauses are plain records. The file of a guest is a zip archive whose first entry is
+ * the record, followed by the definitions and the UEFI variables. So all of them are replaced
+ * together, and a poll reads the record without the megabytes behind it.
+ *
+ * <p>A damaged file counts as missing. Every method blocks for as long as the storage does, and
+ * throws an {@link UntrustedDirectoryException} if the directory is not root's alone. Thread-safe.
  */
 public final class GuestStore {
-  private static final Path NAME = Path.of("guests");
+  private static final RecordKind GUEST_KIND = new RecordKind("guest", 1);
+  private static final RecordKind OFFER_KIND = new RecordKind("offer", 1);
+  private static final RecordKind PAUSE_KIND = new RecordKind("pause", 1);
+
+  /** The name of the record in the archive of a guest. */
   private static final String HEAD = "record";
-  private static final String VERSION = "1";
+
   private static final String GUEST = "guest-";
   private static final String HOST = "host-";
   private static final String PAUSE = "pause-";
-  private static final String APART = "\0";
   private static final int MOST_BYTES = 128 << 20; // UEFI variables have 64 MiB on ARM
 
   private final Path leases;
   private final Path guests;
-
-  /** The directory is somebody else's, or open to others. */
-  public static final class Untrusted extends IOException {
-    @Serial private static final long serialVersionUID = 1L;
-
-    Untrusted(Path directory) {
-      super(
-          directory
-              + " is not for root alone: it must be a directory, belong to root and have mode 700"
-              + " (on NFS: no_root_squash). Remove it if others have written there");
-    }
-  }
 
   /**
    * What a host that starts lost guests says of itself, about once a minute.
@@ -103,37 +81,35 @@ public final class GuestStore {
   /** Of a lease directory. */
   public GuestStore(String leaseDirectory) {
     this.leases = Path.of(leaseDirectory);
-    this.guests = leases.resolve(NAME);
+    this.guests = leases.resolve("guests");
   }
 
   // ---- guests ----
 
-  /** Of all guests. */
+  /** The records of all guests. */
   public List<GuestRecord> records() throws IOException {
-    return all(GUEST, GuestStore::record, _ -> {});
+    return all(GUEST, GuestStore::readRecord, _ -> {});
   }
 
   /** The files of guests that are damaged, or of a version that this one does not know. */
   public List<String> damaged() throws IOException {
     List<String> damaged = new ArrayList<>();
-    var _ = all(GUEST, GuestStore::record, name -> damaged.add(guests + "/" + name));
+    var _ = all(GUEST, GuestStore::readRecord, damaged::add);
     return damaged;
   }
 
-  /** Of one guest, without its definition. */
+  /** The record of one guest, without its definition. */
   public Optional<GuestRecord> record(UUID guest) throws IOException {
-    return parsed(read(GUEST + guest, false), GuestStore::record);
+    return one(GUEST + guest, GuestStore::readRecord);
   }
 
-  /** Of one guest, with its definition. */
+  /** The record of one guest, with its definition. */
   public Optional<Kept> kept(UUID guest) throws IOException {
-    Map<String, byte[]> parts = read(GUEST + guest, true);
-    return parsed(parts, GuestStore::record)
-        .filter(record -> record.guest().digest() == digest(parts))
-        .map(record -> new Kept(record, parts));
+    return one(GUEST + guest, (directory, name) -> readArchive(directory, name, true))
+        .filter(kept -> kept.record().guest().digest() == digest(kept.definition()));
   }
 
-  /** By which a record knows its definition. */
+  /** The checksum by which a record refers to its definition. */
   public static long digest(Map<String, byte[]> definition) {
     CRC32C sum = new CRC32C();
     Stream.of(GuestFiles.RUNNING, GuestFiles.DEFINED, GuestFiles.NVRAM)
@@ -152,11 +128,11 @@ public final class GuestStore {
             .put("wanted", guest.wanted())
             .put("autostart", guest.autostart())
             .put("memory", guest.memory())
-            .putAll("disks", guest.disks().stream())
-            .putAll("network", guest.network().stream())
-            .putAll("below", guest.below().stream())
-            .putAll("former", guest.former().stream())
-            .putAll("devices", guest.devices().stream())
+            .putAll("disks", guest.disks())
+            .putAll("network", guest.network())
+            .putAll("below", guest.below())
+            .putAll("former", guest.former())
+            .putAll("devices", guest.devices())
             .put("bound", guest.bound())
             .put("unfit", guest.unfit())
             .put("digest", guest.digest())
@@ -168,49 +144,87 @@ public final class GuestStore {
             .put("pid", run.pid())
             .put("since", run.since())
             .put("noted", run.noted())
-            .putAll("leases", record.leases().stream().map(Held::name))
-            .putAll("lease_disks", record.leases().stream().map(Held::disk))
-            .putAll("lvers", record.leases().stream().map(Held::lver))
-            .putAll("restarts", record.restarts().stream())
-            .put("tried", record.tried())
-            .putAll("starter", record.starter().stream().map(GuestStore::text));
-    write(GUEST + guest.uuid(), head, definition);
+            .putItems("lease", record.leases().stream().map(GuestStore::fields).toList())
+            .putAll("restarts", record.restarts())
+            .put("tried", record.tried());
+    record.starter().ifPresent(starter -> head.put("starter", text(starter)));
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (ZipOutputStream zip = new ZipOutputStream(bytes)) {
+      zip.putNextEntry(new ZipEntry(HEAD));
+      zip.write(GUEST_KIND.encode(head));
+      for (Map.Entry<String, byte[]> part : definition.entrySet()) {
+        zip.putNextEntry(new ZipEntry(part.getKey()));
+        zip.write(part.getValue());
+      }
+    }
+    write(GUEST + guest.uuid(), bytes.toByteArray());
   }
 
-  private static GuestRecord record(Fields head) {
-    List<String> names = head.list("leases");
-    List<String> disks = head.list("lease_disks");
-    List<String> lvers = head.list("lvers");
+  private static Fields fields(Held lease) {
+    return new Fields()
+        .put("name", lease.name())
+        .put("disk", lease.disk())
+        .put("lver", lease.lver());
+  }
+
+  private static GuestRecord readRecord(PrivateDirectory directory, String name)
+      throws IOException {
+    return readArchive(directory, name, false).record();
+  }
+
+  private static Kept readArchive(PrivateDirectory directory, String name, boolean withDefinition)
+      throws IOException {
+    try (ZipInputStream zip = new ZipInputStream(directory.newInputStream(name))) {
+      if (zip.getNextEntry() == null) {
+        throw new DamagedRecordException("it is no archive");
+      }
+      GuestRecord record = parse(GUEST_KIND.decode(zip.readNBytes(MOST_BYTES)));
+      Map<String, byte[]> definition = new TreeMap<>();
+      if (withDefinition) {
+        for (ZipEntry part = zip.getNextEntry(); part != null; part = zip.getNextEntry()) {
+          definition.put(part.getName(), zip.readNBytes(MOST_BYTES));
+        }
+      }
+      return new Kept(record, definition);
+    } catch (ZipException | EOFException | IllegalArgumentException e) {
+      throw new DamagedRecordException("its archive is damaged");
+    }
+  }
+
+  private static GuestRecord parse(Fields head) throws DamagedRecordException {
+    List<Held> held = new ArrayList<>();
+    for (Fields lease : head.items("lease")) {
+      held.add(
+          new Held(lease.text("name"), lease.text("disk"), lease.get("lver", Long::parseLong)));
+    }
     return new GuestRecord(
         new Traits(
-            UUID.fromString(head.get("uuid")),
-            head.get("name"),
-            Boolean.parseBoolean(head.get("wanted")),
-            Boolean.parseBoolean(head.get("autostart")),
-            Long.parseLong(head.get("memory")),
-            head.list("disks"),
-            head.values().containsKey("network") ? head.list("network") : List.of(), // not in 0.1.0
-            head.list("below"),
-            head.list("former"),
-            head.list("devices"),
-            head.get("bound"),
-            head.get("unfit"),
-            Long.parseLong(head.get("digest"))),
+            head.get("uuid", UUID::fromString),
+            head.text("name"),
+            head.get("wanted", Boolean::parseBoolean),
+            head.get("autostart", Boolean::parseBoolean),
+            head.get("memory", Long::parseLong),
+            head.all("disks"),
+            head.all("network"),
+            head.all("below"),
+            head.all("former"),
+            head.all("devices"),
+            head.text("bound"),
+            head.text("unfit"),
+            head.get("digest", Long::parseLong)),
         new Run(
-            head.get("machine"),
-            head.get("host"),
-            member(head.get("member")),
-            Boolean.parseBoolean(head.get("watchdog")),
-            Integer.parseInt(head.get("fire_timeout")),
-            Integer.parseInt(head.get("pid")),
-            Instant.parse(head.get("since")),
-            Instant.parse(head.get("noted"))),
-        IntStream.range(0, names.size())
-            .mapToObj(i -> new Held(names.get(i), disks.get(i), Long.parseLong(lvers.get(i))))
-            .toList(),
-        head.list("restarts").stream().map(Instant::parse).toList(),
-        Boolean.parseBoolean(head.get("tried")),
-        head.list("starter").stream().findFirst().map(GuestStore::member));
+            head.text("machine"),
+            head.text("host"),
+            head.get("member", GuestStore::member),
+            head.get("watchdog", Boolean::parseBoolean),
+            head.get("fire_timeout", Integer::parseInt),
+            head.get("pid", Integer::parseInt),
+            head.get("since", Instant::parse),
+            head.get("noted", Instant::parse)),
+        held,
+        head.all("restarts", Instant::parse),
+        head.get("tried", Boolean::parseBoolean),
+        head.find("starter", GuestStore::member));
   }
 
   private static String text(Member member) {
@@ -219,13 +233,16 @@ public final class GuestStore {
 
   private static Member member(String text) {
     String[] numbers = text.split(":", -1);
+    if (numbers.length != 2) {
+      throw new IllegalArgumentException(text + " is no host id with a generation");
+    }
     return new Member(Long.parseLong(numbers[0]), Long.parseLong(numbers[1]));
   }
 
   /** Removes what is kept of a guest. */
   public void remove(UUID guest) throws IOException {
-    try (SecureDirectoryStream<Path> directory = open()) {
-      directory.deleteFile(Path.of(GUEST + guest));
+    try (PrivateDirectory directory = PrivateDirectory.open(guests)) {
+      directory.remove(GUEST + guest);
     } catch (NoSuchFileException e) {
       // Nothing was kept.
     }
@@ -233,216 +250,118 @@ public final class GuestStore {
 
   // ---- hosts, and maintenance ----
 
-  /** Of all hosts that ever made one. */
+  /** The offers of all hosts that have ever made one. */
   public List<Offer> offers() throws IOException {
-    return all(
-        HOST,
-        head ->
-            new Offer(
-                head.get("machine"),
-                head.get("host"),
-                member(head.get("member")),
-                Instant.parse(head.get("at")),
-                Long.parseLong(head.get("room")),
-                head.list("networks"),
-                head.list("guests")),
-        _ -> {});
+    return all(HOST, GuestStore::readOffer, _ -> {});
   }
 
-  /** Replaces that of a host. */
+  private static Offer readOffer(PrivateDirectory directory, String name) throws IOException {
+    Fields offer = readFields(directory, name, OFFER_KIND);
+    return new Offer(
+        offer.text("machine"),
+        offer.text("host"),
+        offer.get("member", GuestStore::member),
+        offer.get("at", Instant::parse),
+        offer.get("room", Long::parseLong),
+        offer.all("networks"),
+        offer.all("guests"));
+  }
+
+  /** Replaces the offer of a host. */
   public void offer(Offer offer) throws IOException {
-    write(
-        HOST + offer.machine(),
+    Fields fields =
         new Fields()
             .put("machine", offer.machine())
             .put("host", offer.host())
             .put("member", text(offer.member()))
             .put("at", offer.at())
             .put("room", offer.room())
-            .putAll("networks", offer.networks().stream())
-            .putAll("guests", offer.guests().stream()),
-        Map.of());
+            .putAll("networks", offer.networks())
+            .putAll("guests", offer.guests());
+    write(HOST + offer.machine(), OFFER_KIND.encode(fields));
   }
 
   /**
-   * No restarts until then.
+   * Suspends failover until a given time.
    *
    * @param what a machine, or the UUID of a guest
    */
   public void pause(String what, Instant until) throws IOException {
-    write(PAUSE + what, new Fields().put("until", until), Map.of());
+    write(PAUSE + what, PAUSE_KIND.encode(new Fields().put("until", until)));
   }
 
   /** The end of the last of these pauses that is not over. */
   public Optional<Instant> pausedUntil(Instant now, String... whats) throws IOException {
     List<Instant> ends = new ArrayList<>();
     for (String what : whats) {
-      parsed(read(PAUSE + what, false), head -> Instant.parse(head.get("until")))
-          .ifPresent(ends::add);
+      one(PAUSE + what, GuestStore::readPause).ifPresent(ends::add);
     }
     return ends.stream().filter(now::isBefore).max(Instant::compareTo);
   }
 
-  // ---- files ----
-
-  /** The first part of every file. */
-  private record Fields(Properties values) {
-    Fields() {
-      this(new Properties());
-    }
-
-    Fields put(String key, Object value) {
-      values.setProperty(key, value.toString());
-      return this;
-    }
-
-    Fields putAll(String key, Stream<?> all) {
-      return put(key, all.map(String::valueOf).collect(Collectors.joining(APART)));
-    }
-
-    String get(String key) {
-      return Optional.ofNullable(values.getProperty(key))
-          .orElseThrow(() -> new IllegalArgumentException(key));
-    }
-
-    List<String> list(String key) {
-      return get(key).isEmpty() ? List.of() : List.of(get(key).split(APART, -1));
-    }
+  private static Instant readPause(PrivateDirectory directory, String name) throws IOException {
+    return readFields(directory, name, PAUSE_KIND).get("until", Instant::parse);
   }
 
-  private static <T> Optional<T> parsed(Map<String, byte[]> parts, Function<Fields, T> parser) {
-    try {
-      Fields head = new Fields();
-      head.values().load(new ByteArrayInputStream(parts.getOrDefault(HEAD, new byte[0])));
-      return head.get("version").equals(VERSION)
-          ? Optional.of(parser.apply(head))
-          : Optional.empty();
-    } catch (IOException
-        | IllegalArgumentException
-        | IndexOutOfBoundsException
-        | DateTimeException e) {
+  // ---- files ----
+
+  /** Reads one kind of file. */
+  @FunctionalInterface
+  private interface Decoder<T> {
+    /**
+     * Returns the content of a file.
+     *
+     * @throws NoSuchFileException if the file is missing
+     * @throws DamagedRecordException if the file is damaged
+     */
+    T read(PrivateDirectory directory, String name) throws IOException;
+  }
+
+  private static Fields readFields(PrivateDirectory directory, String name, RecordKind kind)
+      throws IOException {
+    return directory.read(name, kind).orElseThrow(() -> new NoSuchFileException(name));
+  }
+
+  /** The content of a file; empty if the file is missing or damaged. */
+  private <T> Optional<T> one(String name, Decoder<T> decoder) throws IOException {
+    try (PrivateDirectory directory = PrivateDirectory.open(guests)) {
+      return Optional.of(decoder.read(directory, name));
+    } catch (NoSuchFileException | DamagedRecordException e) {
       return Optional.empty();
     }
   }
 
-  private <T> List<T> all(String kind, Function<Fields, T> parser, Consumer<String> damaged)
+  /**
+   * The contents of all sound files whose names begin with a prefix.
+   *
+   * @param damaged takes the path of each file that cannot be decoded
+   */
+  private <T> List<T> all(String prefix, Decoder<T> decoder, Consumer<String> damaged)
       throws IOException {
     List<T> all = new ArrayList<>();
-    try (SecureDirectoryStream<Path> directory = open()) {
-      for (Path file : directory) {
-        String name = String.valueOf(file.getFileName());
-        if (name.startsWith(kind)) {
-          parsed(read(directory, name, false), parser)
-              .ifPresentOrElse(all::add, () -> damaged.accept(name));
+    try (PrivateDirectory directory = PrivateDirectory.open(guests)) {
+      for (String name : directory.names(prefix)) {
+        try {
+          all.add(decoder.read(directory, name));
+        } catch (NoSuchFileException | DamagedRecordException e) {
+          damaged.accept(directory.describe(name));
         }
       }
     } catch (NoSuchFileException e) {
       // Nothing was kept yet.
-    } catch (DirectoryIteratorException e) {
-      throw new IOException(guests + " cannot be listed", e);
     }
     return all;
   }
 
-  /** The parts of a file; none if it is missing or damaged. */
-  private Map<String, byte[]> read(String name, boolean whole) throws IOException {
-    try (SecureDirectoryStream<Path> directory = open()) {
-      return read(directory, name, whole);
-    } catch (NoSuchFileException e) {
-      return Map.of();
-    }
-  }
-
-  private static Map<String, byte[]> read(
-      SecureDirectoryStream<Path> directory, String name, boolean whole) throws IOException {
-    Map<String, byte[]> parts = new TreeMap<>();
-    try (SeekableByteChannel file =
-            directory.newByteChannel(Path.of(name), Set.of(StandardOpenOption.READ));
-        ZipInputStream zip = new ZipInputStream(Channels.newInputStream(file))) {
-      for (ZipEntry part = zip.getNextEntry();
-          part != null;
-          part = whole ? zip.getNextEntry() : null) {
-        parts.put(part.getName(), zip.readNBytes(MOST_BYTES));
-      }
-      return parts;
-    } catch (NoSuchFileException | ZipException | EOFException | IllegalArgumentException e) {
-      return Map.of();
-    }
-  }
-
-  private void write(String name, Fields head, Map<String, byte[]> parts) throws IOException {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (ZipOutputStream zip = new ZipOutputStream(bytes)) {
-      zip.putNextEntry(new ZipEntry(HEAD));
-      head.put("version", VERSION).values().store(zip, null);
-      for (Map.Entry<String, byte[]> part : parts.entrySet()) {
-        if (!part.getKey().equals(HEAD)) {
-          zip.putNextEntry(new ZipEntry(part.getKey()));
-          zip.write(part.getValue());
-        }
-      }
-    }
-    make();
-    Path next = Path.of("." + UUID.randomUUID());
-    try (SecureDirectoryStream<Path> directory = open()) {
-      try (SeekableByteChannel file =
-          directory.newByteChannel(
-              next,
-              Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-              PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")))) {
-        try {
-          bytes.writeTo(Channels.newOutputStream(file));
-          ((FileChannel) file).force(true);
-        } catch (IOException e) {
-          directory.deleteFile(next);
-          throw e;
-        }
-      }
-      directory.move(next, directory, Path.of(name));
-    }
-    try (FileChannel directory = FileChannel.open(guests)) {
-      directory.force(true);
-    }
-  }
-
-  /** Not below a mount point whose mount is gone. */
-  private void make() throws IOException {
+  private void write(String name, byte[] content) throws IOException {
+    // Without the lockspace this may be a mount point whose mount is gone.
     Path lockspace = leases.resolve(LeaseholdConfig.LOCKSPACE);
     if (!Files.exists(lockspace)) {
       throw new NoSuchFileException(lockspace.toString());
     }
-    try {
-      if (!Files.exists(guests, LinkOption.NOFOLLOW_LINKS)) {
-        Files.createDirectory(
-            guests,
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-      }
-    } catch (FileAlreadyExistsException e) {
-      // Another host was faster.
-    }
-  }
-
-  /** Files are reached by this handle: who may write to the lease directory can change names. */
-  private SecureDirectoryStream<Path> open() throws IOException {
-    if (!Files.readAttributes(guests, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS)
-        .isDirectory()) {
-      throw new Untrusted(guests);
-    }
-    try (DirectoryStream<Path> above = Files.newDirectoryStream(leases)) {
-      SecureDirectoryStream<Path> directory =
-          ((SecureDirectoryStream<Path>) above).newDirectoryStream(NAME, LinkOption.NOFOLLOW_LINKS);
-      try {
-        PosixFileAttributes is =
-            directory.getFileAttributeView(PosixFileAttributeView.class).readAttributes();
-        if (!is.owner().equals(Files.getOwner(Path.of("/proc/self")))
-            || !PosixFilePermissions.toString(is.permissions()).endsWith("------")) {
-          throw new Untrusted(guests);
-        }
-        return directory;
-      } catch (IOException e) {
-        directory.close();
-        throw e;
-      }
+    PrivateDirectory.create(guests);
+    try (PrivateDirectory directory = PrivateDirectory.open(guests)) {
+      directory.replace(name, content);
     }
   }
 }

@@ -3,15 +3,18 @@ package dev.leasehold.guests.failover;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.ProcFile;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
@@ -27,27 +30,37 @@ import java.util.stream.Stream;
  * @param name for people
  */
 public record ThisMachine(String id, String name) {
-  private static final String SEED = "machine";
+  private static final RecordKind KIND = new RecordKind("machine", 1);
+  private static final String RECORD = "machine";
 
   /** For so long a guest is expected to take the rest of its memory. */
   private static final Duration GROWS = Duration.ofMinutes(10);
 
   /**
-   * Host ids and names may change hands, so it has a random number. The name counts too: hosts that
-   * were cloned have the same state directory.
+   * Identifies this host by a random number, because host ids and names may change hands. The name
+   * counts too, because cloned hosts have the same state directory.
    *
    * @param state the state directory, where the number is kept from the first call on
    */
   public static ThisMachine of(Path state, LeaseholdConfig config) throws IOException {
-    Path seed = state.resolve(SEED);
-    if (!Files.exists(seed) || Files.size(seed) == 0) {
-      Files.createDirectories(state);
-      Files.writeString(
-          seed, UUID.randomUUID() + "\n", StandardOpenOption.CREATE, StandardOpenOption.SYNC);
-    }
     String name = config.hostName().orElseGet(HostName::current);
-    byte[] both = (Files.readString(seed) + name).getBytes(StandardCharsets.UTF_8);
+    String seed = seed(RecordDirectory.readableByAll(state.resolve("failover")));
+    byte[] both = (seed + name).getBytes(StandardCharsets.UTF_8);
     return new ThisMachine(UUID.nameUUIDFromBytes(both).toString(), name);
+  }
+
+  private static String seed(Records records) throws IOException {
+    try {
+      Optional<Fields> kept = records.read(RECORD, KIND);
+      if (kept.isPresent()) {
+        return kept.get().text("seed");
+      }
+    } catch (DamagedRecordException e) {
+      // The number is lost, so this host counts as a new one.
+    }
+    String seed = UUID.randomUUID().toString();
+    records.replace(RECORD, KIND.encode(new Fields().put("seed", seed)));
+    return seed;
   }
 
   /** MiB that are free, less what guests that have just started will take. */

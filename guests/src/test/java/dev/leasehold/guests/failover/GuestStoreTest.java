@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.state.UntrustedDirectoryException;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.lease.Member;
@@ -69,11 +70,12 @@ class GuestStoreTest {
     store.keep(WEB, DEFINITION);
     Path guests = leases.resolve("guests");
     Files.setPosixFilePermissions(guests, PosixFilePermissions.fromString("rwxrwx---"));
-    assertThatThrownBy(store::records).isInstanceOf(GuestStore.Untrusted.class);
-    assertThatThrownBy(() -> store.keep(WEB, DEFINITION)).isInstanceOf(GuestStore.Untrusted.class);
+    assertThatThrownBy(store::records).isInstanceOf(UntrustedDirectoryException.class);
+    assertThatThrownBy(() -> store.keep(WEB, DEFINITION))
+        .isInstanceOf(UntrustedDirectoryException.class);
     Files.setPosixFilePermissions(guests, PosixFilePermissions.fromString("rwx------"));
     Files.createSymbolicLink(guests, Files.move(guests, leases.resolve("elsewhere")));
-    assertThatThrownBy(store::records).isInstanceOf(GuestStore.Untrusted.class);
+    assertThatThrownBy(store::records).isInstanceOf(UntrustedDirectoryException.class);
   }
 
   @Test

@@ -3,19 +3,20 @@ package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
  * A key in a configuration file that {@code leasehold setup} changes. What stood there before stays
@@ -105,24 +106,14 @@ record ConfLine(Path file, String key) {
     }
   }
 
-  /** The whole file or nothing of it, whatever happens meanwhile. */
+  /** Replaces the file as a whole, so that a power cut leaves the old lines or the new ones. */
   private void write(List<String> lines) throws Failure {
     try {
-      Path real = Files.exists(file) ? file.toRealPath() : file;
-      Path next = real.resolveSibling("." + real.getFileName() + ".leasehold-setup");
-      Files.deleteIfExists(next);
-      if (Files.exists(real)) {
-        Files.copy(real, next, StandardCopyOption.COPY_ATTRIBUTES); // its owner and permissions
+      String text = lines.stream().map(line -> line + "\n").collect(Collectors.joining());
+      if (!StandardCharsets.ISO_8859_1.newEncoder().canEncode(text)) {
+        throw new CharacterCodingException();
       }
-      Files.write(
-          next,
-          lines,
-          StandardCharsets.ISO_8859_1,
-          StandardOpenOption.CREATE,
-          StandardOpenOption.TRUNCATE_EXISTING,
-          StandardOpenOption.WRITE,
-          StandardOpenOption.DSYNC); // else it may be empty after a power cut
-      Files.move(next, real, StandardCopyOption.ATOMIC_MOVE);
+      AtomicFile.replaceKeepingAttributes(file, text.getBytes(StandardCharsets.ISO_8859_1));
     } catch (IOException e) {
       throw failure(e);
     }

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.state.UntrustedDirectoryException;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Service;
@@ -302,7 +303,7 @@ public final class FailoverService implements Service {
             && store.damaged().stream().noneMatch(it -> it.endsWith("-" + guest))) {
           return Restarter.AtBoot.STARTS;
         }
-      } catch (GuestStore.Untrusted e) {
+      } catch (UntrustedDirectoryException e) {
         record = Optional.empty();
       }
       Restarter.AtBoot verdict =

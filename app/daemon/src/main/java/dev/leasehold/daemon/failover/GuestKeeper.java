@@ -3,6 +3,7 @@ package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.state.UntrustedDirectoryException;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.HostStanding;
@@ -86,7 +87,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     Optional<GuestRecord> last;
     try {
       last = store.record(guest.uuid());
-    } catch (GuestStore.Untrusted e) {
+    } catch (UntrustedDirectoryException e) {
       return; // no host believes what is there
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
@@ -112,7 +113,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       if (keep(guest).filter(record -> isOf(record, guest.pid())).isPresent()) {
         begun.remove(guest.uuid());
       }
-    } catch (GuestStore.Untrusted e) {
+    } catch (UntrustedDirectoryException e) {
       fault(guest, e);
     } catch (IOException e) {
       fault(guest, e);

@@ -4,6 +4,7 @@ package dev.leasehold.daemon.failover;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.guests.domain.Domain;
@@ -180,7 +181,7 @@ record VirshStarts(
       Path copy =
           Files.createDirectories(directory.resolve("replaced"))
               .resolve("%s.%08x".formatted(file.getFileName(), Arrays.hashCode(old)));
-      Files.write(copy, old, StandardOpenOption.CREATE, StandardOpenOption.SYNC);
+      AtomicFile.replace(copy, old, "rw-------");
       context
           .log()
           .info(file + " is replaced by that of the guest's last host, and kept as " + copy);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.journal;
 
+import dev.leasehold.cluster.state.AtomicFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -9,24 +10,19 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
-import java.util.Set;
 
 /**
- * A file of lines of which only one daemon writes. The journal of holders need not outlive the
- * host, whose end is their end, so it is not forced to a disk. Not thread-safe.
+ * A log of lines to which one daemon appends. It is flushed only on request: the journal of holders
+ * need not outlive the host, because the holders end with it. Not thread-safe.
  */
 final class JournalFile {
   private final Path path;
-  private final Path next;
   private Optional<FileChannel> open = Optional.empty();
 
   JournalFile(Path path) {
     this.path = path;
-    this.next = path.resolveSibling(path.getFileName() + ".new");
   }
 
   Path path() {
@@ -35,19 +31,8 @@ final class JournalFile {
 
   /** Replaces everything; readers find the old lines or the new ones. */
   void replace(String lines) throws IOException {
-    Files.deleteIfExists(next); // what another daemon left, or a link that leads elsewhere
     FileChannel made =
-        FileChannel.open(
-            next,
-            Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-    try {
-      write(made, lines);
-      Files.move(next, path, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-    } catch (IOException e) {
-      made.close();
-      throw e;
-    }
+        AtomicFile.replaceWithoutFlush(path, lines.getBytes(StandardCharsets.UTF_8), "rw-------");
     close();
     open = Optional.of(made);
   }

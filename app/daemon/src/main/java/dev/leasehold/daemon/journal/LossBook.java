@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.journal;
 
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.daemon.WhyNot;
 import dev.leasehold.daemon.journal.LossReport.Stopped;
 import dev.leasehold.engine.LeaseListener;
@@ -11,6 +16,7 @@ import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
+import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
@@ -27,55 +33,55 @@ import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
 /**
- * Notes down what becomes of guests whose leases are lost, beside the journal: for commands that
- * are asked afterwards why a guest does not run. Nothing else depends on it. Thread-safe.
+ * Records what becomes of guests whose leases are lost, in a file beside the journal. Commands read
+ * it to say why a guest does not run. Thread-safe.
  */
 public final class LossBook implements LeaseListener {
   /** Its name, in the directory of the daemon's run-time files. */
   static final String FILE = "leasehold.losses";
 
   private static final int MOST = 20;
-  private static final String LOSS = "loss";
-  private static final String HOLDER = "holder";
+  private static final RecordKind KIND = new RecordKind("losses", 1);
+  private static final int MOST_BYTES = 64 << 20;
 
-  private final JournalFile file;
+  private final Path path;
   private final Processes processes;
   private final Clock clock;
   private final Consumer<String> warning;
   private final List<LossReport> losses;
 
-  /** Of lockspaces, by their names. */
-  private final Map<String, Place> places = new HashMap<>();
+  /** By the names of the lockspaces. */
+  private final Map<String, Membership> memberships = new HashMap<>();
 
   private volatile Function<Name, List<HolderSnapshot>> holders = _ -> List.of();
 
   /**
-   * This host's place in a lockspace.
+   * This host's membership in a lockspace.
    *
    * @param path of the lockspace
    */
-  record Place(String path, Optional<Member> member) {
-    private static final Place UNKNOWN = new Place("", Optional.empty());
+  record Membership(String path, Optional<Member> member) {
+    private static final Membership UNKNOWN = new Membership("", Optional.empty());
   }
 
   /**
-   * Goes on with that of the daemon before this one.
+   * Continues the record of the previous daemon.
    *
    * @param warning takes lines for the log
    */
   LossBook(Path path, Processes processes, Clock clock, Consumer<String> warning) {
-    this.file = new JournalFile(path);
+    this.path = path;
     this.processes = processes;
     this.clock = clock;
     this.warning = warning;
     this.losses = new ArrayList<>(of(path));
   }
 
-  /** Where the daemon before this one was a member: this may be lost before it is joined. */
-  synchronized void place(Resumption.Joined space) {
-    places.put(
+  /** Notes a membership of the previous daemon, which may be lost before it is joined again. */
+  synchronized void resumed(Resumption.Joined space) {
+    memberships.put(
         space.spec().name().toString(),
-        new Place(space.spec().path(), Optional.of(space.renewed().member())));
+        new Membership(space.spec().path(), Optional.of(space.renewed().member())));
   }
 
   /**
@@ -104,10 +110,11 @@ public final class LossBook implements LeaseListener {
       losses.removeFirst();
     }
     String name = lockspace.toString();
-    Place place = places.getOrDefault(name, Place.UNKNOWN);
+    Membership membership = memberships.getOrDefault(name, Membership.UNKNOWN);
     Instant now = clock.wallTime();
     losses.add(
-        new LossReport(name, place.path(), place.member(), now, Optional.empty(), why, List.of()));
+        new LossReport(
+            name, membership.path(), membership.member(), now, Optional.empty(), why, List.of()));
     having.stream()
         .filter(holder -> processes.lives(holder.process()))
         .forEach(holder -> add(lockspace, holder));
@@ -141,11 +148,11 @@ public final class LossBook implements LeaseListener {
   @Override
   public void joined(LockspaceView lockspace) {
     Member member = new Member(lockspace.spec().hostId(), lockspace.generation());
-    joined(lockspace.spec().name(), new Place(lockspace.spec().path(), Optional.of(member)));
+    joined(lockspace.spec().name(), new Membership(lockspace.spec().path(), Optional.of(member)));
   }
 
-  synchronized void joined(Name lockspace, Place place) {
-    places.put(lockspace.toString(), place);
+  synchronized void joined(Name lockspace, Membership membership) {
+    memberships.put(lockspace.toString(), membership);
     over(lockspace);
   }
 
@@ -165,37 +172,45 @@ public final class LossBook implements LeaseListener {
   }
 
   private void write() {
-    StringBuilder lines = new StringBuilder();
-    for (LossReport loss : losses) {
-      lines.append(
-          new JournalText.Line(LOSS)
-              .text(loss.lockspace())
-              .text(loss.path())
-              .raw(loss.member().map(Member::hostId).orElse(0L))
-              .raw(loss.member().map(Member::generation).orElse(0L))
-              .raw(loss.at().toEpochMilli())
-              .raw(loss.over().map(Instant::toEpochMilli).orElse(0L))
-              .text(loss.why())
-              .end());
-      for (Stopped holder : loss.holders()) {
-        lines.append(
-            new JournalText.Line(HOLDER)
-                .raw(holder.process().pid())
-                .raw(holder.process().startTicks())
-                .raw(holder.ended().map(Instant::toEpochMilli).orElse(0L))
-                .text(holder.label().name())
-                .flag(holder.label().guest())
-                .end());
-      }
-    }
+    Fields fields = new Fields().putItems("loss", losses.stream().map(LossBook::fields).toList());
     try {
-      file.replace(lines.toString());
+      directoryOf(path).replace(FILE, KIND.encode(fields));
     } catch (IOException e) {
-      warning.accept(file.path() + " cannot be written: " + WhyNot.words(e));
+      warning.accept(path + " cannot be written: " + WhyNot.words(e));
     }
   }
 
-  /** Those that it has, oldest first. */
+  private static Records directoryOf(Path path) {
+    return RecordDirectory.runtime(path.resolveSibling("."), MOST_BYTES);
+  }
+
+  private static Fields fields(LossReport loss) {
+    Fields fields =
+        new Fields()
+            .put("lockspace", loss.lockspace())
+            .put("path", loss.path())
+            .put("at", loss.at().toEpochMilli())
+            .put("why", loss.why());
+    loss.member()
+        .ifPresent(
+            member ->
+                fields.put("host_id", member.hostId()).put("generation", member.generation()));
+    loss.over().ifPresent(over -> fields.put("over", over.toEpochMilli()));
+    return fields.putItems("holder", loss.holders().stream().map(LossBook::fields).toList());
+  }
+
+  private static Fields fields(Stopped holder) {
+    Fields fields =
+        new Fields()
+            .put("pid", holder.process().pid())
+            .put("start_ticks", holder.process().startTicks())
+            .put("name", holder.label().name())
+            .put("guest", holder.label().guest());
+    holder.ended().ifPresent(ended -> fields.put("ended", ended.toEpochMilli()));
+    return fields;
+  }
+
+  /** The recorded losses, oldest first. */
   synchronized List<LossReport> losses() {
     return List.copyOf(losses);
   }
@@ -212,38 +227,40 @@ public final class LossBook implements LeaseListener {
   private static List<LossReport> of(Path path) {
     List<LossReport> losses = new ArrayList<>();
     try {
-      for (String line : JournalFile.text(path).lines().toList()) {
-        JournalText.Words words = new JournalText.Words(line);
-        if (words.raw().equals(LOSS)) {
-          losses.add(
-              new LossReport(
-                  words.text(),
-                  words.text(),
-                  member(words.number(), words.number()),
-                  Instant.ofEpochMilli(words.number()),
-                  time(words),
-                  words.text(),
-                  List.of()));
-        } else {
-          Stopped holder =
-              new Stopped(
-                  words.process(),
-                  time(words),
-                  new HolderLabel(words.text(), words.flag(), Optional.empty()));
-          losses.add(losses.removeLast().with(holder));
-        }
+      for (Fields loss : directoryOf(path).read(FILE, KIND).orElseGet(Fields::new).items("loss")) {
+        losses.add(loss(loss));
       }
       return losses;
-    } catch (IOException | RuntimeException e) {
-      return List.of(); // there were none, or this user may not read of them
+    } catch (IOException | IllegalArgumentException e) {
+      return List.of(); // the record is damaged, or this user may not read it
     }
   }
 
-  private static Optional<Member> member(long hostId, long generation) {
-    return hostId == 0 ? Optional.empty() : Optional.of(new Member(hostId, generation));
+  private static LossReport loss(Fields loss) throws DamagedRecordException {
+    List<Stopped> holders = new ArrayList<>();
+    for (Fields holder : loss.items("holder")) {
+      holders.add(
+          new Stopped(
+              new ProcessId(
+                  holder.get("pid", Integer::parseInt), holder.get("start_ticks", Long::parseLong)),
+              holder.find("ended", LossBook::time),
+              new HolderLabel(
+                  holder.text("name"),
+                  holder.get("guest", Boolean::parseBoolean),
+                  Optional.empty())));
+    }
+    long generation = loss.find("generation", Long::parseLong).orElse(0L);
+    return new LossReport(
+        loss.text("lockspace"),
+        loss.text("path"),
+        loss.find("host_id", hostId -> new Member(Long.parseLong(hostId), generation)),
+        loss.get("at", LossBook::time),
+        loss.find("over", LossBook::time),
+        loss.text("why"),
+        holders);
   }
 
-  private static Optional<Instant> time(JournalText.Words words) {
-    return Optional.of(words.number()).filter(at -> at != 0).map(Instant::ofEpochMilli);
+  private static Instant time(String millis) {
+    return Instant.ofEpochMilli(Long.parseLong(millis));
   }
 }

@@ -83,7 +83,7 @@ public final class Restart {
     this.said = said;
     this.losses =
         new LossBook(path.resolveSibling(LossBook.FILE), ports.processes(), ports.clock(), said);
-    joined().forEach(losses::place);
+    joined().forEach(losses::resumed);
   }
 
   private static Name name(Resumption.Joined space) {

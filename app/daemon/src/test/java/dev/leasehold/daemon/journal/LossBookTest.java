@@ -74,7 +74,7 @@ class LossBookTest {
     second.lost(LS, LossReason.EXPIRED, "still");
     assertThat(read()).as("it has not joined since").hasSize(1);
     assertThat(read().getFirst().over()).isEmpty();
-    second.joined(LS, new LossBook.Place("/ls", Optional.of(new Member(3, 7))));
+    second.joined(LS, new LossBook.Membership("/ls", Optional.of(new Member(3, 7))));
     assertThat(read().getFirst().over()).isPresent();
     second.lost(LS, LossReason.REMOVED, "as asked");
     second.lost(LS, LossReason.CORRUPT, "overwritten");
