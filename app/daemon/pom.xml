@@ -9,7 +9,7 @@
   </parent>
   <artifactId>leasehold-daemon</artifactId>
   <name>Leasehold: daemon</name>
-  <description>The daemon: configuration, start-up, doors.</description>
+  <description>The daemon: configuration, start-up, services.</description>
 
   <properties>
     <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>

@@ -9,7 +9,7 @@
   </parent>
   <artifactId>leasehold-sanlock</artifactId>
   <name>Leasehold: sanlock</name>
-  <description>The sanlock socket: codec, door, and a Java client.</description>
+  <description>The sanlock socket: codec, server, and a Java client.</description>
 
   <properties>
     <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>

@@ -32,20 +32,20 @@ final class OrderlyEnd {
   private final RunDirectory directory;
   private final ServiceManager service;
   private final Troubles troubles;
-  private final Runnable retireDoors;
+  private final Runnable retireServices;
   private boolean begun;
 
   /**
    * @param directory that another daemon may want
-   * @param retireDoors see {@link Service#retire}
+   * @param retireServices see {@link Service#retire}
    */
   OrderlyEnd(
-      DaemonContext context, RunDirectory directory, Troubles troubles, Runnable retireDoors) {
+      DaemonContext context, RunDirectory directory, Troubles troubles, Runnable retireServices) {
     this.context = context;
     this.directory = directory;
     this.service = context.kept().service();
     this.troubles = troubles;
-    this.retireDoors = retireDoors;
+    this.retireServices = retireServices;
   }
 
   /** Somebody wants it to end. */
@@ -112,7 +112,7 @@ final class OrderlyEnd {
 
   /** Gives back what this host has joined and nobody uses. */
   private void leaveUnused() {
-    retireDoors.run();
+    retireServices.run();
     Stream<LockspaceView> idle =
         context.manager().lockspaces().all().stream().filter(space -> !space.used());
     context.tasks().runAll("leave", idle.<Runnable>map(space -> () -> leave(space)).toList());

@@ -12,7 +12,7 @@ import java.util.function.UnaryOperator;
  *
  * @param environment of this process
  * @param leastUrgent the highest priority number that is written to standard error
- * @param makers of the doors, in order
+ * @param makers of the services, in order
  */
 public record Settings(
     DaemonOptions options, Environment environment, int leastUrgent, List<Service.Maker> makers) {

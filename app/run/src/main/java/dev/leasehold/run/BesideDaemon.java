@@ -56,7 +56,7 @@ final class BesideDaemon {
   private final RunOptions options;
   private final DaemonSpace space;
   private final Storage storage = HostPorts.storage();
-  private final Map<Disk, Held> noted = new HashMap<>();
+  private final Map<Disk, DaemonHold> noted = new HashMap<>();
   private final Duration timeout;
 
   /**
@@ -132,10 +132,10 @@ final class BesideDaemon {
   }
 
   /** Who holds a lease, as its file says it now: this host's daemon. */
-  private record Held(boolean shared, long generation, long lver, Geometry sizes) {}
+  private record DaemonHold(boolean shared, long generation, long lver, Geometry sizes) {}
 
   /** Empty if it is somebody else, or nobody. */
-  private Optional<Held> held(Disk disk, BlockStore store) throws LeaseException {
+  private Optional<DaemonHold> held(Disk disk, BlockStore store) throws LeaseException {
     LeaderRecord leader =
         LeaseOwners.readLeader(
             new LeaseDisk(store, 0), LOCKSPACE, Name.of(disk.leaseName()), timeout);
@@ -143,14 +143,14 @@ final class BesideDaemon {
     if (disk.mode() == DiskMode.EXCLUSIVE) {
       boolean ours = !leader.isFree() && leader.ownerId() == space.hostId();
       return ours
-          ? Optional.of(new Held(false, leader.ownerGeneration(), leader.lver(), sizes))
+          ? Optional.of(new DaemonHold(false, leader.ownerGeneration(), leader.lver(), sizes))
           : Optional.empty();
     }
     LeaseArea area = new LeaseArea(store, 0, sizes);
     try (Block block = area.readSector(sizes.hostSectorOffset(space.hostId()), timeout)) {
       HostSector own = HostSector.decode(block.bytes(), 0);
       return own.mode().isShared()
-          ? Optional.of(new Held(true, own.mode().generation(), own.dblock().lver(), sizes))
+          ? Optional.of(new DaemonHold(true, own.mode().generation(), own.dblock().lver(), sizes))
           : Optional.empty();
     }
   }
@@ -179,7 +179,7 @@ final class BesideDaemon {
    */
   void note(Disk disk, ProcessId command, long since) {
     try (BlockStore store = storage.open(options.leasePath(disk), timeout)) {
-      Optional<Held> held = held(disk, store);
+      Optional<DaemonHold> held = held(disk, store);
       held.ifPresent(now -> noted.putIfAbsent(disk, now));
       if (held.isPresent() && held.get().equals(noted.get(disk))) {
         note(disk, store, held.get(), command, since);
@@ -189,7 +189,7 @@ final class BesideDaemon {
     }
   }
 
-  private void note(Disk disk, BlockStore store, Held held, ProcessId command, long since)
+  private void note(Disk disk, BlockStore store, DaemonHold held, ProcessId command, long since)
       throws LeaseException {
     HolderNote note =
         new HolderNote(

@@ -61,15 +61,19 @@ public record RecordDirectory(Path directory, String permissions, int mostBytes,
         throw new DamagedRecordException("it is no regular file");
       }
       try (InputStream in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
-        byte[] content = in.readNBytes(mostBytes + 1);
-        if (content.length > mostBytes) {
-          throw new DamagedRecordException("it has more than " + mostBytes + " bytes");
-        }
-        return Optional.of(content);
+        return Optional.of(readAtMost(in, mostBytes));
       }
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }
+  }
+
+  static byte[] readAtMost(InputStream in, int mostBytes) throws IOException {
+    byte[] content = in.readNBytes(mostBytes + 1);
+    if (content.length > mostBytes) {
+      throw new DamagedRecordException("it has more than " + mostBytes + " bytes");
+    }
+    return content;
   }
 
   @Override

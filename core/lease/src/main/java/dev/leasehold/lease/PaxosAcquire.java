@@ -65,11 +65,11 @@ record PaxosAcquire(
    * @param tried whether there was a ballot at once, because nobody has the lease
    * @param won how that ended
    */
-  private record Look(LeaseStart start, boolean tried, Optional<Won> won) {}
+  private record FirstPass(LeaseStart start, boolean tried, Optional<Won> won) {}
 
   /** From a read of the lease to its end; empty if the leader changed on the way (RESTART). */
   private Optional<Won> attempt() throws LeaseException {
-    Look look = disks.series(this::look);
+    FirstPass look = disks.series(this::look);
     if (look.tried()) {
       return look.won();
     }
@@ -94,7 +94,7 @@ record PaxosAcquire(
   }
 
   /** Reads the lease, and takes it if nobody has it. */
-  private Look look() throws LeaseException {
+  private FirstPass look() throws LeaseException {
     LeaseStart start =
         LeaseStart.read(disks, env.member().hostId(), terms.get(Term.EXPECTED_NUM_HOSTS));
     LeaderRecord leader = start.leader();
@@ -105,7 +105,7 @@ record PaxosAcquire(
     }
     // Who compares and writes has to know whether that hangs.
     boolean tries = isFresh(leader) && !disks.swaps();
-    return new Look(start, tries, tries ? new Campaign(start, true).run() : Optional.empty());
+    return new FirstPass(start, tries, tries ? new Campaign(start, true).run() : Optional.empty());
   }
 
   /** Whether nobody has to be waited for. */

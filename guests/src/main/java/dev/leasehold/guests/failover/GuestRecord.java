@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 public record GuestRecord(
     Traits guest,
     Run run,
-    List<Held> leases,
+    List<RecordedLease> leases,
     List<Instant> restarts,
     boolean tried,
     Optional<Member> starter) {
@@ -90,7 +90,7 @@ public record GuestRecord(
       Instant noted) {}
 
   /** The lease of a disk, in the version that the guest had. */
-  public record Held(String name, String disk, long lver) {}
+  public record RecordedLease(String name, String disk, long lver) {}
 
   /** Of the guest. */
   public UUID uuid() {
@@ -100,7 +100,7 @@ public record GuestRecord(
   /** Whether definition and leases name the same disks: not so in a snapshot or a block job. */
   public boolean isWhole() {
     return leases.stream()
-        .map(Held::disk)
+        .map(RecordedLease::disk)
         .collect(Collectors.toSet())
         .equals(Set.copyOf(guest.disks()));
   }
@@ -155,7 +155,7 @@ public record GuestRecord(
    */
   public Optional<String> refusal(String name, Domain domain) {
     List<String> disks = GuestFiles.disksIn(domain);
-    List<String> leased = leases.stream().map(Held::disk).toList();
+    List<String> leased = leases.stream().map(RecordedLease::disk).toList();
     List<String> coming =
         leased.stream()
             .filter(disk -> leased.containsAll(guest.disks()) && !guest.disks().contains(disk))

@@ -7,7 +7,7 @@ import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.PrivateDirectory;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.UntrustedDirectoryException;
-import dev.leasehold.guests.failover.GuestRecord.Held;
+import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.lease.Member;
@@ -160,7 +160,7 @@ public final class GuestStore {
     write(GUEST + guest.uuid(), bytes.toByteArray());
   }
 
-  private static Fields fields(Held lease) {
+  private static Fields fields(RecordedLease lease) {
     return new Fields()
         .put("name", lease.name())
         .put("disk", lease.disk())
@@ -192,10 +192,11 @@ public final class GuestStore {
   }
 
   private static GuestRecord parse(Fields head) throws DamagedRecordException {
-    List<Held> held = new ArrayList<>();
+    List<RecordedLease> held = new ArrayList<>();
     for (Fields lease : head.items("lease")) {
       held.add(
-          new Held(lease.text("name"), lease.text("disk"), lease.get("lver", Long::parseLong)));
+          new RecordedLease(
+              lease.text("name"), lease.text("disk"), lease.get("lver", Long::parseLong)));
     }
     return new GuestRecord(
         new Traits(

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
-import dev.leasehold.guests.failover.GuestRecord.Held;
+import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
@@ -191,7 +191,7 @@ public final class Restarter {
    * @param untouched those that nobody has had since, in their present versions
    * @param inUse whether a host that lives has one of them
    */
-  private record Found(List<Held> untouched, boolean inUse) {}
+  private record Found(List<RecordedLease> untouched, boolean inUse) {}
 
   private final Site site;
   private final String machine;
@@ -283,7 +283,7 @@ public final class Restarter {
         && record.guest().memory() <= Math.max(0, site.room())
         && record.recentRestarts(site.now()).size() < MOST_RESTARTS
         && site.pausedUntil(record).isEmpty()) {
-      for (Held lease : record.leases()) {
+      for (RecordedLease lease : record.leases()) {
         if (site.leader(lease.name())
             .equals(Optional.of(new Leader(record.run().member(), lease.lver(), false)))) {
           return true;
@@ -349,9 +349,9 @@ public final class Restarter {
    * been replaced.
    */
   private Found found(GuestRecord record, Cluster hosts) throws IOException {
-    List<Held> untouched = new ArrayList<>();
+    List<RecordedLease> untouched = new ArrayList<>();
     boolean inUse = false;
-    for (Held lease : record.leases()) {
+    for (RecordedLease lease : record.leases()) {
       Optional<Leader> read = site.leader(lease.name());
       if (read.isPresent()) {
         Leader leader = read.get();
@@ -364,7 +364,7 @@ public final class Restarter {
             leader.lver() == lease.lver() + 1
                 && record.starter().equals(Optional.of(leader.owner()));
         if (same || tried) {
-          untouched.add(new Held(lease.name(), lease.disk(), leader.lver()));
+          untouched.add(new RecordedLease(lease.name(), lease.disk(), leader.lver()));
         }
       }
     }
@@ -420,7 +420,8 @@ public final class Restarter {
       return Optional.of(
           "its disks were being changed (a snapshot, a block job, a disk plugged in or out), or"
               + " somebody has had one of them since; find out which of %s have its data, and start it"
-                  .formatted(String.join(", ", record.leases().stream().map(Held::disk).toList()))
+                  .formatted(
+                      String.join(", ", record.leases().stream().map(RecordedLease::disk).toList()))
               + " by hand");
     }
     if (!isAtHome && !record.guest().bound().isEmpty()) {
@@ -531,7 +532,7 @@ public final class Restarter {
         site.restarted(chosen);
       } else {
         // From here on a lease in a later version is not that of this try.
-        List<Held> now = found(begun, hosts).untouched();
+        List<RecordedLease> now = found(begun, hosts).untouched();
         boolean _ =
             now.size() == begun.leases().size()
                 && site.replace(begun, with(begun, now, chosen.restarts(), Optional.empty()));
@@ -541,7 +542,10 @@ public final class Restarter {
   }
 
   private static GuestRecord with(
-      GuestRecord record, List<Held> leases, List<Instant> restarts, Optional<Member> starter) {
+      GuestRecord record,
+      List<RecordedLease> leases,
+      List<Instant> restarts,
+      Optional<Member> starter) {
     return new GuestRecord(record.guest(), record.run(), leases, restarts, true, starter);
   }
 
@@ -549,7 +553,7 @@ public final class Restarter {
    * Whether a start may go on with these leases. If one is not the next version, the guest has run
    * since it was chosen, and somebody may have stopped it.
    */
-  public static boolean follows(GuestRecord begun, List<Held> granted) {
+  public static boolean follows(GuestRecord begun, List<RecordedLease> granted) {
     return granted.stream()
         .allMatch(
             lease ->
@@ -581,7 +585,7 @@ public final class Restarter {
     }
     if (!record.guest().wanted() || found(record, hosts).untouched().isEmpty()) {
       // It may have run elsewhere with another UUID, or on a host that keeps no records.
-      for (Held lease : record.leases()) {
+      for (RecordedLease lease : record.leases()) {
         if (site.leader(lease.name())
             .map(leader -> leader.owner().hostId())
             .filter(id -> id != member.hostId() && id != hosts.me().hostId())

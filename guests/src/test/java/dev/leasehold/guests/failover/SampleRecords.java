@@ -39,7 +39,7 @@ final class SampleRecords {
             digest),
         new GuestRecord.Run("m1", "kvm1", KVM1, true, 60, 42, THEN, THEN),
         (leases.length == 0 ? disks : List.of(leases))
-            .stream().map(disk -> new GuestRecord.Held(disk, disk, 5)).toList(),
+            .stream().map(disk -> new GuestRecord.RecordedLease(disk, disk, 5)).toList(),
         List.of(),
         false,
         Optional.empty());

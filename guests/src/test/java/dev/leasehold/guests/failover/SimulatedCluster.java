@@ -3,7 +3,7 @@ package dev.leasehold.guests.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.guests.failover.GuestRecord.Held;
+import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.Restarter.Leader;
 import dev.leasehold.guests.failover.Restarter.Life;
 import dev.leasehold.lease.Member;
@@ -238,18 +238,18 @@ final class SimulatedCluster {
 
     /** As libvirt and the daemon do it together; says why not. */
     Optional<String> start(Vm guest, Optional<GuestRecord> begun) {
-      List<Held> got = new ArrayList<>();
+      List<RecordedLease> got = new ArrayList<>();
       for (String disk : guest.disks) {
         Leader was = leases.getOrDefault(disk, new Leader(member(), 0, true));
         if (!was.free() && !life(was.owner()).isOver()) {
-          giveBack(got.stream().map(Held::name).toList());
+          giveBack(got.stream().map(RecordedLease::name).toList());
           return Optional.of("in use");
         }
         leases.put(disk, new Leader(member(), was.lver() + 1, false));
-        got.add(new Held(disk, disk, was.lver() + 1));
+        got.add(new RecordedLease(disk, disk, was.lver() + 1));
         if (begun.isPresent()) {
           if (!Restarter.follows(begun.get(), got)) {
-            giveBack(got.stream().map(Held::name).toList());
+            giveBack(got.stream().map(RecordedLease::name).toList());
             return Optional.of("somebody else has had it");
           }
           if (faults && dice.nextInt(12) == 0) {
@@ -257,7 +257,7 @@ final class SimulatedCluster {
             throw new PowerCut();
           }
           if (faults && dice.nextInt(12) == 0) {
-            giveBack(got.stream().map(Held::name).toList());
+            giveBack(got.stream().map(RecordedLease::name).toList());
             return Optional.of("QEMU has failed");
           }
         }
@@ -274,7 +274,7 @@ final class SimulatedCluster {
       return Optional.empty();
     }
 
-    private void keep(Vm guest, List<Held> got) {
+    private void keep(Vm guest, List<RecordedLease> got) {
       Instant now = Instant.ofEpochSecond(second);
       records.put(
           guest.uuid,

@@ -2,8 +2,8 @@
 
 /**
  * The sanlock socket: in {@code .wire} the bytes, in {@code .text} the text formats around them, in
- * {@code .server} the door that unmodified sanlock clients come in at, in {@code .client} a client
- * for programs that talk to any sanlock daemon.
+ * {@code .server} the server for unmodified sanlock clients, in {@code .client} a client for
+ * programs that talk to any sanlock daemon.
  */
 @NullMarked
 package dev.leasehold.sanlock;

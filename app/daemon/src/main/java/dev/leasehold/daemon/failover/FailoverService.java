@@ -52,8 +52,8 @@ import java.util.stream.Stream;
 
 /**
  * Starts lost guests again, and at boot those that are marked for it. It serves nobody at a socket,
- * but lives as long as the doors do. Its threads are the system's: the JDK's file calls hold the
- * carrier of a virtual thread, and renewals need those. Thread-safe.
+ * but lives as long as the other services do. Its threads are the system's: the JDK's file calls
+ * hold the carrier of a virtual thread, and renewals need those. Thread-safe.
  */
 public final class FailoverService implements Service {
   static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);

@@ -12,7 +12,7 @@ import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.guests.failover.GuestRecord.Held;
+import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.guests.failover.GuestStore;
@@ -218,9 +218,10 @@ final class GuestKeeper implements DiskLeases.Witness {
         return before;
       }
       GuestFiles files = found.get();
-      List<Held> leases = held(leases(), guest.pid());
+      List<RecordedLease> leases = held(leases(), guest.pid());
       boolean hasAll =
-          !leases.isEmpty() && leases.stream().map(Held::disk).toList().containsAll(files.disks());
+          !leases.isEmpty()
+              && leases.stream().map(RecordedLease::disk).toList().containsAll(files.disks());
       Optional<GuestRecord> own = before.filter(record -> isOf(record, guest.pid()));
       Optional<GuestRecord> sameDisks = own.filter(it -> it.guest().disks().equals(files.disks()));
       // Without its leases a guest may be somebody else's. But a paused one can get a snapshot.
@@ -365,7 +366,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     return context.manager().leases().snapshot().leases();
   }
 
-  private static List<Held> held(List<LeaseSnapshot> leases, int pid) {
+  private static List<RecordedLease> held(List<LeaseSnapshot> leases, int pid) {
     return leases.stream()
         .filter(lease -> lease.mode() == HoldMode.EXCLUSIVE && lease.granted())
         .filter(lease -> lease.holders().stream().anyMatch(share -> share.pid() == pid))
@@ -373,8 +374,11 @@ final class GuestKeeper implements DiskLeases.Witness {
         .flatMap(
             lease ->
                 lease.diskPath().stream()
-                    .map(disk -> new Held(lease.where().id().resource() + "", disk, lease.lver())))
-        .sorted(Comparator.comparing(Held::name))
+                    .map(
+                        disk ->
+                            new RecordedLease(
+                                lease.where().id().resource() + "", disk, lease.lver())))
+        .sorted(Comparator.comparing(RecordedLease::name))
         .toList();
   }
 }

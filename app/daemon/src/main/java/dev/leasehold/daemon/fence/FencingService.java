@@ -38,7 +38,7 @@ import java.util.Optional;
 
 /**
  * Asks {@code fence_command} to switch off a host that is silent and whose disks are wanted, and
- * then frees its leases. It serves nobody at a socket, but lives as long as the doors do.
+ * then frees its leases. It serves nobody at a socket, but lives as long as the other services do.
  *
  * <p>A silent record is not yet a silent host. So it asks only for a host that was seen to renew,
  * and then not to for longer than a renewal takes on slow storage, while this host could renew all

@@ -173,7 +173,7 @@ final class HttpListener implements AutoCloseable {
     } catch (IOException e) {
       // The reader is gone, too slow, or speaks something else.
     } catch (InterruptedException e) {
-      // The door closes.
+      // The listener is being closed.
     } finally {
       limit.leave(connection);
     }

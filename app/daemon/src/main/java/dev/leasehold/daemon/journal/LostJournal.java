@@ -147,7 +147,7 @@ public final class LostJournal {
    * @throws IOException if the storage does not tell
    */
   Optional<String> rebuilt() throws IOException {
-    List<Held> held = new ArrayList<>(read(directory));
+    List<OwnLease> held = new ArrayList<>(read(directory));
     for (StoreAddress store : StoreList.Copy.of(HostPorts.system(state)).stores()) {
       held.addAll(read(directory.at(store)));
     }
@@ -160,7 +160,7 @@ public final class LostJournal {
   }
 
   /** Notes the lockspace of one place, if this host is a member; what it has there. */
-  private List<Held> read(LeaseDirectory directory) throws IOException {
+  private List<OwnLease> read(LeaseDirectory directory) throws IOException {
     Optional<KnownStore.Self> self =
         KnownStore.at(HostPorts.system(state), directory.address())
             .self(processes.bootId())
@@ -185,13 +185,13 @@ public final class LostJournal {
       lines.append(lockspace(directory, slot.record(), self.get().member()));
       Member member = self.get().member();
       LeaseReader leases = new LeaseReader(directory, storage, Map.of());
-      List<Held> held = new ArrayList<>();
+      List<OwnLease> held = new ArrayList<>();
       for (String name : storage.list(directory.path(), TIMEOUT)) {
         if (LeaseName.is(name)) {
           LeaseLine lease = read(leases, name, reader);
           lease.holders().stream()
               .filter(holder -> isOf(member, holder))
-              .forEach(holder -> held.add(new Held(directory, member, lease, holder)));
+              .forEach(holder -> held.add(new OwnLease(directory, member, lease, holder)));
         }
       }
       return held;
@@ -223,7 +223,7 @@ public final class LostJournal {
   }
 
   /** A lease that this host has, as its file tells. */
-  private record Held(
+  private record OwnLease(
       LeaseDirectory directory, Member member, LeaseLine lease, HolderLine holder) {}
 
   /** A damaged lease is nobody's, and can be taken by nobody; but perhaps the storage hung. */
@@ -288,7 +288,7 @@ public final class LostJournal {
    * Who shares a lease here is not known: all that may have it, until the last of them ends. Where
    * nobody is known it is kept as an orphan's, which is safe.
    */
-  private LeaseSnapshot snapshot(Held held) {
+  private LeaseSnapshot snapshot(OwnLease held) {
     LeaseLine lease = held.lease();
     HolderLine holder = held.holder();
     Optional<ProcessId> noted = process(holder).map(LostJournal::id);

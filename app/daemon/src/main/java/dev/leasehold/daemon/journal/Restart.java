@@ -97,7 +97,7 @@ public final class Restart {
         .map(JournalText.Content::hostName);
   }
 
-  /** What it had and for whom, for doors that go on with its clients. */
+  /** What it had and for whom, for services that go on with its clients. */
   public Optional<Resumption> left() {
     return before.map(JournalText.Content::left);
   }

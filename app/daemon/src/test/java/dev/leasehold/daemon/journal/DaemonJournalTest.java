@@ -56,7 +56,7 @@ class DaemonJournalTest {
   }
 
   @Test
-  void whatADoorKeepsOfAHolderIsOnRecord() throws Exception {
+  void whatAServiceKeepsOfAHolderIsOnRecord() throws Exception {
     withEngine(
         (manager, file) -> {
           HolderId holder = self(manager);

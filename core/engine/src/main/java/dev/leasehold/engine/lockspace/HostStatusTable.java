@@ -35,7 +35,7 @@ final class HostStatusTable {
    * @param changed hosts whose state is another one than at the look before
    * @param missed time that our clocks have not counted since about then, see {@link PauseDetector}
    */
-  record Look(
+  record ScanResult(
       List<ReceivedEvent> events, boolean examine, List<HostView> changed, Duration missed) {}
 
   private final Geometry geometry;
@@ -84,7 +84,7 @@ final class HostStatusTable {
    * @param started before the read: what it does not show had not happened by then
    * @param ended after the read: what it shows had happened by then
    */
-  synchronized Look look(MemorySegment area, long started, long ended) {
+  synchronized ScanResult look(MemorySegment area, long started, long ended) {
     OptionalLong previousLook = looked ? OptionalLong.of(lastLookStarted) : OptionalLong.empty();
     long missed = 0;
     if (!looked) {
@@ -121,7 +121,7 @@ final class HostStatusTable {
     identity = LockspaceIdentity.decode(area, geometry.identityOffset());
     looked = true;
     missedNanos += missed;
-    return new Look(events, examine, changes(ended), Duration.ofNanos(missed));
+    return new ScanResult(events, examine, changes(ended), Duration.ofNanos(missed));
   }
 
   /** Time that our clocks have not counted since the first look, see {@link PauseDetector}. */

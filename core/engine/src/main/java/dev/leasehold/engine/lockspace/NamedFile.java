@@ -47,7 +47,7 @@ final class NamedFile {
   private long blindSince;
 
   /** Where the name leads. */
-  enum Place {
+  enum PathTarget {
     HERE,
     NOWHERE,
     ELSEWHERE,
@@ -69,7 +69,7 @@ final class NamedFile {
   /** Looks until told to stop, on a task of its own: a look that hangs delays no renewal. */
   void watch(StopSwitch stop) {
     while (stop.sleep(pause()) && lease.lost().isEmpty()) {
-      Place place = look(pause());
+      PathTarget place = look(pause());
       if (!stop.calledOff()) {
         judge(place);
       }
@@ -80,9 +80,9 @@ final class NamedFile {
     return missing ? WHILE_MISSING : timing.io();
   }
 
-  private void judge(Place place) {
+  private void judge(PathTarget place) {
     long now = services.clock().bootNanos();
-    blindSince = place != Place.UNKNOWN ? 0 : blindSince == 0 ? now : blindSince;
+    blindSince = place != PathTarget.UNKNOWN ? 0 : blindSince == 0 ? now : blindSince;
     switch (place) {
       case HERE -> {
         if (told) {
@@ -161,9 +161,9 @@ final class NamedFile {
    * @throws LeaseException ENOSPC if it is not there; AIO_TIMEOUT if that cannot be seen
    */
   void lookAndEnsureThere() throws LeaseException {
-    Place place = look(timing.io());
+    PathTarget place = look(timing.io());
     ensureThere();
-    if (place == Place.UNKNOWN) {
+    if (place == PathTarget.UNKNOWN) {
       throw ErrorCode.AIO_TIMEOUT.fault(
           spec.path()
               + ": the storage does not say whether it is still there; look at the storage");
@@ -171,27 +171,27 @@ final class NamedFile {
   }
 
   /** Looks where the name leads now. */
-  Place look(Duration timeout) {
-    Place place = area.map(open -> find(open, timeout)).orElse(Place.UNKNOWN);
-    if (place != Place.UNKNOWN) {
-      missing = place != Place.HERE;
+  PathTarget look(Duration timeout) {
+    PathTarget place = area.map(open -> find(open, timeout)).orElse(PathTarget.UNKNOWN);
+    if (place != PathTarget.UNKNOWN) {
+      missing = place != PathTarget.HERE;
     }
     return place;
   }
 
-  private Place find(LeaseArea open, Duration timeout) {
+  private PathTarget find(LeaseArea open, Duration timeout) {
     Storage storage = services.ports().storage();
     try {
       return storage.leadsTo(spec.path(), open.store(), timeout)
-          ? Place.HERE
+          ? PathTarget.HERE
           : named(storage, open, timeout);
     } catch (StorageException e) {
-      return e.errno() == ESTALE ? named(storage, open, timeout) : Place.UNKNOWN;
+      return e.errno() == ESTALE ? named(storage, open, timeout) : PathTarget.UNKNOWN;
     }
   }
 
   /** Another mount of the same storage has our record, as new as we know it. */
-  private Place named(Storage storage, LeaseArea open, Duration timeout) {
+  private PathTarget named(Storage storage, LeaseArea open, Duration timeout) {
     DeltaHold last = lease.hold();
     try (BlockStore found = storage.openReadOnly(spec.path(), timeout)) {
       LeaseArea there = new LeaseArea(found, spec.offset(), open.geometry());
@@ -200,13 +200,14 @@ final class NamedFile {
           record.ownerGeneration() == last.member().generation()
               && record.resourceName().equals(services.config().hostName())
               && record.timestamp() >= last.timestamp();
-      return ours ? Place.HERE : Place.ELSEWHERE;
+      return ours ? PathTarget.HERE : PathTarget.ELSEWHERE;
     } catch (StorageException e) {
-      return e.errno() == ENOENT || e.errno() == ENOTDIR ? Place.NOWHERE : Place.UNKNOWN;
+      return e.errno() == ENOENT || e.errno() == ENOTDIR ? PathTarget.NOWHERE : PathTarget.UNKNOWN;
     } catch (LeaseException e) {
       return switch (e.code()) {
-        case LEADER_MAGIC, LEADER_VERSION, LEADER_LOCKSPACE, LEADER_CHECKSUM -> Place.ELSEWHERE;
-        default -> Place.UNKNOWN;
+        case LEADER_MAGIC, LEADER_VERSION, LEADER_LOCKSPACE, LEADER_CHECKSUM ->
+            PathTarget.ELSEWHERE;
+        default -> PathTarget.UNKNOWN;
       };
     }
   }

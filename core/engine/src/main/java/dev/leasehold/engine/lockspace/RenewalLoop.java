@@ -109,7 +109,7 @@ record RenewalLoop(
   }
 
   private void observe(MemorySegment area, long started, long ended) {
-    HostStatusTable.Look look = membership.table().look(area, started, ended);
+    HostStatusTable.ScanResult look = membership.table().look(area, started, ended);
     // Before the renewal is written: afterwards the lease would look good again.
     lease().missed(look.missed());
     if (!look.missed().isZero()) {

@@ -4,7 +4,7 @@ package dev.leasehold.engine.resource;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.resource.LeaseAcquirer.Failed;
-import dev.leasehold.engine.resource.ResourceTable.Place;
+import dev.leasehold.engine.resource.ResourceTable.LocalDecision;
 import dev.leasehold.engine.spi.MemberLockspace;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.ondisk.ErrorCode;
@@ -133,11 +133,11 @@ record AcquireCommand(
     private static final class Part {
       private final int index;
       private final LeaseRequest lease;
-      private final Place place;
+      private final LocalDecision place;
       private volatile boolean acquired;
       private volatile Optional<Failed> failure = Optional.empty();
 
-      Part(int index, LeaseRequest lease, Place place) {
+      Part(int index, LeaseRequest lease, LocalDecision place) {
         this.index = index;
         this.lease = lease;
         this.place = place;
@@ -145,13 +145,13 @@ record AcquireCommand(
 
       /** What is to be acquired on the disk for it. */
       Optional<Resource> fresh() {
-        return place instanceof Place.Fresh(Token token)
+        return place instanceof LocalDecision.Fresh(Token token)
             ? Optional.of(token.resource)
             : Optional.empty();
       }
 
       Optional<Token> token() {
-        return place instanceof Place.Admitted admitted
+        return place instanceof LocalDecision.Admitted admitted
             ? Optional.of(admitted.token())
             : Optional.empty();
       }
@@ -204,11 +204,12 @@ record AcquireCommand(
       List<Resource> mine = new ArrayList<>();
       for (int i = 0; i < request.leases().size(); i++) {
         LeaseRequest lease = request.leases().get(i);
-        Place place = context.table().place(lease, request.options(), holder, members.get(i), mine);
+        LocalDecision place =
+            context.table().place(lease, request.options(), holder, members.get(i), mine);
         Part part = new Part(i, lease, place);
         parts.add(part);
         part.fresh().ifPresent(mine::add);
-        if (place instanceof Place.Refused) {
+        if (place instanceof LocalDecision.Refused) {
           // The others only matter for which refusal comes first: not worth waiting for.
           wait.callOff(CommandWaits.Reason.OTHER_REFUSED);
           return;
@@ -268,7 +269,7 @@ record AcquireCommand(
     private Optional<Refusal> firstRefusal() {
       Optional<Refusal> calledOff = Optional.empty();
       for (Part part : parts) {
-        if (part.place instanceof Place.Refused refused) {
+        if (part.place instanceof LocalDecision.Refused refused) {
           return Optional.of(usedHere(part, refused));
         }
         Optional<Refusal> refusal = part.failure.map(failure -> notAcquired(part, failure));
@@ -289,7 +290,7 @@ record AcquireCommand(
           .map(part -> Refusal.of(part.index, part.lease, ErrorCode.ERROR.fault(why)));
     }
 
-    private Refusal usedHere(Part part, Place.Refused refused) {
+    private Refusal usedHere(Part part, LocalDecision.Refused refused) {
       Optional<LeaseHolder> culprit = refused.holder().map(holders::local);
       String reason = part.lease.described() + ": " + refused.detail();
       String words = culprit.map(c -> holders.sentence(part.lease, c)).orElse(reason);
@@ -342,10 +343,10 @@ record AcquireCommand(
       List<Resource> toRelease = new ArrayList<>();
       for (Part part : parts) {
         switch (part.place) {
-          case Place.Fresh(Token token) -> drop(token, toRelease);
-          case Place.Joined(Token token) -> drop(token, toRelease);
-          case Place.Adopted(Token token) -> context.table().unadopt(token);
-          case Place.Again _, Place.Refused _ -> {}
+          case LocalDecision.Fresh(Token token) -> drop(token, toRelease);
+          case LocalDecision.Joined(Token token) -> drop(token, toRelease);
+          case LocalDecision.Adopted(Token token) -> context.table().unadopt(token);
+          case LocalDecision.Again _, LocalDecision.Refused _ -> {}
         }
       }
       releaser.nowAll(toRelease, Optional.empty());
@@ -360,7 +361,10 @@ record AcquireCommand(
     /** The resources whose note is to be written after success. */
     private List<Resource> newlyHeld() {
       return parts.stream()
-          .filter(part -> part.place instanceof Place.Fresh || part.place instanceof Place.Adopted)
+          .filter(
+              part ->
+                  part.place instanceof LocalDecision.Fresh
+                      || part.place instanceof LocalDecision.Adopted)
           .flatMap(part -> part.token().stream())
           .map(token -> token.resource)
           .toList();

@@ -25,11 +25,11 @@ record LeaseAreas(EngineContext context, LeaseHolders holders) {
 
   /** What is done with the first disk of a lease. */
   @FunctionalInterface
-  private interface Look<T> {
+  private interface DiskOperation<T> {
     T at(LeaseDisk disk, Duration timeout) throws LeaseException;
   }
 
-  private <T> T look(ResourceLocation where, Look<T> look) throws LeaseException {
+  private <T> T look(ResourceLocation where, DiskOperation<T> look) throws LeaseException {
     LeaseFiles.checkDisks(where);
     Duration timeout = Duration.ofSeconds(context.config().ioTimeout());
     DiskLocation disk = where.disks().getFirst();

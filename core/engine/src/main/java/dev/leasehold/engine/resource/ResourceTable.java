@@ -9,7 +9,7 @@ import dev.leasehold.engine.holder.PendingWrites;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.AcquireOptions.Choice;
-import dev.leasehold.engine.resource.ResourceTable.Place.Refused;
+import dev.leasehold.engine.resource.ResourceTable.LocalDecision.Refused;
 import dev.leasehold.engine.spi.MemberLockspace;
 import dev.leasehold.lease.AcquireHint;
 import dev.leasehold.lease.HoldMode;
@@ -64,10 +64,10 @@ final class ResourceTable {
   }
 
   /** What the table says to one resource of an acquire command, before any I/O (3.7). */
-  sealed interface Place {
+  sealed interface LocalDecision {
 
     /** Yes, as far as this host is concerned. */
-    sealed interface Admitted extends Place {
+    sealed interface Admitted extends LocalDecision {
       Token token();
     }
 
@@ -88,7 +88,7 @@ final class ResourceTable {
      *
      * @param holder one of those that stand in the way
      */
-    record Refused(ErrorCode code, String detail, Optional<Token> holder) implements Place {
+    record Refused(ErrorCode code, String detail, Optional<Token> holder) implements LocalDecision {
       Refused(ErrorCode code, String detail) {
         this(code, detail, Optional.empty());
       }
@@ -101,7 +101,7 @@ final class ResourceTable {
    *
    * @param mine resources that this command is acquiring already
    */
-  synchronized Place place(
+  synchronized LocalDecision place(
       LeaseRequest request,
       AcquireOptions options,
       HolderSnapshot holder,
@@ -130,12 +130,12 @@ final class ResourceTable {
     };
   }
 
-  private Place absent(
+  private LocalDecision absent(
       LeaseRequest request, AcquireOptions options, HolderSnapshot holder, MemberLockspace member) {
     if (options.has(Choice.ORPHAN_ONLY)) {
       return new Refused(ErrorCode.ENOENT, "there is no orphan of it");
     }
-    return new Place.Fresh(add(request, member).join(request, holder));
+    return new LocalDecision.Fresh(add(request, member).join(request, holder));
   }
 
   private Resource add(LeaseRequest request, MemberLockspace member) {
@@ -144,7 +144,7 @@ final class ResourceTable {
     return resource;
   }
 
-  private Place held(
+  private LocalDecision held(
       Resource resource, LeaseRequest request, AcquireOptions options, HolderSnapshot holder) {
     if (resource.hasFailedConversion()) {
       return new Refused(
@@ -155,19 +155,19 @@ final class ResourceTable {
       Optional<Token> own =
           resource.tokens().stream().filter(t -> t.holder.equals(holder.id())).findFirst();
       if (own.isPresent()) {
-        return new Place.Again(own.get());
+        return new LocalDecision.Again(own.get());
       }
       if (resource.tokens().stream().anyMatch(t -> holders.sameProcess(t.holder, holder.id()))) {
-        return new Place.Joined(resource.join(request, holder));
+        return new LocalDecision.Joined(resource.join(request, holder));
       }
     }
     if (request.mode() == HoldMode.SHARED && mode == HoldMode.SHARED) {
-      return new Place.Joined(resource.join(request, holder));
+      return new LocalDecision.Joined(resource.join(request, holder));
     }
     return new Refused(ErrorCode.EEXIST, "it is held on this host", first(resource));
   }
 
-  private static Place orphan(
+  private static LocalDecision orphan(
       Resource resource, LeaseRequest request, AcquireOptions options, HolderSnapshot holder) {
     boolean adopting = options.has(Choice.ORPHAN) || options.has(Choice.ORPHAN_ONLY);
     if (!adopting || resource.mode() != request.mode()) {
@@ -182,7 +182,7 @@ final class ResourceTable {
       return new Refused(
           ErrorCode.EAGAIN, who + " has ended, but what it wrote may still reach the disk");
     }
-    return new Place.Adopted(resource.adopt(request, holder));
+    return new LocalDecision.Adopted(resource.adopt(request, holder));
   }
 
   private static Optional<Token> first(Resource resource) {

@@ -33,7 +33,7 @@ class HostStatusTableTest {
       new HostStatusTable(SIZES, Lab.NAME, OWN, new Timing(10, 60), 60 * SECOND, List.of());
   private long now = 1000;
 
-  private HostStatusTable.Look lookAt(long second) {
+  private HostStatusTable.ScanResult lookAt(long second) {
     now = second;
     return table.look(area, second * SECOND - 5, second * SECOND);
   }
@@ -110,7 +110,7 @@ class HostStatusTableTest {
     renew(2, 77);
     lookAt(1000);
     renew(2, 97);
-    HostStatusTable.Look look = lookAt(1020);
+    HostStatusTable.ScanResult look = lookAt(1020);
     assertThat(look.changed()).extracting(HostView::state).containsExactly(HostState.LIVE);
     assertThat(state(2, 1100)).isEqualTo(HostState.LIVE);
     assertThat(state(2, 1100.001)).isEqualTo(HostState.FAIL);
@@ -249,7 +249,7 @@ class HostStatusTableTest {
                       .deltaAcquired(2, Name.of("x"), timestamp, 10)
                       .deltaRenewed(timestamp, 10, event),
                   HostBitmap.EMPTY.with(OWN)));
-      HostStatusTable.Look look = lookAt(second);
+      HostStatusTable.ScanResult look = lookAt(second);
       assertThat(look.events())
           .containsExactly(new ReceivedEvent(OWN, 4, 5, 6, 2, table.generation(2)));
     }

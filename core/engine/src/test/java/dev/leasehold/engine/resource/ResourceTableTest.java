@@ -22,14 +22,14 @@ class ResourceTableTest {
       ResourceTable table = new ResourceTable(processes, world.time);
       HolderTable holders = table.holders();
       HolderId holder = holders.register(10, Lifetime.PROCESS, HolderLabel.NONE, id -> {});
-      ResourceTable.Place place =
+      ResourceTable.LocalDecision place =
           table.place(
               FakeHost.exclusive("a"),
               AcquireOptions.DEFAULT,
               holders.get(holder).orElseThrow(),
               world.host(1).lockspace,
               List.of());
-      return new Asked(table, holder, ((ResourceTable.Place.Fresh) place).token());
+      return new Asked(table, holder, ((ResourceTable.LocalDecision.Fresh) place).token());
     }
   }
 

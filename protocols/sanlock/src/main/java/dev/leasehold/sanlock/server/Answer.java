@@ -21,5 +21,5 @@ sealed interface Answer {
   record Last(Reply reply, Runnable then) implements Answer {}
 
   /** The reply is sent, and from then on events. */
-  record Subscribed(Reply reply, EventConnections.Place place) implements Answer {}
+  record Subscribed(Reply reply, EventConnections.Subscriber place) implements Answer {}
 }

@@ -77,11 +77,11 @@ record AreaGuard(LeaseManager manager) implements AreaCheck {
     return Duration.ofSeconds(manager.config().ioTimeout());
   }
 
-  private interface Look<T> {
+  private interface AreaQuery<T> {
     T read() throws LeaseException;
   }
 
-  private static <T> Optional<T> unlessNothing(Look<T> look) throws LeaseException {
+  private static <T> Optional<T> unlessNothing(AreaQuery<T> look) throws LeaseException {
     try {
       return Optional.of(look.read());
     } catch (LeaseException e) {

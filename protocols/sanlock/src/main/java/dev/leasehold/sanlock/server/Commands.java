@@ -32,8 +32,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * How each command is carried out, and what is checked at the door before (wire.md 1.6, 3). Root
- * and operators may give every command, everybody else only those that look.
+ * How each command is carried out, and what the server checks first (wire.md 1.6, 3). Root and
+ * operators may give every command, everybody else only those that look.
  */
 final class Commands {
   /** They change nothing, and open no file that the client names. */
@@ -291,7 +291,7 @@ final class Commands {
         "another command is running for process " + target.pid() + ", or it is being forgotten");
   }
 
-  /** Answers a request whose body makes no sense: the door's own checks come first (1.6). */
+  /** Answers a request whose body makes no sense: the server's own checks come first (1.6). */
   Answer refusal(WireCommand command, Client client, Header header, MalformedRequest malformed) {
     WireMessage request = new WireMessage(header, malformed.resource().stream().toList());
     try {

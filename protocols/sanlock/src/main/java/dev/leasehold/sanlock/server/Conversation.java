@@ -162,7 +162,7 @@ final class Conversation implements Runnable {
         }
         return farewell();
       }
-      case Answer.Subscribed(Answer.Reply reply, EventConnections.Place place) -> {
+      case Answer.Subscribed(Answer.Reply reply, EventConnections.Subscriber place) -> {
         try {
           send(reply);
         } catch (IOException e) {

@@ -10,7 +10,7 @@ import dev.leasehold.ondisk.LeaseException;
 import java.util.List;
 import java.util.Map;
 
-/** What the door needs to know of the daemon it belongs to, and tells it. Thread-safe. */
+/** What the server needs to know of the daemon it belongs to, and tells it. Thread-safe. */
 public interface DaemonSide {
 
   /** What it was told, for STATUS: the original's words in their order (docs/spec/wire.md 4.21). */

@@ -24,21 +24,21 @@ final class EventConnections {
   private static final int NOTICE = 4;
 
   private final LeaseManager manager;
-  private final Set<Place> places = ConcurrentHashMap.newKeySet();
+  private final Set<Subscriber> places = ConcurrentHashMap.newKeySet();
 
   EventConnections(LeaseManager manager) {
     this.manager = manager;
   }
 
   /** One connection that is told of the events of one lockspace. */
-  static final class Place {
+  static final class Subscriber {
     private final Client client;
     private final Name lockspace;
     private final EventSubscription subscription;
     private final byte[] notice = new byte[NOTICE];
     private int received;
 
-    Place(Client client, Name lockspace, EventSubscription subscription) {
+    Subscriber(Client client, Name lockspace, EventSubscription subscription) {
       this.client = client;
       this.lockspace = lockspace;
       this.subscription = subscription;
@@ -69,7 +69,7 @@ final class EventConnections {
   /** Takes a place. */
   Answer register(Call call) throws LeaseException {
     Name lockspace = call.lockspace().name();
-    Place place = new Place(call.client(), lockspace, subscribe(lockspace));
+    Subscriber place = new Subscriber(call.client(), lockspace, subscribe(lockspace));
     places.add(place);
     return new Answer.Subscribed(call.done(), place);
   }
@@ -87,7 +87,7 @@ final class EventConnections {
   }
 
   private void lookAt(Name lockspace) {
-    places.stream().filter(place -> place.lockspace.sameName(lockspace)).forEach(Place::look);
+    places.stream().filter(place -> place.lockspace.sameName(lockspace)).forEach(Subscriber::look);
   }
 
   /** Gives up the places of those who have said that they want no more. */
@@ -109,7 +109,7 @@ final class EventConnections {
    *
    * @return whether requests are to be read from it
    */
-  boolean serve(Client client, Place place) {
+  boolean serve(Client client, Subscriber place) {
     if (client.registered()) {
       Thread.ofVirtual().name("events " + client.slot()).start(() -> tell(place));
       return true;
@@ -119,7 +119,7 @@ final class EventConnections {
     return false;
   }
 
-  private void tell(Place place) {
+  private void tell(Subscriber place) {
     try {
       while (!place.subscription.ended()) {
         Optional<ReceivedEvent> event = place.subscription.next(LOOK);
@@ -136,7 +136,7 @@ final class EventConnections {
   }
 
   /** Gives a place up whose client could not even be told that it has it. */
-  void abandon(Place place) {
+  void abandon(Subscriber place) {
     place.subscription.close();
     places.remove(place);
   }

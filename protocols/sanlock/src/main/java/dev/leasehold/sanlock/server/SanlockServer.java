@@ -26,7 +26,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
- * The sanlock door: accepts connections and serves each on a thread of its own.
+ * The sanlock server: accepts connections and serves each on a thread of its own.
  *
  * <p>Registered clients are holders of the engine with the life of their connection. Closing the
  * server closes its connections but gives up no lease: what becomes of the holders is for who owns
@@ -57,7 +57,7 @@ public final class SanlockServer implements AutoCloseable {
    *
    * @param listener where clients come from; closed with the server
    * @param manager what they come for
-   * @param daemon the daemon that this door belongs to
+   * @param daemon the daemon that this server belongs to
    */
   public SanlockServer(
       StreamListener listener, LeaseManager manager, DaemonSide daemon, ServerLimits limits) {

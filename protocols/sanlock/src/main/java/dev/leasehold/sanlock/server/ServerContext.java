@@ -8,7 +8,7 @@ import dev.leasehold.engine.rindex.ResourceIndexes;
 import java.util.concurrent.Semaphore;
 
 /**
- * What the parts of the door share.
+ * What the parts of the server share.
  *
  * @param linesOfOthers what may be said of those who may only look
  * @param longAnswers to them, under way at the same time: each may have a MiB that nobody reads

@@ -39,7 +39,7 @@ class SanlockClientTest {
   private static final Name LS = Name.of("LS1");
 
   private static RealEngine engine;
-  private static TestServer door;
+  private static TestServer server;
   private static SanlockClient client;
   private static WireLockspace lockspace;
   private static String file;
@@ -52,8 +52,8 @@ class SanlockClientTest {
       }
     }
     engine = new RealEngine("hostA");
-    door = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
-    client = SanlockClient.at(door.path());
+    server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
+    client = SanlockClient.at(server.path());
     lockspace =
         new WireLockspace(Name.of("LS1"), 1, 0, WireDisk.of(dir.resolve("ls").toString(), 0));
     file = dir.resolve("res").toString();
@@ -67,14 +67,14 @@ class SanlockClientTest {
 
   @AfterAll
   static void leave() {
-    door.close();
+    server.close();
     engine.close();
     assertThat(engine.failures()).isEmpty();
   }
 
   @AfterEach
   void nobodyHoldsAnything() throws Exception {
-    door.awaitConnections(0); // else the next test may find a registration of this one by its pid
+    server.awaitConnections(0); // else the next test may find a registration of this one by its pid
     while (!engine.manager().leases().snapshot().leases().isEmpty()) {
       Thread.sleep(5);
     }

@@ -57,23 +57,23 @@ class ConversationTest {
 
   @TempDir Path dir;
   private final Scripted engine = new Scripted();
-  private TestServer door;
+  private TestServer server;
 
   @BeforeEach
   void open() throws Exception {
-    door = new TestServer(dir, engine.manager(), LIMITS);
+    server = new TestServer(dir, engine.manager(), LIMITS);
   }
 
   private void beImpatient() throws Exception {
-    door.close();
-    door = new TestServer(dir, engine.manager(), SHORT);
+    server.close();
+    server = new TestServer(dir, engine.manager(), SHORT);
   }
 
   @AfterEach
   void nothingIsLeft() throws Exception {
-    door.awaitConnections(0);
-    door.close();
-    assertThat(door.daemon().lines()).noneMatch(line -> line.contains("fault in the daemon"));
+    server.awaitConnections(0);
+    server.close();
+    assertThat(server.daemon().lines()).noneMatch(line -> line.contains("fault in the daemon"));
   }
 
   private static WireMessage acquire(int data2, WireResource... resources) {
@@ -91,7 +91,7 @@ class ConversationTest {
 
   @Test
   void requestsInOneBatchAreAnsweredInOrder() throws Exception {
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       byte[] version = header(WireCommand.VERSION, 32, 0, 0);
       byte[] inquire = header(WireCommand.INQUIRE, 32, 0, 999_999);
       byte[] batch = new byte[96];
@@ -108,13 +108,13 @@ class ConversationTest {
   @Test
   void halfAHeaderDelaysNobodyElse() throws Exception {
     beImpatient();
-    try (RawClient half = door.connect();
-        RawClient other = door.connect()) {
+    try (RawClient half = server.connect();
+        RawClient other = server.connect()) {
       half.send(new byte[] {0x10, 0x20, 0x28});
       assertThat(other.isAlive()).isTrue();
       // It has had its time; that is said once.
       assertThat(half.isClosedByDaemon()).isTrue();
-      assertThat(door.daemon().awaitLine("did not get through in time")).contains("pid " + PID);
+      assertThat(server.daemon().awaitLine("did not get through in time")).contains("pid " + PID);
       assertThat(other.isAlive()).isTrue();
     }
   }
@@ -122,8 +122,8 @@ class ConversationTest {
   @Test
   void halfABodyDelaysNobodyElseAndBlocksNoTarget() throws Exception {
     beImpatient();
-    try (RawClient holder = door.connect().register();
-        RawClient half = door.connect()) {
+    try (RawClient holder = server.connect().register();
+        RawClient half = server.connect()) {
       assertThat(holder.isAlive()).isTrue();
       half.send(header(WireCommand.ACQUIRE, 32 + 1168 + 56, 1, PID));
       holder.send(WireCommand.INQUIRE, 0, 0, -1);
@@ -135,10 +135,10 @@ class ConversationTest {
   @Test
   void aRegisteredConnectionMayTakeAsLongAsItLikes() throws Exception {
     beImpatient();
-    try (RawClient holder = door.connect().register()) {
+    try (RawClient holder = server.connect().register()) {
       byte[] inquire = header(WireCommand.INQUIRE, 32, 0, -1);
       holder.send(Arrays.copyOf(inquire, 10));
-      try (RawClient other = door.connect()) {
+      try (RawClient other = server.connect()) {
         other.send(new byte[1]);
         assertThat(other.isClosedByDaemon()).isTrue();
       }
@@ -156,7 +156,7 @@ class ConversationTest {
     unknown[8] = 99;
     byte[] tooNew = header(WireCommand.INQUIRE, 32, 0, 0);
     tooNew[6] = 1;
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       client.send(wrongMagic).send(unknown).send(tooNew);
       assertThat(client.resultOfUnknown()).isEqualTo(-95);
       assertThat(client.isAlive()).isTrue();
@@ -165,8 +165,8 @@ class ConversationTest {
       }
       assertThat(client.isClosedByDaemon()).isTrue();
     }
-    assertThat(door.daemon().awaitLine("is not the sanlock protocol")).contains("pid " + PID);
-    try (RawClient client = door.connect().register()) {
+    assertThat(server.daemon().awaitLine("is not the sanlock protocol")).contains("pid " + PID);
+    try (RawClient client = server.connect().register()) {
       for (int i = 0; i < 100; i++) {
         client.send(wrongMagic);
       }
@@ -178,7 +178,7 @@ class ConversationTest {
   void theBodyOfAnUnknownCommandIsNotTakenForHeaders() throws Exception {
     byte[] unknown = header(WireCommand.VERSION, 32 + 45, 0, 0);
     unknown[8] = 99;
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       client.send(unknown).send(new byte[45]);
       assertThat(client.resultOfUnknown()).isEqualTo(-95);
       assertThat(client.isAlive()).isTrue();
@@ -187,7 +187,7 @@ class ConversationTest {
 
   @Test
   void aRefusedBodyIsReadToItsEnd() throws Exception {
-    try (RawClient client = door.connect().register()) {
+    try (RawClient client = server.connect().register()) {
       client.send(header(WireCommand.ACQUIRE, 32 + 9 * 1168 + 56, 9, -1));
       client.send(new byte[9 * 1168 + 56]);
       assertThat(client.result(WireCommand.ACQUIRE)).isEqualTo(-7);
@@ -204,8 +204,8 @@ class ConversationTest {
   }
 
   @Test
-  void theDoorsChecksComeBeforeThoseOfTheBody() throws Exception {
-    try (RawClient client = door.connect()) {
+  void theServersChecksComeBeforeThoseOfTheBody() throws Exception {
+    try (RawClient client = server.connect()) {
       byte[] body = new byte[9 * 1168 + 56];
       client.send(header(WireCommand.ACQUIRE, 32 + body.length, 9, -1)).send(body);
       assertThat(client.result(WireCommand.ACQUIRE)).isEqualTo(-16);
@@ -217,7 +217,7 @@ class ConversationTest {
 
   @Test
   void aBodyThatEndsTooEarlyIsAnsweredIfTheClientStillListens() throws Exception {
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       client.send(header(WireCommand.ADD_LOCKSPACE, 32 + 1104, 1, 0)).send(new byte[3]);
       client.connection().shutdownOutput();
       assertThat(client.result(WireCommand.ADD_LOCKSPACE)).isEqualTo(-107);
@@ -238,7 +238,7 @@ class ConversationTest {
           case KILLPATH -> List.of(new WireProgram(Octets.of("/bin/x"), Octets.NONE));
           default -> List.of();
         };
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       client.send(WireMessage.request(command, 0, 1, -1, body));
       assertThat(client.result(command)).isEqualTo(-16);
       client.send(WireMessage.request(command, 0, 1, 999_999, body));
@@ -260,8 +260,8 @@ class ConversationTest {
           mayEnd.await();
           return new AcquireResult.Granted(List.of());
         });
-    try (RawClient holder = door.connect().register();
-        RawClient other = door.connect()) {
+    try (RawClient holder = server.connect().register();
+        RawClient other = server.connect()) {
       holder.send(acquire(-1, RESOURCE));
       begun.await();
       other.send(WireCommand.INQUIRE, 0, 0, PID);
@@ -290,7 +290,7 @@ class ConversationTest {
         arguments -> {
           throw new LeaseException(ErrorCode.ESTALE, "gone");
         });
-    try (RawClient holder = door.connect().register()) {
+    try (RawClient holder = server.connect().register()) {
       holder.send(
           WireMessage.request(WireCommand.CONVERT, 0, 0, -1, List.of(RESOURCE.withoutDisks())));
       assertThat(holder.result(WireCommand.CONVERT)).isEqualTo(-22);
@@ -301,15 +301,15 @@ class ConversationTest {
       assertThat(holder.result(WireCommand.INQUIRE)).isZero();
     }
     // That one was the test's.
-    door.awaitConnections(0);
-    door.close();
-    door = new TestServer(dir, engine.manager(), LIMITS);
+    server.awaitConnections(0);
+    server.close();
+    server = new TestServer(dir, engine.manager(), LIMITS);
   }
 
   @Test
   void theEndOfTheConnectionIsTheEndOfTheHolderAndOnlyThat() throws Exception {
-    try (RawClient one = door.connect().register();
-        RawClient other = door.connect().register()) {
+    try (RawClient one = server.connect().register();
+        RawClient other = server.connect().register()) {
       assertThat(one.isAlive()).isTrue();
       assertThat(other.isAlive()).isTrue();
       one.hangUp();
@@ -332,14 +332,14 @@ class ConversationTest {
           mayEnd.await();
           return refused(ErrorCode.ENOTTY);
         });
-    try (RawClient holder = door.connect().register();
-        RawClient other = door.connect()) {
+    try (RawClient holder = server.connect().register();
+        RawClient other = server.connect()) {
       assertThat(holder.isAlive()).isTrue();
       other.send(acquire(PID, RESOURCE));
       begun.await();
       holder.hangUp();
       engine.awaitCalls("unregister", 1);
-      try (RawClient third = door.connect()) {
+      try (RawClient third = server.connect()) {
         third.send(WireCommand.INQUIRE, 0, 0, PID);
         assertThat(third.result(WireCommand.INQUIRE)).isEqualTo(-16);
         mayEnd.countDown();
@@ -357,7 +357,7 @@ class ConversationTest {
 
   @Test
   void aSecondRegistrationChangesNothing() throws Exception {
-    try (RawClient holder = door.connect().register().register()) {
+    try (RawClient holder = server.connect().register().register()) {
       holder.send(WireCommand.INQUIRE, 0, 0, -1);
       assertThat(holder.result(WireCommand.INQUIRE)).isZero();
       assertThat(engine.count("register")).isEqualTo(1);
@@ -372,16 +372,16 @@ class ConversationTest {
         arguments -> {
           throw new LeaseException(ErrorCode.ESRCH, "there is no such process");
         });
-    try (RawClient client = door.connect().register()) {
+    try (RawClient client = server.connect().register()) {
       assertThat(client.isClosedByDaemon()).isTrue();
     }
-    door.daemon().awaitLine("not registered, closed: there is no such process");
+    server.daemon().awaitLine("not registered, closed: there is no such process");
   }
 
   @Test
   void restrictAllDropsEverythingOnThatConnectionOnly() throws Exception {
-    try (RawClient holder = door.connect().register();
-        RawClient other = door.connect()) {
+    try (RawClient holder = server.connect().register();
+        RawClient other = server.connect()) {
       holder.send(WireCommand.RESTRICT, Flags.RESTRICT_ALL, 0, -1);
       assertThat(holder.result(WireCommand.RESTRICT)).isZero();
       holder.send(WireCommand.VERSION, 0, 0, 0).send(WireCommand.RESTRICT, 0, 0, -1);
@@ -398,14 +398,14 @@ class ConversationTest {
       value = WireCommand.class,
       names = {"STATUS", "LOG_DUMP", "GET_LOCKSPACES"})
   void inlineCommandsCloseTheConnectionUnlessItIsRegistered(WireCommand command) throws Exception {
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       client.send(twice(header(command, 32, 0, 0)));
       assertThat(client.result(command)).isGreaterThanOrEqualTo(0);
       if (command != WireCommand.STATUS) {
         assertThat(client.isClosedByDaemon()).isTrue();
       }
     }
-    try (RawClient holder = door.connect().register()) {
+    try (RawClient holder = server.connect().register()) {
       if (command == WireCommand.STATUS) {
         holder.send(command, 0, 1, 0);
         Header header = Header.decode(holder.source().take(Header.SIZE), 0);
@@ -433,13 +433,13 @@ class ConversationTest {
         arguments -> {
           throw new LeaseException(ErrorCode.EBUSY, "a lockspace is joined");
         });
-    try (RawClient holder = door.connect().register();
-        RawClient other = door.connect()) {
+    try (RawClient holder = server.connect().register();
+        RawClient other = server.connect()) {
       holder.send(WireCommand.SHUTDOWN, 0, 0, 0);
       assertThat(holder.isAlive()).isTrue();
       other.send(WireCommand.SHUTDOWN, 0, 0, 0);
       assertThat(other.isClosedByDaemon()).isTrue();
-      assertThat(door.daemon().ended().getCount()).isEqualTo(1);
+      assertThat(server.daemon().ended().getCount()).isEqualTo(1);
     }
   }
 
@@ -448,13 +448,13 @@ class ConversationTest {
     beImpatient();
     List<WireLockspace> many = Collections.nCopies(600, WireLockspace.named(Name.of("LS")));
     engine.on("all", arguments -> many.stream().map(one -> Scripted.lockspace("LS")).toList());
-    try (RawClient silent = door.connect();
-        RawClient other = door.connect()) {
+    try (RawClient silent = server.connect();
+        RawClient other = server.connect()) {
       silent.send(WireCommand.GET_LOCKSPACES, 0, 0, 0);
-      door.daemon().awaitLine("did not get through in time");
+      server.daemon().awaitLine("did not get through in time");
       assertThat(other.isAlive()).isTrue();
     }
-    try (RawClient holder = door.connect().register()) {
+    try (RawClient holder = server.connect().register()) {
       holder.send(WireCommand.GET_LOCKSPACES, 0, 0, 0);
       assertThat(holder.reply(WireCommand.GET_LOCKSPACES).all(WireLockspace.class)).hasSize(600);
       assertThat(holder.isAlive()).isTrue();
@@ -465,8 +465,8 @@ class ConversationTest {
   void aKillProgramIsForOneselfOnly() throws Exception {
     List<? extends WirePart> program =
         List.of(new WireProgram(Octets.of("/bin/x"), Octets.of("a b")));
-    try (RawClient holder = door.connect().register();
-        RawClient other = door.connect()) {
+    try (RawClient holder = server.connect().register();
+        RawClient other = server.connect()) {
       holder.send(WireMessage.request(WireCommand.KILLPATH, Flags.KILLPATH_PID, 0, -1, program));
       assertThat(holder.result(WireCommand.KILLPATH)).isZero();
       other.send(WireMessage.request(WireCommand.KILLPATH, 0, 0, PID, program));
@@ -480,20 +480,20 @@ class ConversationTest {
   void aKillProgramThatCannotRunIsSaidWhenItIsSet() throws Exception {
     List<? extends WirePart> program =
         List.of(new WireProgram(Octets.of("/nowhere/x"), Octets.NONE));
-    try (RawClient holder = door.connect().register()) {
+    try (RawClient holder = server.connect().register()) {
       holder.send(WireMessage.request(WireCommand.KILLPATH, 0, 0, -1, program));
       assertThat(holder.result(WireCommand.KILLPATH)).isZero();
-      assertThat(door.daemon().awaitLine("kill program /nowhere/x")).startsWith("WARNING");
+      assertThat(server.daemon().awaitLine("kill program /nowhere/x")).startsWith("WARNING");
     }
   }
 
   @Test
   void aStoppingDaemonGivesNoHolderUp() throws Exception {
-    try (RawClient holder = door.connect().register()) {
+    try (RawClient holder = server.connect().register()) {
       assertThat(holder.isAlive()).isTrue();
-      door.server().close();
+      server.server().close();
       assertThat(holder.isClosedByDaemon()).isTrue();
-      door.awaitConnections(0);
+      server.awaitConnections(0);
       assertThat(engine.count("unregister")).isZero();
     }
   }

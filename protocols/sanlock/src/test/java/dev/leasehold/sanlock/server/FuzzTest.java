@@ -42,25 +42,25 @@ class FuzzTest {
     SuspiciousEngine engine = new SuspiciousEngine();
     long start = System.nanoTime();
     int rounds = 0;
-    try (TestServer door = new TestServer(dir, engine.manager(), limits);
-        RawClient witness = door.connect().register()) {
+    try (TestServer server = new TestServer(dir, engine.manager(), limits);
+        RawClient witness = server.connect().register()) {
       // The mistakes leave enough right that requests get through to the engine; on a busy machine
       // after a while.
       while (System.nanoTime() - start < LENGTH.toNanos() || rounds <= 100 || !reached(engine)) {
-        one(door, mutator.next(), random);
+        one(server, mutator.next(), random);
         rounds++;
         if (rounds % 20 == 0) {
           assertThat(witness.isAlive()).as("seed %d, round %d", SEED, rounds).isTrue();
         }
       }
       witness.hangUp();
-      door.awaitConnections(0);
+      server.awaitConnections(0);
       assertThat(engine.holders()).as("holders that are left, seed %d", SEED).isEmpty();
-      assertThat(door.daemon().lines())
+      assertThat(server.daemon().lines())
           .as("seed %d", SEED)
           .noneMatch(line -> line.contains("fault in the daemon"));
       assertThat(engine.violations()).as("seed %d", SEED).isEmpty();
-      assertThat(door.daemon().ended().getCount()).isEqualTo(1);
+      assertThat(server.daemon().ended().getCount()).isEqualTo(1);
     }
   }
 
@@ -69,9 +69,9 @@ class FuzzTest {
         .allMatch(call -> engine.count(call) > 0);
   }
 
-  private static void one(TestServer door, byte[] bytes, RandomGenerator random)
+  private static void one(TestServer server, byte[] bytes, RandomGenerator random)
       throws IOException {
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       if (random.nextInt(3) == 0) {
         client.register();
       }

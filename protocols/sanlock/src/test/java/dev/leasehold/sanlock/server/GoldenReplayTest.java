@@ -59,7 +59,7 @@ class GoldenReplayTest {
   private static Path dir;
   private static RealEngine engine;
   private static RealEngine other;
-  private static TestServer door;
+  private static TestServer server;
   private static Replay replay;
 
   private final List<DynamicTest> steps = new ArrayList<>();
@@ -78,18 +78,18 @@ class GoldenReplayTest {
     }
     engine = new RealEngine("hostA");
     other = new RealEngine("hostB");
-    door = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
+    server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
     replay = new Replay(dir, PID);
   }
 
   @AfterAll
   static void stop() {
-    door.close();
+    server.close();
     engine.close();
     other.close();
     assertThat(engine.failures()).isEmpty();
     assertThat(other.failures()).isEmpty();
-    assertThat(door.daemon().lines()).noneMatch(line -> line.contains("fault in the daemon"));
+    assertThat(server.daemon().lines()).noneMatch(line -> line.contains("fault in the daemon"));
   }
 
   private interface Action {
@@ -124,11 +124,11 @@ class GoldenReplayTest {
     replayed.add(name);
     List<Replay.Exchange> exchanges = new ArrayList<>();
     for (Recording.Connection connection : Recording.read(name).connections()) {
-      try (RawClient client = door.connect()) {
+      try (RawClient client = server.connect()) {
         exchanges.addAll(replay.play(connection, client));
       }
       // What the next one asks for may list whoever is still connected.
-      door.awaitConnections(holder == null ? 0 : 1);
+      server.awaitConnections(holder == null ? 0 : 1);
     }
     awaitHolders(holder == null ? 0 : 1);
     return exchanges;
@@ -196,7 +196,7 @@ class GoldenReplayTest {
 
   private void leaving() {
     same("rem_lockspace", "add_lockspace_async", "shutdown_wait_force");
-    step("the process is to exit", () -> door.daemon().ended().await());
+    step("the process is to exit", () -> server.daemon().ended().await());
   }
 
   // ---- steps ----------------------------------------------------------------------------------
@@ -218,7 +218,7 @@ class GoldenReplayTest {
 
   private RawClient holding(String name, long offset, int resourceFlags, int flags)
       throws Exception {
-    RawClient client = door.connect().register();
+    RawClient client = server.connect().register();
     WireDisk disk = WireDisk.of(dir.resolve("res").toString(), offset);
     WireResource resource =
         WireResource.of(LS1, Name.of(name), List.of(disk)).withFlags(resourceFlags);
@@ -256,12 +256,12 @@ class GoldenReplayTest {
 
   private void shutdownIsIgnored() throws Exception {
     replayed.add("shutdown");
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       client.send(Recording.read("shutdown").connections().getFirst().sent());
       assertThat(client.isClosedByDaemon()).isTrue();
     }
-    door.daemon().awaitLine("no shutdown");
-    assertThat(door.daemon().ended().getCount()).isEqualTo(1);
+    server.daemon().awaitLine("no shutdown");
+    assertThat(server.daemon().ended().getCount()).isEqualTo(1);
   }
 
   /** Host-dependent: the timestamp of the owner. */
@@ -346,7 +346,7 @@ class GoldenReplayTest {
     replayed.add("reg_event_end_event");
     List<Recording.Connection> connections = Recording.read("reg_event_end_event").connections();
     List<Recording.Part> parts = connections.getFirst().parts();
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       client.send(parts.get(0).bytes());
       byte[] recorded = parts.get(1).bytes();
       assertThat(client.source().take(Header.SIZE))
@@ -357,7 +357,7 @@ class GoldenReplayTest {
           .isEqualTo(EventMessage.decode(recorded, Header.SIZE));
       client.send(parts.get(2).bytes());
     }
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       Replay.assertSame(replay.play(connections.get(1), client));
     }
   }

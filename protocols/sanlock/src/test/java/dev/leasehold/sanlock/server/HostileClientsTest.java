@@ -68,8 +68,8 @@ class HostileClientsTest {
   /** He can make a read take minutes, and renewals need the carriers of virtual threads. */
   @Test
   void whoMayOnlyLookIsServedByAThreadOfTheSystem() throws Exception {
-    try (TestServer door = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
-        RawClient client = door.connectAs(MALLORY)) {
+    try (TestServer server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
+        RawClient client = server.connectAs(MALLORY)) {
       assertThat(client.isAlive()).isTrue();
       assertThat(Thread.getAllStackTraces().keySet()) // has no virtual ones
           .extracting(Thread::getName)
@@ -80,17 +80,17 @@ class HostileClientsTest {
   @Test
   void whoMayOnlyLookLeavesConnectionsForRoot() throws Exception {
     ServerLimits limits = OtherLimits.withConnections(ServerLimits.DEFAULT, 100, 5);
-    try (TestServer door = new TestServer(dir, engine.manager(), limits)) {
+    try (TestServer server = new TestServer(dir, engine.manager(), limits)) {
       List<RawClient> clients = new ArrayList<>();
       for (int i = 0; i < 5; i++) {
-        clients.add(door.connectAs(MALLORY + i));
+        clients.add(server.connectAs(MALLORY + i));
         assertThat(clients.getLast().isAlive()).isTrue();
       }
-      try (RawClient more = door.connectAs(MALLORY)) {
+      try (RawClient more = server.connectAs(MALLORY)) {
         assertThat(more.isClosedByDaemon()).isTrue();
       }
       for (int i = 0; i < 20; i++) { // the limit is not one for us
-        clients.add(door.connect());
+        clients.add(server.connect());
         assertThat(clients.getLast().isAlive()).isTrue();
       }
       clients.forEach(RawClient::close);
@@ -107,13 +107,13 @@ class HostileClientsTest {
           mayEnd.await();
           return List.of();
         });
-    try (TestServer door = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT)) {
+    try (TestServer server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT)) {
       List<RawClient> clients = new ArrayList<>();
       for (int i = 0; i < 20; i++) {
-        clients.add(door.connectAs(MALLORY + i));
+        clients.add(server.connectAs(MALLORY + i));
         clients.getLast().send(WireCommand.GET_LOCKSPACES, 0, 0, 0);
       }
-      while (waiting(door, WireCommand.GET_LOCKSPACES) < 20) {
+      while (waiting(server, WireCommand.GET_LOCKSPACES) < 20) {
         Thread.sleep(1);
       }
       engine.awaitCalls("all", SanlockServer.LONG_ANSWERS);
@@ -127,9 +127,9 @@ class HostileClientsTest {
   }
 
   /** How many connections wait for the answer to a command; root is told at once. */
-  private static long waiting(TestServer door, WireCommand command) throws IOException {
+  private static long waiting(TestServer server, WireCommand command) throws IOException {
     String number = Integer.toString(command.number());
-    try (RawClient root = door.connect()) {
+    try (RawClient root = server.connect()) {
       root.send(WireCommand.STATUS, 0, WireState.CLIENT, 0);
       return root.reply(WireCommand.STATUS).all(WireState.class).stream()
           .filter(state -> state.word("cmd_last").equals(number))
@@ -169,9 +169,9 @@ class HostileClientsTest {
             WireCommand.INQ_LOCKSPACE,
             WireCommand.GET_LOCKSPACES,
             WireCommand.GET_HOSTS);
-    try (TestServer door = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT)) {
+    try (TestServer server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT)) {
       for (WireCommand command : EnumSet.complementOf(EnumSet.copyOf(looks))) {
-        try (RawClient mallory = door.connectAs(MALLORY)) {
+        try (RawClient mallory = server.connectAs(MALLORY)) {
           mallory.send(Header.request(command, 0, 0, 0, -1).encode());
           switch (command) {
             case REGISTER -> assertThat(mallory.isAlive()).isTrue();
@@ -186,19 +186,19 @@ class HostileClientsTest {
       }
       assertThat(engine.count("register")).isZero();
       assertThat(engine.count("shutdown")).isZero();
-      assertThat(door.daemon().awaitLine("operator = " + MALLORY)).contains("sanlock.conf");
+      assertThat(server.daemon().awaitLine("operator = " + MALLORY)).contains("sanlock.conf");
     }
   }
 
   @Test
   void everybodyMayLook() throws Exception {
     int pid = (int) ProcessHandle.current().pid();
-    try (TestServer door = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
-        RawClient holder = door.connect().register()) {
+    try (TestServer server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
+        RawClient holder = server.connect().register()) {
       assertThat(holder.isAlive()).isTrue();
       for (WireCommand look :
           List.of(WireCommand.STATUS, WireCommand.GET_LOCKSPACES, WireCommand.INQUIRE)) {
-        try (RawClient mallory = door.connectAs(MALLORY)) {
+        try (RawClient mallory = server.connectAs(MALLORY)) {
           mallory.send(look, 0, 0, look == WireCommand.INQUIRE ? pid : 0);
           assertThat(mallory.result(look)).as(look.name()).isZero();
         }
@@ -222,15 +222,16 @@ class HostileClientsTest {
     Files.setAttribute(own, "unix:uid", MALLORY);
     Path link = Files.createSymbolicLink(dir.resolve("link"), secret);
     try (RealEngine real = new RealEngine("hostA");
-        TestServer door = new TestServer(dir, real.manager(), ServerLimits.DEFAULT);
-        RawClient mallory = door.connectAs(MALLORY);
-        RawClient root = door.connect()) {
-      door.daemon().operator(MALLORY);
+        TestServer server = new TestServer(dir, real.manager(), ServerLimits.DEFAULT);
+        RawClient mallory = server.connectAs(MALLORY);
+        RawClient root = server.connect()) {
+      server.daemon().operator(MALLORY);
       for (Path path : List.of(secret, link)) {
         assertThat(write(mallory, "S", "r", path)).isEqualTo(ErrorCode.EACCES.number());
         assertThat(Files.readAllBytes(secret)).isEqualTo(content);
       }
-      assertThat(door.daemon().awaitLine("with the rights of user " + MALLORY)).contains("secret");
+      assertThat(server.daemon().awaitLine("with the rights of user " + MALLORY))
+          .contains("secret");
       assertThat(write(mallory, "S", "r", own)).isZero();
       assertThat(write(root, "S", "r", secret)).isZero();
     }
@@ -337,9 +338,9 @@ class HostileClientsTest {
     List<? extends WirePart> entry = List.of(index, WireEntry.of(Name.of("r"), 0));
     List<? extends WirePart> place = List.of(index, WireEntry.of(Name.EMPTY, 2 * AREA));
     try (RealEngine real = new RealEngine("hostA");
-        TestServer door = new TestServer(dir, real.manager(), ServerLimits.DEFAULT);
-        RawClient holder = door.connect().register();
-        RawClient client = door.connect()) {
+        TestServer server = new TestServer(dir, real.manager(), ServerLimits.DEFAULT);
+        RawClient holder = server.connect().register();
+        RawClient client = server.connect()) {
       real.manager()
           .lockspaces()
           .formatLockspace(
@@ -414,10 +415,10 @@ class HostileClientsTest {
           return List.of();
         });
     int pid = (int) ProcessHandle.current().pid();
-    try (TestServer door = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
-        RawClient mallory = door.connectAs(MALLORY);
-        RawClient other = door.connectAs(MALLORY);
-        RawClient holder = door.connect().register()) {
+    try (TestServer server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
+        RawClient mallory = server.connectAs(MALLORY);
+        RawClient other = server.connectAs(MALLORY);
+        RawClient holder = server.connect().register()) {
       assertThat(holder.isAlive()).isTrue();
       mallory.send(WireCommand.INQUIRE, 0, 0, pid);
       looks.await();

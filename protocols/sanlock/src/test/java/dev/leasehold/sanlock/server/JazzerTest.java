@@ -13,8 +13,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Jazzer, guided by coverage, looks for bytes that make the door fail, leak, or act for somebody
- * who did not register ({@link DoorFuzz}). {@code -Dleasehold.jazzer.seconds=N} lets it look for
+ * Jazzer, guided by coverage, looks for bytes that make the server fail, leak, or act for somebody
+ * who did not register ({@link ServerFuzz}). {@code -Dleasehold.jazzer.seconds=N} lets it look for
  * that long.
  */
 class JazzerTest {
@@ -29,7 +29,7 @@ class JazzerTest {
   @Timeout(value = 1, unit = TimeUnit.DAYS)
   void jazzerFindsNothing() throws Exception {
     Path corpus = Files.createDirectory(dir.resolve("corpus"));
-    DoorFuzz.seeds(corpus);
+    ServerFuzz.seeds(corpus);
     Path log = dir.resolve("log");
     Process process =
         new ProcessBuilder(
@@ -40,7 +40,7 @@ class JazzerTest {
                 "-cp",
                 System.getProperty("java.class.path"),
                 "com.code_intelligence.jazzer.Jazzer",
-                "--target_class=" + DoorFuzz.class.getName(),
+                "--target_class=" + ServerFuzz.class.getName(),
                 "--instrumentation_includes=dev.leasehold.sanlock.**",
                 "--reproducer_path=" + dir,
                 "-artifact_prefix=" + dir + "/",

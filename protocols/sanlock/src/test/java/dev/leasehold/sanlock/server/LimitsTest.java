@@ -19,7 +19,7 @@ class LimitsTest {
   @TempDir Path dir;
   private final Scripted engine = new Scripted();
 
-  private TestServer door(int all, Duration idle) throws IOException {
+  private TestServer server(int all, Duration idle) throws IOException {
     return new TestServer(
         dir,
         engine.manager(),
@@ -29,14 +29,15 @@ class LimitsTest {
 
   @Test
   void anIdleConnectionMakesRoomAndAHolderDoesNot() throws Exception {
-    try (TestServer door = door(3, Duration.ZERO);
-        RawClient holder = door.connect().register();
-        RawClient idle = door.connect()) {
+    try (TestServer server = server(3, Duration.ZERO);
+        RawClient holder = server.connect().register();
+        RawClient idle = server.connect()) {
       assertThat(holder.isAlive()).isTrue();
-      door.awaitConnections(2); // it asks for nothing: who has just been answered may count as busy
-      try (RawClient third = door.connect()) {
+      server.awaitConnections(
+          2); // it asks for nothing: who has just been answered may count as busy
+      try (RawClient third = server.connect()) {
         assertThat(third.isAlive()).isTrue();
-        try (RawClient fourth = door.connect()) {
+        try (RawClient fourth = server.connect()) {
           assertThat(fourth.isAlive()).isTrue();
           assertThat(idle.isClosedByDaemon()).isTrue();
           assertThat(holder.isAlive()).isTrue();
@@ -47,13 +48,13 @@ class LimitsTest {
 
   @Test
   void aUserDoesNotPushOutAConnectionOfRoots() throws Exception {
-    try (TestServer door = door(3, Duration.ZERO);
-        RawClient root = door.connect()) {
+    try (TestServer server = server(3, Duration.ZERO);
+        RawClient root = server.connect()) {
       assertThat(root.isAlive()).isTrue();
       // These ask for nothing: who has just been answered may count as busy for a moment.
-      try (RawClient idle = connectedAs(door, 60_001, 2);
-          RawClient other = connectedAs(door, 60_001, 3);
-          RawClient user = door.connectAs(60_002)) {
+      try (RawClient idle = connectedAs(server, 60_001, 2);
+          RawClient other = connectedAs(server, 60_001, 3);
+          RawClient user = server.connectAs(60_002)) {
         assertThat(user.isAlive()).isTrue();
         assertThat(idle.isClosedByDaemon()).isTrue();
         assertThat(other.isAlive()).isTrue();
@@ -62,23 +63,24 @@ class LimitsTest {
     }
   }
 
-  private static RawClient connectedAs(TestServer door, int uid, int connections) throws Exception {
-    RawClient client = door.connectAs(uid);
-    door.awaitConnections(connections);
+  private static RawClient connectedAs(TestServer server, int uid, int connections)
+      throws Exception {
+    RawClient client = server.connectAs(uid);
+    server.awaitConnections(connections);
     return client;
   }
 
   @Test
   void whenAllAreInUseANewOneIsRefusedAndTheOthersGoOn() throws Exception {
-    try (TestServer door = door(3, Duration.ofHours(1))) {
+    try (TestServer server = server(3, Duration.ofHours(1))) {
       List<RawClient> holders = new ArrayList<>();
       for (int i = 0; i < 3; i++) {
-        holders.add(door.connect().register());
+        holders.add(server.connect().register());
         assertThat(holders.getLast().isAlive()).isTrue();
       }
       long start = System.nanoTime();
       for (int i = 0; i < 20; i++) {
-        try (RawClient more = door.connect()) {
+        try (RawClient more = server.connect()) {
           assertThat(more.isClosedByDaemon()).isTrue();
         }
       }
@@ -88,7 +90,7 @@ class LimitsTest {
         assertThat(holder.result(WireCommand.INQUIRE)).isZero();
       }
       // Said once a second, not twenty times.
-      assertThat(door.daemon().lines().stream().filter(line -> line.contains("refused")).count())
+      assertThat(server.daemon().lines().stream().filter(line -> line.contains("refused")).count())
           .isBetween(1L, seconds + 2);
       holders.forEach(RawClient::close);
     }
@@ -96,14 +98,14 @@ class LimitsTest {
 
   @Test
   void slotsAreGivenOutFromTheLowest() throws Exception {
-    try (TestServer door = door(10, SECOND);
-        RawClient one = door.connect();
-        RawClient two = door.connect()) {
+    try (TestServer server = server(10, SECOND);
+        RawClient one = server.connect();
+        RawClient two = server.connect()) {
       assertThat(one.isAlive()).isTrue();
       assertThat(two.isAlive()).isTrue();
       one.hangUp();
-      door.awaitConnections(1);
-      try (RawClient three = door.connect()) {
+      server.awaitConnections(1);
+      try (RawClient three = server.connect()) {
         three.send(WireCommand.STATUS, 0, 2, 0);
         assertThat(three.reply(WireCommand.STATUS).toString()).contains("ci=2 ").contains("ci=3 ");
       }
@@ -112,10 +114,10 @@ class LimitsTest {
 
   @Test
   void aThousandClientsAreServedAtOnce() throws Exception {
-    try (TestServer door = door(2000, SECOND)) {
+    try (TestServer server = server(2000, SECOND)) {
       List<RawClient> clients = new ArrayList<>();
       for (int i = 0; i < 1100; i++) {
-        clients.add(door.connect().register());
+        clients.add(server.connect().register());
       }
       for (RawClient client : clients) {
         client.send(WireCommand.INQUIRE, 0, 0, -1);
@@ -125,7 +127,7 @@ class LimitsTest {
       }
       clients.forEach(RawClient::close);
       engine.awaitCalls("unregister", 1100);
-      door.awaitConnections(0);
+      server.awaitConnections(0);
     }
   }
 }

@@ -52,7 +52,7 @@ class NewCommandsTest {
   private static Path dir;
   private static RealEngine engine;
   private static RealEngine other;
-  private static TestServer door;
+  private static TestServer server;
 
   @BeforeAll
   static void join(@TempDir Path temporary) throws Exception {
@@ -67,7 +67,7 @@ class NewCommandsTest {
         .lockspaces()
         .formatLockspace(new LockspaceFormat(LS0, path(), 0, Geometry.SECTOR_512, 1));
     engine.manager().leases().writeResource(lease(), Geometry.SECTOR_512, 0, false);
-    door = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
+    server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
     same("acquire2_error_not_joined");
     JoinOptions options = JoinOptions.DEFAULT.withIoTimeout(1);
     other.manager().lockspaces().startAddLockspace(LockspaceSpec.of("LS0", 2, path()), options);
@@ -86,11 +86,11 @@ class NewCommandsTest {
 
   @AfterAll
   static void stop() {
-    door.close();
+    server.close();
     engine.close();
     other.close();
     assertThat(engine.failures()).isEmpty();
-    assertThat(door.daemon().lines()).noneMatch(line -> line.contains("fault in the daemon"));
+    assertThat(server.daemon().lines()).noneMatch(line -> line.contains("fault in the daemon"));
   }
 
   private static String path() {
@@ -106,7 +106,7 @@ class NewCommandsTest {
     Replay replay = new Replay(dir, PID);
     for (String name : names) {
       for (Recording.Connection connection : Recording.readOfFive(name).connections()) {
-        try (RawClient client = door.connect()) {
+        try (RawClient client = server.connect()) {
           for (Replay.Exchange exchange : replay.play(connection, client)) {
             assertThat(timeless(exchange.actual()))
                 .as(name)
@@ -138,7 +138,7 @@ class NewCommandsTest {
   }
 
   private static void awaitNobodyHere() throws Exception {
-    door.awaitConnections(0);
+    server.awaitConnections(0);
     while (!engine.manager().leases().snapshot().leases().isEmpty()) {
       Thread.sleep(5);
     }
@@ -146,8 +146,8 @@ class NewCommandsTest {
 
   @Test
   void aClientThatAsksWhichCommandsThereAreIsNoNews() throws Exception {
-    assertThat(SanlockClient.at(door.path()).has(WireCommand.SET_HOST)).isTrue();
-    assertThat(door.daemon().awaitLine("command 0 is not known")).startsWith("DEBUG");
+    assertThat(SanlockClient.at(server.path()).has(WireCommand.SET_HOST)).isTrue();
+    assertThat(server.daemon().awaitLine("command 0 is not known")).startsWith("DEBUG");
   }
 
   private static HolderId heldByTheOther(HoldMode mode) throws Exception {
@@ -179,8 +179,8 @@ class NewCommandsTest {
 
   @Test
   void aConnectionIsNamedByItsSlot() throws Exception {
-    door.awaitConnections(0);
-    try (RawClient holder = door.connect().register()) {
+    server.awaitConnections(0);
+    try (RawClient holder = server.connect().register()) {
       assertThat(holder.isAlive()).isTrue();
       same("acquire_client_id", "acquire2_error_exists", "convert_client_id");
       assertThat(engine.manager().leases().snapshot().leases().getFirst().mode())
@@ -214,7 +214,7 @@ class NewCommandsTest {
   @Test
   void hostsAreReadAndMadeAnew() throws Exception {
     same("get_hosts_local", "read_lockspace_host", "init_lockspace_host");
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       // Made in the format of the lockspace, not in one that other hosts cannot read.
       LeaderRecord made = record(5);
       assertThat(made.version()).isEqualTo(LeaderRecord.DELTA_VERSION);
@@ -225,7 +225,7 @@ class NewCommandsTest {
       assertThat(initHost(client, 2001, 9)).as("no host id").isEqualTo(-22);
       assertThat(initHost(client, 5, -1)).as("the next generation would be 0").isEqualTo(-22);
     }
-    try (RawClient stranger = door.connectAs(60_001)) {
+    try (RawClient stranger = server.connectAs(60_001)) {
       assertThat(initHost(stranger, 5, 9)).as("of a lockspace of root's").isEqualTo(-1);
     }
     assertThat(record(2).ownerGeneration()).isEqualTo(1);
@@ -268,7 +268,7 @@ class NewCommandsTest {
   /** Plays a recording whose answers must be the recorded ones; the record of host id 2000 then. */
   private static LeaderRecord written(Replay replay, String name, Path file) throws Exception {
     for (Recording.Connection connection : Recording.readOfFive(name).connections()) {
-      try (RawClient client = door.connect()) {
+      try (RawClient client = server.connect()) {
         Replay.assertSame(replay.play(connection, client));
       }
     }
@@ -284,20 +284,20 @@ class NewCommandsTest {
   @Test
   void theIoTimeoutOfAJoinedLockspaceStays() throws Exception {
     List<? extends WirePart> body = List.of(WireLockspace.named(LS0));
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       client.send(WireMessage.request(WireCommand.SET_CONFIG, 0, 16, 1, body));
       assertThat(client.result(WireCommand.SET_CONFIG)).isZero();
     }
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       client.send(WireMessage.request(WireCommand.SET_CONFIG, 0, 16, 2, body));
       assertThat(client.result(WireCommand.SET_CONFIG)).isEqualTo(-95);
     }
-    assertThat(door.daemon().awaitLine("keeps its io timeout")).contains("leave it and join it");
+    assertThat(server.daemon().awaitLine("keeps its io timeout")).contains("leave it and join it");
   }
 
   @Test
   void inAnOldFormatNoHostIsDeclaredDead() throws Exception {
-    try (RawClient client = door.connect()) {
+    try (RawClient client = server.connect()) {
       List<? extends WirePart> body =
           List.of(WireLockspace.named(LS0), new WireHost(2, 1, 0, 0, 0));
       client.send(WireMessage.request(WireCommand.SET_HOST, 0, 1, 0, body));

@@ -26,24 +26,24 @@ class RareLineTest {
     }
   }
 
-  private static long refusals(TestServer door) {
-    return door.daemon().lines().stream().filter(line -> line.contains("not registered")).count();
+  private static long refusals(TestServer server) {
+    return server.daemon().lines().stream().filter(line -> line.contains("not registered")).count();
   }
 
   @Test
   void oneUserHasFewLinesASecondAndRootHasAll() throws Exception {
-    try (TestServer door = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT)) {
+    try (TestServer server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT)) {
       long start = System.nanoTime();
-      try (RawClient mallory = door.connectAs(60_001)) {
+      try (RawClient mallory = server.connectAs(60_001)) {
         flood(mallory);
       }
       long seconds = Duration.ofNanos(System.nanoTime() - start).toSeconds();
-      long his = refusals(door);
+      long his = refusals(server);
       assertThat(his).isBetween(20L, 21 + seconds);
-      try (RawClient root = door.connect()) {
+      try (RawClient root = server.connect()) {
         flood(root);
       }
-      assertThat(refusals(door)).isEqualTo(his + MANY);
+      assertThat(refusals(server)).isEqualTo(his + MANY);
     }
   }
 

@@ -12,7 +12,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 
-/** The daemon around a door under test: remembers what was said. */
+/** The daemon around a server under test: remembers what was said. */
 public final class TestDaemon implements DaemonSide {
   private static final String OPTIONS =
       "use_watchdog=0 high_priority=0 mlock_level=1 quiet_fail=1 debug_renew=0 debug_clients=0"

@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 
-/** A door on a private socket. */
+/** A server on a private socket. */
 public final class TestServer implements AutoCloseable {
   private static final Duration LIMIT = Duration.ofMinutes(5);
 

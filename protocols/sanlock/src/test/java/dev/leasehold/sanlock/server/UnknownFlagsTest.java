@@ -46,17 +46,17 @@ class UnknownFlagsTest {
 
   @TempDir Path dir;
   private final Scripted engine = new Scripted();
-  private TestServer door;
+  private TestServer server;
 
   @BeforeEach
   void open() throws Exception {
-    door = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
+    server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
   }
 
   @AfterEach
   void nothingWasAskedOfTheEngine() {
-    door.close();
-    assertThat(door.daemon().lines()).noneMatch(line -> line.contains("fault in the daemon"));
+    server.close();
+    assertThat(server.daemon().lines()).noneMatch(line -> line.contains("fault in the daemon"));
   }
 
   static Stream<WireCommand> commandsThatWrite() {
@@ -93,7 +93,7 @@ class UnknownFlagsTest {
   void anUnknownFlagOfACommandThatWritesIsRefused(WireCommand command) throws Exception {
     assertThat(result(WireMessage.request(command, NEVER_GIVEN_OUT, 1, -1, body(command))))
         .isEqualTo(EINVAL);
-    assertThat(door.daemon().awaitLine("flags 0x40000000"))
+    assertThat(server.daemon().awaitLine("flags 0x40000000"))
         .contains("command " + command, "nothing was done");
   }
 
@@ -118,7 +118,7 @@ class UnknownFlagsTest {
   }
 
   private int result(WireMessage request) throws Exception {
-    try (RawClient client = door.connect().register()) {
+    try (RawClient client = server.connect().register()) {
       WireCommand command = WireCommand.ofNumber(request.header().command()).orElseThrow();
       int result = client.send(request).result(command);
       assertThat(client.isAlive()).isTrue();
@@ -155,7 +155,7 @@ class UnknownFlagsTest {
     engine.on("changeExpiry", arguments -> null);
     for (Recording.Connection connection :
         Recording.readOfFive("write_lockspace_update_flags").connections()) {
-      try (RawClient client = door.connect()) {
+      try (RawClient client = server.connect()) {
         client.send(connection.sent());
         assertThat(Header.decode(connection.sent(), 0).flags()).isEqualTo(1);
         assertThat(client.result(WireCommand.WRITE_LOCKSPACE)).isZero();

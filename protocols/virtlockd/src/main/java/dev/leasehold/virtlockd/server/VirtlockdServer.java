@@ -19,7 +19,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * The virtlockd door: accepts connections and serves each on a virtual thread of its own, so no
+ * The virtlockd server: accepts connections and serves each on a virtual thread of its own, so no
  * guest's start or end delays another's.
  *
  * <p>Closing the server closes its connections and gives up no lease: leases belong to the guests'

@@ -18,14 +18,14 @@ import java.util.List;
  * registers, the others are what it sends. The decoder and the state machine of a connection run as
  * in the daemon, behind a real socket.
  */
-public final class DoorFuzz {
+public final class ServerFuzz {
   private static final Duration LIMIT = Duration.ofMinutes(5);
   private static final int SHUTDOWN = 4;
   private static final int SHUTDOWN_WAIT = 29;
   private static final SuspiciousEngine ENGINE = new SuspiciousEngine();
-  private static final TestServer DOOR = open();
+  private static final TestServer SERVER = open();
 
-  private DoorFuzz() {}
+  private ServerFuzz() {}
 
   private static TestServer open() {
     try {
@@ -55,14 +55,14 @@ public final class DoorFuzz {
     if (input.length == 0 || endsTheDaemon(input)) {
       return;
     }
-    try (RawClient client = DOOR.connect()) {
+    try (RawClient client = SERVER.connect()) {
       converse(client, input);
     }
-    DOOR.awaitConnections(0);
+    SERVER.awaitConnections(0);
     check(ENGINE.violations(), "asked for somebody who is not registered");
     check(List.copyOf(ENGINE.holders()), "still registered");
     check(
-        DOOR.daemon().lines().stream().filter(line -> line.contains("fault in the")).toList(),
+        SERVER.daemon().lines().stream().filter(line -> line.contains("fault in the")).toList(),
         "faults");
   }
 
