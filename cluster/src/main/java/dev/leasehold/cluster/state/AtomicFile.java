@@ -13,6 +13,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -166,6 +167,7 @@ public final class AtomicFile {
   /** Opens the directory that contains a file. On Linux every directory stream is a secure one. */
   @SuppressWarnings("StreamResourceLeak") // the caller closes it
   static SecureDirectoryStream<Path> directoryOf(Path file) throws IOException {
-    return (SecureDirectoryStream<Path>) Files.newDirectoryStream(file.resolveSibling("."));
+    Path parent = Objects.requireNonNullElse(file.getParent(), Path.of("."));
+    return (SecureDirectoryStream<Path>) Files.newDirectoryStream(parent);
   }
 }

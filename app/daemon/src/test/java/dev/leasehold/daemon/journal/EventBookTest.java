@@ -116,8 +116,8 @@ class EventBookTest {
             "events are not kept for \"leasehold events\" in "
                 + path
                 + ": "
-                + path
-                + ".new: no such file or directory");
+                + path.getParent()
+                + ": no such file or directory");
     Files.createDirectory(dir.resolve("missing"));
     book.keep(event(3), 0);
     assertThat(EventBook.read(path)).containsExactly(event(1), event(2), event(3));
