@@ -39,7 +39,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.UnaryOperator;
 
-/** {@code leasehold daemon}: serves every door. */
+/** {@code leasehold daemon}: runs the daemon with all of its services. */
 final class DaemonCommand implements Command {
   private static final List<String> LEVELS = List.of("info", "error", "warning", "debug");
 

@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * {@code sanlock daemon} (docs/spec/algorithms.md 7.1): serves the sanlock door and nothing else.
+ * {@code sanlock daemon} (docs/spec/algorithms.md 7.1): serves the sanlock socket and nothing else.
  */
 final class DaemonAction {
   private static final String OTHER_FILE = "LEASEHOLD_SANLOCK_CONF";

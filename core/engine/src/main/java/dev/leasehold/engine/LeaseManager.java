@@ -7,7 +7,7 @@ import dev.leasehold.ondisk.LeaseException;
 import java.util.Optional;
 
 /**
- * The one front door of the engine: every command line, socket and library call ends here.
+ * The one entry point of the engine: every command line, socket and library call ends here.
  *
  * <p>A call blocks the calling task until its work is done, unless it says otherwise; no call is
  * delayed by another one that waits or by storage that hangs, except where both concern the same

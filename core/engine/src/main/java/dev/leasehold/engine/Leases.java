@@ -59,7 +59,7 @@ public interface Leases {
   void restrict(HolderId holder, Restrictions restrictions) throws LeaseException;
 
   /**
-   * Keeps what a door must know to go on serving a holder if this program is killed: the next one
+   * Keeps what a server must know to go on serving a holder if this program is killed: the next one
    * finds it in {@link dev.leasehold.engine.holder.HolderSnapshot#memo}. Unknown holders are
    * ignored.
    */

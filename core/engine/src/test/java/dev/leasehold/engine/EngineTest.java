@@ -42,7 +42,7 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 
-/** The whole engine behind its front door: two hosts, one disk, virtual time. */
+/** The whole engine behind its entry point: two hosts, one disk, virtual time. */
 class EngineTest {
 
   private static final Name LS = Name.of("LS");

@@ -60,9 +60,11 @@ public final class GuestStore {
   private final Path guests;
 
   /**
-   * What a host that starts lost guests says of itself, about once a minute.
+   * What a host with failover publishes about once a minute, for the {@link FailoverCheck} of other
+   * hosts. This is not part of the cluster's host record: the list of guests can outgrow the 4 KiB
+   * of that record on a device, and an offer belongs to a machine, whichever host id it has.
    *
-   * @param room MiB that it has for them
+   * @param room the memory that the host has for further guests, in MiB
    * @param networks as {@link GuestFiles#networks} names them
    * @param guests that are defined there, as {@link ThisMachine#guests} names them
    */
@@ -78,7 +80,7 @@ public final class GuestStore {
   /** A record with the parts of its definition. */
   public record Kept(GuestRecord record, Map<String, byte[]> definition) {}
 
-  /** Of a lease directory. */
+  /** Creates the store of a lease directory. Reads nothing yet. */
   public GuestStore(String leaseDirectory) {
     this.leases = Path.of(leaseDirectory);
     this.guests = leases.resolve("guests");

@@ -139,7 +139,7 @@ class GuestStoreTest {
   }
 
   @Test
-  void theRehearsalNamesWhatOtherHostsLack() throws Exception {
+  void theFailoverCheckNamesWhatOtherHostsLack() throws Exception {
     Path conf = Files.writeString(leases.resolve("conf"), "restart_guests = \"all\"\n");
     LeaseholdConfig config = ConfigFiles.read(conf, leases.resolve("none")).config();
     List<GuestFiles> guests = new ArrayList<>();

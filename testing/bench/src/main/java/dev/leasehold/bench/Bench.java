@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 
 /** Entry point: measures our daemon beside the C daemon on one disk, in turns. */
 public final class Bench {
-  static final List<String> SECTIONS = List.of("door", "storm", "doorusage", "cost", "guest");
+  static final List<String> SECTIONS = List.of("socket", "storm", "socketusage", "cost", "guest");
 
   private final Path root;
   private final Path dir;
@@ -109,8 +109,8 @@ public final class Bench {
           case QUICK -> SocketBench.Sizes.QUICK;
           case ONCE -> SocketBench.Sizes.ONCE;
         };
-    if (sections.contains("door")) {
-      try (Workshop workshop = new Workshop(dir.resolve("door"), cbench)) {
+    if (sections.contains("socket")) {
+      try (Workshop workshop = new Workshop(dir.resolve("socket"), cbench)) {
         SocketBench bench = new SocketBench(workshop, leasehold, report, sizes);
         bench.warm();
         bench.latencies();
@@ -120,8 +120,8 @@ public final class Bench {
     if (sections.contains("storm")) {
       storm(sizes);
     }
-    if (sections.contains("doorusage")) {
-      try (Workshop workshop = new Workshop(dir.resolve("doorusage"), cbench)) {
+    if (sections.contains("socketusage")) {
+      try (Workshop workshop = new Workshop(dir.resolve("socketusage"), cbench)) {
         new SocketUsageBench(workshop, leasehold, report, sizes, length.ioTimeout()).run();
       }
     }
@@ -144,9 +144,9 @@ public final class Bench {
       report.line("storm: left out, %s", Programs.missingFuse().get());
       return;
     }
-    Path mounted = Files.createDirectories(dir.resolve("slowdoor"));
+    Path mounted = Files.createDirectories(dir.resolve("slowsocket"));
     try (FaultFs slow = FaultFs.mount(root.resolve("testing/lab/faultfs/faultfs.c"), mounted);
-        Workshop workshop = new Workshop(slow.mount().resolve("door"), cbench)) {
+        Workshop workshop = new Workshop(slow.mount().resolve("socket"), cbench)) {
       SocketBench bench = new SocketBench(workshop, leasehold, report, sizes);
       bench.prepareStorm();
       bench.warm();

@@ -53,8 +53,8 @@ final class SocketBench {
     this.report = report;
     this.sizes = sizes;
     Path space = workshop.lockspace("space", IO_TIMEOUT);
-    this.ours = side(workshop.daemon(command(leasehold, "our-door")));
-    this.theirs = side(workshop.daemon("c-door"));
+    this.ours = side(workshop.daemon(command(leasehold, "our-socket")));
+    this.theirs = side(workshop.daemon("c-socket"));
     ours.client.send("join %s 1 %s %d".formatted(Workshop.SPACE, space, IO_TIMEOUT));
     theirs.client.send("join %s 2 %s %d".formatted(Workshop.SPACE, space, IO_TIMEOUT));
     for (Side side : List.of(ours, theirs)) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/** The commands of a host with libvirt: setup, places, check, guests and cleanup. */
+/** The commands of a host with libvirt: setup, stores, check, guests and cleanup. */
 @NullMarked
 package dev.leasehold.cli.libvirt;
 

@@ -158,6 +158,35 @@ final class Walls {
             && Set.of("isBelowDev", "typeOf", "isSameDevice").contains(access.getName()));
   }
 
+  /** The classes that rename a file for another purpose than to replace its content. */
+  private static final Set<String> OTHER_RENAMES =
+      Set.of(
+          "Basics", // verify-storage tests whether the storage can rename
+          "InheritedLock", // gives a new file its name once it is locked; lies below "cluster"
+          "LostJournal", // sets an unreadable journal aside
+          "Reaper", // claims the file of a dead run
+          "RunDirectory"); // sets the files of other users aside
+
+  /** Write-then-rename is easy to get wrong, so it is written once (docs/state.md). */
+  static final ArchRule ONLY_STATE_RENAMES_FILES =
+      noClasses()
+          .that()
+          .resideOutsideOfPackages("dev.leasehold.cluster.state..", "dev.leasehold.testkit..")
+          .and(named("have no other use", type -> !OTHER_RENAMES.contains(type.getSimpleName())))
+          .should()
+          .accessTargetWhere(
+              DescribedPredicate.<JavaAccess<?>>describe("a rename of a file", Walls::renamesFile))
+          .because("AtomicFile is the one class that replaces a file by a rename");
+
+  private static boolean renamesFile(JavaAccess<?> access) {
+    return Set.of(
+            "java.nio.file.Files.move",
+            "java.nio.file.SecureDirectoryStream.move",
+            "java.nio.file.spi.FileSystemProvider.move",
+            "java.io.File.renameTo")
+        .contains(access.getTargetOwner().getName() + "." + access.getName());
+  }
+
   static final ArchRule ONDISK_IS_PURE =
       classes()
           .that()

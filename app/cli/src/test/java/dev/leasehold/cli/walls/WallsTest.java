@@ -57,6 +57,11 @@ class WallsTest {
   }
 
   @Test
+  void onlyTheStatePackageReplacesFilesByRenames() {
+    Walls.ONLY_STATE_RENAMES_FILES.check(product);
+  }
+
+  @Test
   void ondiskIsPure() {
     Walls.ONDISK_IS_PURE.check(product);
     Walls.ONLY_PORTS_CALLS.check(product);
@@ -127,6 +132,12 @@ class WallsTest {
   @Test
   void aNativeCallElsewhereIsSeen() {
     assertThat(violates(Walls.ONLY_LINUX_IS_NATIVE, StorageSamples.MakesANativeCall.class))
+        .isTrue();
+  }
+
+  @Test
+  void aRenameElsewhereIsSeen() {
+    assertThat(violates(Walls.ONLY_STATE_RENAMES_FILES, StorageSamples.RenamesAFile.class))
         .isTrue();
   }
 

@@ -2,7 +2,10 @@
 package dev.leasehold.storage.wallsample;
 
 import dev.leasehold.cli.Main;
+import java.io.IOException;
 import java.lang.foreign.Linker;
+import java.nio.file.Files;
+import java.nio.file.Path;
 
 /** Code that the module storage must never hold; see {@code WallsTest}. */
 public final class StorageSamples {
@@ -10,6 +13,12 @@ public final class StorageSamples {
 
   public static final class MakesANativeCall {
     final Linker linker = Linker.nativeLinker();
+  }
+
+  public static final class RenamesAFile {
+    void rename(Path from, Path to) throws IOException {
+      Files.move(from, to);
+    }
   }
 
   public static final class UsesTheCommand {

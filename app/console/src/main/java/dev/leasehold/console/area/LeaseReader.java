@@ -61,7 +61,7 @@ public record LeaseReader(
       return unheld(name, true, Optional.empty());
     }
     if (ForwardingRecord.of(directory.address(), leader, name) instanceof ForwardingRecord.To) {
-      String words = "the lease lies in an additional store; \"leasehold places\" lists them";
+      String words = "the lease lies in an additional store; \"leasehold stores\" lists them";
       return new LeaseLine(
           name, Optional.empty(), List.of(), List.of(), false, Optional.of(words), true);
     }

@@ -229,7 +229,7 @@ public final class EventLog implements LeaseListener {
       log.accept(System.Logger.Level.WARNING, why + "; it is tried again and again");
     } else {
       String which =
-          StoreAddress.isAdditional(lockspace.toString()) ? " with a lease in that place" : "";
+          StoreAddress.isAdditional(lockspace.toString()) ? " with a lease in that store" : "";
       add(EventName.JOIN_FAILED, lockspace, "no guest" + which + " can be started here: " + why);
     }
   }
@@ -272,12 +272,12 @@ public final class EventLog implements LeaseListener {
           lockspace,
           Map.of("remaining_seconds", remaining.toSeconds()),
           "this host cannot renew its leases%s; %s at %s unless it can by then"
-              .formatted(place(lockspace), whoIsStopped(lockspace), time(remaining)));
+              .formatted(inFileOf(lockspace), whoIsStopped(lockspace), time(remaining)));
     }
   }
 
-  /** Which storage to look at. */
-  private String place(Name lockspace) {
+  /** The words that name the file of a lockspace, so that the reader knows its storage. */
+  private String inFileOf(Name lockspace) {
     return engine
         .flatMap(manager -> manager.lockspaces().find(lockspace))
         .map(view -> " in " + Facts.place(view.spec().path(), view.spec().offset()))
@@ -294,7 +294,7 @@ public final class EventLog implements LeaseListener {
 
   @Override
   public void outOfRisk(Name lockspace) {
-    String words = "this host renews its leases" + place(lockspace) + " again; none was lost";
+    String words = "this host renews its leases" + inFileOf(lockspace) + " again; none was lost";
     add(EventName.LEASE_SAFE_AGAIN, lockspace, words);
   }
 
@@ -305,7 +305,7 @@ public final class EventLog implements LeaseListener {
     }
     String lost =
         "the leases of this host"
-            + place(lockspace)
+            + inFileOf(lockspace)
             + " are lost, and guests that have them are stopped: ";
     switch (reason) {
       case EXPIRED, REPLACED -> add(EventName.LEASE_LOST, lockspace, lost + words);

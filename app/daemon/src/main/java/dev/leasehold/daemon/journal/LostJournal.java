@@ -56,7 +56,8 @@ import java.util.function.BooleanSupplier;
  * guests of that daemon may run still, and their disks would be free for all if this host joined as
  * if it had none. The leases themselves tell who has them (docs/holder-note.md).
  *
- * <p>Only of the host's own places: what clients of the sanlock socket have joined is not known.
+ * <p>This covers only the cluster's stores: what clients of the sanlock socket have joined is not
+ * known.
  */
 public final class LostJournal {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -159,7 +160,7 @@ public final class LostJournal {
     return Optional.of(lines.toString()).filter(text -> !text.isEmpty());
   }
 
-  /** Notes the lockspace of one place, if this host is a member; what it has there. */
+  /** Notes the lockspace of one store, if this host is a member, and returns its leases there. */
   private List<OwnLease> read(LeaseDirectory directory) throws IOException {
     Optional<KnownStore.Self> self =
         KnownStore.at(HostPorts.system(state), directory.address())

@@ -11,7 +11,7 @@ import java.util.Optional;
  * @param commandActive a command is running for it
  * @param killAttempts how often it was signalled or its kill program run; 0 when it is not being
  *     killed
- * @param memo what its door must know to go on serving it after a restart
+ * @param memo what the server of its socket must know to serve it again after a restart
  */
 public record HolderSnapshot(
     HolderId id,

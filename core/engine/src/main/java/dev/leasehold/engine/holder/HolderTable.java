@@ -143,7 +143,7 @@ public final class HolderTable {
     process.ifPresent(watched -> watched.onExit(() -> onExit.accept(id)));
   }
 
-  /** Replaces what its door keeps of it, if the registration is still there. */
+  /** Replaces the memo that a server keeps of a holder, if that is still registered. */
   public void remember(HolderId id, String memo) {
     synchronized (lock) {
       Holder holder = holders.get(id);

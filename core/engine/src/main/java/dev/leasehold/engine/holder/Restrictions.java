@@ -4,7 +4,7 @@ package dev.leasehold.engine.holder;
 /**
  * What a holder asked not to be done to it (docs/spec/algorithms.md 5.1, 4.6).
  *
- * @param all its connection takes no further message; kept here for status, enforced by the door
+ * @param all its connection takes no further message; kept here for status, enforced by the server
  * @param sigkill SIGTERM is sent where SIGKILL would be
  * @param sigterm SIGKILL is sent where SIGTERM would be
  */

@@ -3,7 +3,7 @@
 /**
  * Resources and every command on them: acquire, release, convert, inquire, request, examine,
  * orphans, lock value blocks, first-lease creation, and who stands in the way
- * (docs/spec/algorithms.md 3.5 to 3.9, 5.3 to 5.7). The front door is {@link
+ * (docs/spec/algorithms.md 3.5 to 3.9, 5.3 to 5.7). The entry point is {@link
  * dev.leasehold.engine.Leases}; {@code HolderCommands} stands behind it.
  *
  * <h2>Why a lease that is granted has one owner</h2>

@@ -27,7 +27,7 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Our engine behind our door, in this JVM, on a run directory of its own. */
+/** Our engine behind our sanlock server, in this JVM, on a run directory of its own. */
 final class OurDaemon implements AutoCloseable, DaemonSide {
   private final LinuxClock clock = new LinuxClock();
   private final UnixSockets sockets = new UnixSockets();

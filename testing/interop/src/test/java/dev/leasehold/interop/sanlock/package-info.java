@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * The sanlock socket beside the original: the same clients talk to the C daemon and to our door,
+ * The sanlock socket beside the original: the same clients talk to the C daemon and to our server,
  * and what they are told is compared.
  */
 @NullMarked

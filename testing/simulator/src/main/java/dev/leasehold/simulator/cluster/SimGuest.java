@@ -16,7 +16,7 @@ import java.util.Map;
 
 /**
  * A guest: a process that wants leases on disks, works on them while it believes that it holds
- * them, and ends. This is its daemon's door for it; the process itself is only a state.
+ * them, and ends. This is the daemon's server for that guest; the process itself is only a state.
  */
 final class SimGuest {
 

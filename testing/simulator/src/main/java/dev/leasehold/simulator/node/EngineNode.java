@@ -64,7 +64,7 @@ public final class EngineNode implements Node {
   /**
    * An engine that has just been started.
    *
-   * @param manager its front door
+   * @param manager the entry point of the engine
    * @param hostId the host id to join with; 0 for one that is found at each join
    * @param highestId if so, the highest one to consider
    * @param options how to join

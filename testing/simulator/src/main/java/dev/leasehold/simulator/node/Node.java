@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
-/** A daemon process. Calls block; they are made from tasks of the daemon itself, its doors. */
+/** A daemon process. Calls block; they are made from tasks of the daemon itself, its servers. */
 public interface Node {
 
   /** Where lease files are. */
