@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.state.UntrustedDirectoryException;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.lease.Member;
@@ -69,11 +70,12 @@ class GuestStoreTest {
     store.keep(WEB, DEFINITION);
     Path guests = leases.resolve("guests");
     Files.setPosixFilePermissions(guests, PosixFilePermissions.fromString("rwxrwx---"));
-    assertThatThrownBy(store::records).isInstanceOf(GuestStore.Untrusted.class);
-    assertThatThrownBy(() -> store.keep(WEB, DEFINITION)).isInstanceOf(GuestStore.Untrusted.class);
+    assertThatThrownBy(store::records).isInstanceOf(UntrustedDirectoryException.class);
+    assertThatThrownBy(() -> store.keep(WEB, DEFINITION))
+        .isInstanceOf(UntrustedDirectoryException.class);
     Files.setPosixFilePermissions(guests, PosixFilePermissions.fromString("rwx------"));
     Files.createSymbolicLink(guests, Files.move(guests, leases.resolve("elsewhere")));
-    assertThatThrownBy(store::records).isInstanceOf(GuestStore.Untrusted.class);
+    assertThatThrownBy(store::records).isInstanceOf(UntrustedDirectoryException.class);
   }
 
   @Test
@@ -137,7 +139,7 @@ class GuestStoreTest {
   }
 
   @Test
-  void theRehearsalNamesWhatOtherHostsLack() throws Exception {
+  void theFailoverCheckNamesWhatOtherHostsLack() throws Exception {
     Path conf = Files.writeString(leases.resolve("conf"), "restart_guests = \"all\"\n");
     LeaseholdConfig config = ConfigFiles.read(conf, leases.resolve("none")).config();
     List<GuestFiles> guests = new ArrayList<>();

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.state.UntrustedDirectoryException;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Service;
@@ -51,8 +52,8 @@ import java.util.stream.Stream;
 
 /**
  * Starts lost guests again, and at boot those that are marked for it. It serves nobody at a socket,
- * but lives as long as the doors do. Its threads are the system's: the JDK's file calls hold the
- * carrier of a virtual thread, and renewals need those. Thread-safe.
+ * but lives as long as the other services do. Its threads are the system's: the JDK's file calls
+ * hold the carrier of a virtual thread, and renewals need those. Thread-safe.
  */
 public final class FailoverService implements Service {
   static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
@@ -302,7 +303,7 @@ public final class FailoverService implements Service {
             && store.damaged().stream().noneMatch(it -> it.endsWith("-" + guest))) {
           return Restarter.AtBoot.STARTS;
         }
-      } catch (GuestStore.Untrusted e) {
+      } catch (UntrustedDirectoryException e) {
         record = Optional.empty();
       }
       Restarter.AtBoot verdict =

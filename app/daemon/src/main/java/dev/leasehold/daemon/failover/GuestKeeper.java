@@ -3,6 +3,7 @@ package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.state.UntrustedDirectoryException;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.HostStanding;
@@ -11,7 +12,7 @@ import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.guests.failover.GuestRecord.Held;
+import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.guests.failover.GuestStore;
@@ -86,7 +87,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     Optional<GuestRecord> last;
     try {
       last = store.record(guest.uuid());
-    } catch (GuestStore.Untrusted e) {
+    } catch (UntrustedDirectoryException e) {
       return; // no host believes what is there
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
@@ -112,7 +113,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       if (keep(guest).filter(record -> isOf(record, guest.pid())).isPresent()) {
         begun.remove(guest.uuid());
       }
-    } catch (GuestStore.Untrusted e) {
+    } catch (UntrustedDirectoryException e) {
       fault(guest, e);
     } catch (IOException e) {
       fault(guest, e);
@@ -217,9 +218,10 @@ final class GuestKeeper implements DiskLeases.Witness {
         return before;
       }
       GuestFiles files = found.get();
-      List<Held> leases = held(leases(), guest.pid());
+      List<RecordedLease> leases = held(leases(), guest.pid());
       boolean hasAll =
-          !leases.isEmpty() && leases.stream().map(Held::disk).toList().containsAll(files.disks());
+          !leases.isEmpty()
+              && leases.stream().map(RecordedLease::disk).toList().containsAll(files.disks());
       Optional<GuestRecord> own = before.filter(record -> isOf(record, guest.pid()));
       Optional<GuestRecord> sameDisks = own.filter(it -> it.guest().disks().equals(files.disks()));
       // Without its leases a guest may be somebody else's. But a paused one can get a snapshot.
@@ -364,7 +366,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     return context.manager().leases().snapshot().leases();
   }
 
-  private static List<Held> held(List<LeaseSnapshot> leases, int pid) {
+  private static List<RecordedLease> held(List<LeaseSnapshot> leases, int pid) {
     return leases.stream()
         .filter(lease -> lease.mode() == HoldMode.EXCLUSIVE && lease.granted())
         .filter(lease -> lease.holders().stream().anyMatch(share -> share.pid() == pid))
@@ -372,8 +374,11 @@ final class GuestKeeper implements DiskLeases.Witness {
         .flatMap(
             lease ->
                 lease.diskPath().stream()
-                    .map(disk -> new Held(lease.where().id().resource() + "", disk, lease.lver())))
-        .sorted(Comparator.comparing(Held::name))
+                    .map(
+                        disk ->
+                            new RecordedLease(
+                                lease.where().id().resource() + "", disk, lease.lver())))
+        .sorted(Comparator.comparing(RecordedLease::name))
         .toList();
   }
 }
