@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
-import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.events.EventLog;
@@ -11,12 +13,12 @@ import dev.leasehold.daemon.journal.LostJournal;
 import dev.leasehold.daemon.journal.Restart;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.log.SlowQueue;
-import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.Account;
@@ -37,12 +39,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.Deque;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -214,13 +212,19 @@ final class Daemon {
               restart,
               log,
               events,
-              () -> facts(known),
+              () -> report(manager, known),
               () -> ended.complete(null));
       try {
 
         manager.addListener(known);
-        directory.strange().ifPresent(words -> known.begin("run directory", words));
-        lost.ifPresent(words -> known.begin("journal", words));
+        directory
+            .strange()
+            .ifPresent(
+                words ->
+                    known.begin(
+                        "run directory", ProblemKind.FOREIGN_FILES.problem().because(words)));
+        lost.ifPresent(
+            words -> known.begin("journal", ProblemKind.JOURNAL_LOST.problem().because(words)));
         openDoors(context, known);
         kept.closeRest();
         OrderlyEnd end = new OrderlyEnd(context, directory, known, this::retireDoors);
@@ -337,7 +341,11 @@ final class Daemon {
         // Whoever has leases needs renewals, and not this door.
         String name = door.name();
         troubles.begin(
-            name, "the daemon runs without " + name + ", and tries again: " + WhyNot.words(e));
+            name,
+            ProblemKind.SERVICE_UNAVAILABLE
+                .problem()
+                .with(Field.SERVICE, name)
+                .because(WhyNot.words(e)));
         context.tasks().start("door " + name, () -> startLater(context, maker, troubles));
       }
     }
@@ -375,10 +383,7 @@ final class Daemon {
     Instant now = context.clock().wallTime();
     troubles.begin(
         CONFIGURATION,
-        "the configuration is ignored since "
-            + ClockTime.of(now, now)
-            + ", and the daemon goes on with the last one that was right: "
-            + mistake);
+        ProblemKind.CONFIGURATION_IGNORED.problem().with(Field.SINCE, now).because(mistake));
     context.tasks().start("configuration", () -> awaitMend(context.tasks(), troubles, end));
   }
 
@@ -390,9 +395,7 @@ final class Daemon {
       troubles.over(CONFIGURATION, "the configuration is right again, and is used");
       ended.complete(null); // systemd starts the next one
     } else {
-      troubles.begin(
-          CONFIGURATION,
-          "the configuration is right again: restart the daemon, which uses the old one");
+      troubles.begin(CONFIGURATION, ProblemKind.CONFIGURATION_PENDING.problem());
     }
   }
 
@@ -407,24 +410,21 @@ final class Daemon {
       if (!fault.equals(told)) {
         told = fault;
         fault.ifPresentOrElse(
-            words -> known.begin(SPACE, "no other guest can be started: " + words),
+            words -> known.begin(SPACE, ProblemKind.JOURNAL_UNWRITABLE.problem().because(words)),
             () -> known.over(SPACE, "guests can be started again"));
       }
       tasks.sleep(NEXT_TRY);
     }
   }
 
-  private Map<String, String> facts(Troubles troubles) {
-    Map<String, String> facts = new LinkedHashMap<>();
-    open.forEach(door -> facts.putAll(door.facts()));
-    List<String> lines = new ArrayList<>(troubles.lines());
-    open.forEach(door -> lines.addAll(door.troubles()));
-    if (!lines.isEmpty()) {
-      // What does not fit is what is less urgent.
-      lines.sort(Comparator.comparing(line -> !line.startsWith(StatusVerdict.NOT_PROTECTED)));
-      facts.put("troubles", LibvirtService.cut(String.join("\n", lines)));
-    }
-    return facts;
+  private Report report(LeaseManager manager, Troubles troubles) {
+    Report.Builder report = new Report.Builder(HostName.current());
+    manager.leases().snapshot().holdersOf(LeaseSnapshot::granted).stream()
+        .filter(holder -> holder.label().guest())
+        .forEach(holder -> report.addActiveGuest(holder.label().name()));
+    troubles.problems().forEach(report::addProblem);
+    open.forEach(door -> door.report(report));
+    return report.build();
   }
 
   private void ready(LeaseManager manager) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.journal.Restart;
@@ -14,7 +15,6 @@ import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.UnixSockets;
 import java.io.IOException;
-import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 
@@ -32,7 +32,7 @@ import java.util.function.Supplier;
  * @param restart what the daemon before this one has left
  * @param log the daemon's log
  * @param events what has happened
- * @param facts of all doors, see {@link Service#facts}
+ * @param report makes the current report, see {@link Service#report}
  * @param end ends the daemon: to be called when the engine has been shut down
  */
 public record DaemonContext(
@@ -47,7 +47,7 @@ public record DaemonContext(
     Restart restart,
     DaemonLog log,
     EventLog events,
-    Supplier<Map<String, String>> facts,
+    Supplier<Report> report,
     Runnable end) {
 
   /** Of the ports. */

@@ -125,6 +125,11 @@ final class LastingListener implements StreamListener {
     return !closed;
   }
 
+  /** The path at which clients connect. */
+  Path path() {
+    return file.path();
+  }
+
   /** Why nobody can connect. */
   synchronized Optional<String> fault() {
     return fault;

@@ -4,6 +4,7 @@ package dev.leasehold.daemon;
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.ClusterFault;
 import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -13,8 +14,13 @@ import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.Problem.Severity;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.events.EventName;
-import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.guests.check.LockSocket;
 import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.leases.DiskLeases;
@@ -32,16 +38,11 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.virtlockd.server.VirtlockdServer;
 import java.io.IOException;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.Supplier;
@@ -62,11 +63,6 @@ public final class LibvirtService implements Service {
 
   /** How often it is looked for guests that have never asked for their leases. */
   private static final Duration UNKNOWN_GUESTS = Duration.ofSeconds(1);
-
-  /**
-   * For a text. All that the sanlock socket tells of the daemon must not have more than 4096 bytes.
-   */
-  private static final int MOST_BYTES = 1200;
 
   /** One stays open for every running guest. */
   private static final int MAX_CONNECTIONS = 16_384;
@@ -126,8 +122,13 @@ public final class LibvirtService implements Service {
     }
 
     @Override
-    public void splitBrain(Guest guest, String words) {
-      context.events().guestLeases(EventName.SPLIT_BRAIN, guest.name(), words);
+    public void splitBrain(Guest guest, String cause) {
+      Problem problem =
+          problemOf(
+              new DiskLeases.Trouble(DiskLeases.Trouble.Kind.SPLIT_BRAIN, guest, cause, true));
+      context
+          .events()
+          .guestLeases(EventName.SPLIT_BRAIN, guest.name(), ProblemText.sentence(problem));
     }
 
     @Override
@@ -209,60 +210,94 @@ public final class LibvirtService implements Service {
     }
   }
 
-  /**
-   * Who names a directory of one host alone may mean it; who names none has forgotten it, and where
-   * disks are shared the name is wrong, or its storage was never mounted.
-   */
   @Override
-  public List<String> troubles() {
-    boolean isMeant =
-        !hidesLeases
-            && (!config.diskLeaseDir().equals(LeaseholdConfig.USUAL_DIRECTORY) || !isAlone());
-    String remedy =
-        hidesLeases
-            ? ", but disks of its guests are on storage that hosts share; set disk_lease_dir in"
-                + " leasehold.conf to a directory there, the same on all hosts"
-            : "; set disk_lease_dir in leasehold.conf to a directory that all hosts share, or to"
-                + " another one if this host is alone";
-    List<String> troubles = new ArrayList<>();
+  public void report(Report.Builder report) {
+    cluster.stores().forEach(store -> report.addStore(store.address()));
+    cluster.hosts().forEach(host -> report.addHost(hostOf(host)));
+    cluster.obstacle().ifPresent(report::obstacle);
+    cluster.joinedBy().ifPresent(report::joinedBy);
     socket
         .flatMap(LastingListener::fault)
-        .ifPresent(
-            why -> troubles.add(StatusVerdict.NOT_PROTECTED + "no guest can be started: " + why));
-    leases
-        .troubles()
-        .forEach(
-            one -> troubles.add((one.urgent() ? StatusVerdict.NOT_PROTECTED : "") + one.words()));
-    cluster.faults().forEach(fault -> troubles.add(inWords(fault)));
+        .map(ProblemKind.LIBVIRT_SOCKET_LOST.problem()::because)
+        .ifPresent(report::addProblem);
+    leases.troubles().forEach(trouble -> report.addProblem(problemOf(trouble)));
+    cluster.faults().forEach(fault -> report.addProblem(problemOf(fault)));
     for (Finding found : storage) {
       if (found.level() != Finding.Level.OK
-          && (found.topic() != Finding.Topic.SHARED || !isMeant)) {
-        troubles.add(
-            found.level() == Finding.Level.UNSAFE
-                ? StatusVerdict.NOT_PROTECTED + found.words() + remedy
-                : found.words() + "; " + found.remedy());
+          && (found.topic() != Finding.Topic.SHARED || !isLocalStoreIntended())) {
+        report.addProblem(problemOf(found).with(Field.STORE, config.diskLeaseDir()));
       }
     }
-    return troubles;
   }
 
-  private static String inWords(ClusterFault fault) {
+  /**
+   * Whether the administrator may have chosen a store that only this host sees. That is not assumed
+   * of the default directory of a lone host, nor where guests have disks on shared storage.
+   */
+  private boolean isLocalStoreIntended() {
+    return !hidesLeases
+        && (!config.diskLeaseDir().equals(LeaseholdConfig.USUAL_DIRECTORY) || !isAlone());
+  }
+
+  private static Report.Host hostOf(HostRecord host) {
+    return new Report.Host(
+        host.member().hostId(),
+        host.member().generation(),
+        host.name(),
+        host.facts().version(),
+        host.facts().hasWatchdog(),
+        host.fireTimeout(),
+        host.facts().room());
+  }
+
+  private Problem problemOf(Finding found) {
+    if (found.level() != Finding.Level.UNSAFE) {
+      return ProblemKind.STORAGE_UNSUITABLE
+          .problem()
+          .because(found.words())
+          .with(Field.REMEDY, found.remedy());
+    }
+    ProblemKind kind = hidesLeases ? ProblemKind.LEASES_HIDDEN : ProblemKind.STORE_NOT_SHARED;
+    return kind.problem().because(found.words());
+  }
+
+  private static Problem problemOf(DiskLeases.Trouble trouble) {
+    Problem problem =
+        switch (trouble.kind()) {
+          case SPLIT_BRAIN ->
+              ProblemKind.SPLIT_BRAIN.problem().with(Field.PID, trouble.guest().pid());
+          case LACKS_LEASE -> ProblemKind.GUEST_LACKS_LEASE.problem();
+          case LIMITED -> ProblemKind.GUEST_LEASES_LIMITED.problem();
+        };
+    return problem
+        .with(Field.GUEST, trouble.guest().name())
+        .because(trouble.cause())
+        .withSeverity(trouble.urgent() ? Severity.CRITICAL : Severity.WARNING);
+  }
+
+  private static Problem problemOf(ClusterFault fault) {
     return switch (fault) {
       case ClusterFault.StoreUnavailable(
               StoreAddress store,
               Obstacle obstacle,
               boolean wasMember) ->
-          (wasMember ? StatusVerdict.NOT_PROTECTED : "")
-              + "no guest with a lease in %s can be started: %s"
-                  .formatted(store.path(), obstacle.words());
-      case ClusterFault.FailoverWithSeveralStores _ -> LeaseholdConfig.NO_RESTARTS;
-      case ClusterFault.RecordFails(String cause) -> cause;
+          ProblemKind.STORE_UNAVAILABLE
+              .problem()
+              .with(Field.STORE, store.path())
+              .because(obstacle.words())
+              .withSeverity(wasMember ? Severity.CRITICAL : Severity.WARNING);
+      case ClusterFault.FailoverWithSeveralStores _ ->
+          ProblemKind.FAILOVER_WITH_SEVERAL_STORES.problem();
+      case ClusterFault.RecordFails(String cause) ->
+          ProblemKind.RECORD_FAILS.problem().because(cause);
       case ClusterFault.SettingsPending(ClusterSettings changed) ->
-          "the cluster's %s has changed; restart the daemon to take that, while guests keep running: systemctl restart leasehold"
-              .formatted(
+          ProblemKind.SETTINGS_PENDING
+              .problem()
+              .with(
+                  Field.SETTINGS,
                   changed.values().keySet().stream()
                       .map(Key::text)
-                      .collect(Collectors.joining(" and ")));
+                      .collect(Collectors.joining(" ")));
     };
   }
 
@@ -306,41 +341,6 @@ public final class LibvirtService implements Service {
       Files.createDirectories(directory);
       Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
     }
-  }
-
-  @Override
-  public Map<String, String> facts() {
-    Map<String, String> facts = new LinkedHashMap<>();
-    String path = encoded(config.lockspacePath());
-    if (path.length() <= MOST_BYTES) {
-      facts.put("keeps_joined", path);
-    }
-    cluster.joinedBy().ifPresent(at -> facts.put("joined_by", Long.toString(at.getEpochSecond())));
-    cluster
-        .obstacle()
-        .ifPresent(
-            obstacle -> {
-              facts.put("obstacle", cut(obstacle.words()));
-              facts.put("storage_hangs", obstacle.hangs() ? "1" : "0");
-            });
-    return facts;
-  }
-
-  private static String encoded(String text) {
-    return URLEncoder.encode(text, StandardCharsets.UTF_8);
-  }
-
-  /** Encoded, without the end if it is too long then: one character may have twelve bytes. */
-  static String cut(String words) {
-    StringBuilder text = new StringBuilder();
-    for (int character : words.codePoints().toArray()) {
-      String next = encoded(Character.toString(character));
-      if (text.length() + next.length() > MOST_BYTES) {
-        break;
-      }
-      text.append(next);
-    }
-    return text.toString();
   }
 
   /** The lockspace that was joined by itself is left by itself, if no guest has leases in it. */

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
-import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.linux.ServiceManager;
 import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
-import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -78,8 +81,11 @@ final class OrderlyEnd {
   }
 
   private void finish(String why) {
-    Instant now = context.clock().wallTime();
-    String at = ClockTime.of(now, now);
+    Problem ending =
+        ProblemKind.DAEMON_ENDING
+            .problem()
+            .because(why)
+            .with(Field.SINCE, context.clock().wallTime());
     long start = context.clock().bootNanos();
     String told = "";
     directory.offer().ifPresent(context.log()::warn);
@@ -95,9 +101,9 @@ final class OrderlyEnd {
       }
       if (!users.get().equals(told)) {
         told = users.get();
-        String words = "the daemon " + why + " at " + at + ", and goes on for " + waitsFor(told);
-        context.log().warn(words);
-        troubles.note("end", words);
+        Problem problem = ending.with(Field.HOLDER, waitsFor(told));
+        context.log().warn(ProblemText.sentence(problem));
+        troubles.note("end", List.of(problem));
         service.status("goes on for " + waitsFor(told));
       }
       if (isReplaced(Duration.ofNanos(context.clock().bootNanos() - start))) {

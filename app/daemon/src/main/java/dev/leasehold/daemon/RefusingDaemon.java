@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
+import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.linux.Account;
+import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.linux.ServiceManager;
@@ -57,6 +60,7 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
       Optional<Integer> sanlock,
       ServiceManager service,
       BooleanSupplier over) {
+    Optional<ReportServer> reportServer = Optional.empty();
     try (UnixSockets all = new UnixSockets()) {
       if (libvirt.isPresent()) {
 
@@ -72,8 +76,10 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
         LeaseManager ended =
             ports.engine(EngineConfig.of(OwnName.of(Optional.empty())), new NoWatchdog());
         ended.shutdown(false);
-        new SanlockServer(listener(sanlock.get(), all), ended, new Side(), ServerLimits.DEFAULT)
-            .start();
+        LastingListener listener = listener(sanlock.get(), all);
+        reportServer =
+            ReportServer.start(listener.path(), this::report, all, ports.tasks(), log::warn);
+        new SanlockServer(listener, ended, new Side(), ServerLimits.DEFAULT).start();
       }
       service.ready("CANNOT START, refuses everything: " + why);
       long end = ports.clock().bootNanos() + STAYS.toNanos();
@@ -82,7 +88,15 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
       }
     } catch (IOException | LeaseException e) {
       log.warn("nobody can be told that the daemon cannot start: " + WhyNot.words(e));
+    } finally {
+      reportServer.ifPresent(ReportServer::close);
     }
+  }
+
+  private Report report() {
+    Report.Builder report = new Report.Builder(HostName.current());
+    report.obstacle(new Obstacle("the daemon cannot start: " + why, false));
+    return report.build();
   }
 
   private LastingListener listener(int descriptor, UnixSockets sockets) throws IOException {
@@ -100,11 +114,7 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
 
     @Override
     public Map<String, String> more() {
-      return Map.of(
-          "obstacle",
-          LibvirtService.cut("the daemon cannot start: " + why),
-          "watchdog_protects",
-          "1");
+      return Map.of("watchdog_protects", "1");
     }
 
     @Override

@@ -13,7 +13,6 @@ import dev.leasehold.linux.Account;
 import dev.leasehold.linux.socket.PeerProcess;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.StreamConnection;
-import dev.leasehold.linux.socket.StreamListener;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.sanlock.server.DaemonSide;
@@ -32,8 +31,8 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * The sanlock socket of a daemon (docs/spec/wire.md 1.1). Where systemd listens, its descriptor is
- * taken.
+ * The sanlock socket of a daemon (docs/spec/wire.md 1.1), and the report socket beside it. Where
+ * systemd listens at the sanlock socket, its descriptor is taken.
  */
 public final class SanlockService implements Service {
   private static final String SOCKET = "sanlock.sock";
@@ -46,6 +45,7 @@ public final class SanlockService implements Service {
   private final DaemonContext context;
   private final PluginGuests guests;
   private volatile Optional<SanlockServer> server = Optional.empty();
+  private volatile Optional<ReportServer> reportServer = Optional.empty();
 
   /**
    * @param context of the daemon
@@ -67,8 +67,17 @@ public final class SanlockService implements Service {
 
   @Override
   public void start() throws IOException {
+    LastingListener listener = listener();
+    // A command reads the report as soon as the sanlock socket has answered it.
+    reportServer =
+        ReportServer.start(
+            listener.path(),
+            context.report(),
+            context.kept().sockets(),
+            context.tasks(),
+            context.log()::warn);
     SanlockServer made =
-        new SanlockServer(listener(), context.manager(), new Side(), ServerLimits.DEFAULT);
+        new SanlockServer(listener, context.manager(), new Side(), ServerLimits.DEFAULT);
     server = Optional.of(made);
     goOn(made);
     made.start();
@@ -98,7 +107,7 @@ public final class SanlockService implements Service {
     }
   }
 
-  private StreamListener listener() throws IOException {
+  private LastingListener listener() throws IOException {
     Optional<Integer> inherited = context.kept().handedOver().take(SYSTEMD_NAME);
     SocketFile file =
         new SocketFile(
@@ -108,7 +117,7 @@ public final class SanlockService implements Service {
             OptionalInt.of(context.account().gid()),
             BACKLOG);
     if (inherited.isPresent()) {
-      StreamListener listener = context.inherited(inherited.get(), file);
+      LastingListener listener = context.inherited(inherited.get(), file);
       give(file);
       return listener;
     }
@@ -134,6 +143,7 @@ public final class SanlockService implements Service {
   @Override
   public void close() {
     server.ifPresent(SanlockServer::close);
+    reportServer.ifPresent(ReportServer::close);
   }
 
   /** What the server asks of the daemon. */
@@ -163,7 +173,7 @@ public final class SanlockService implements Service {
                 words.put("resumed_at", Long.toString(resumed.at().getEpochSecond()));
                 words.put("resumed_after", Long.toString(resumed.away().toSeconds()));
               });
-      words.putAll(context.facts().get());
+
       words.put("watchdog_fire_timeout", Integer.toString(context.options().watchdogFireTimeout()));
       return words;
     }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
+import dev.leasehold.console.report.Report;
 import java.io.IOException;
-import java.util.List;
-import java.util.Map;
 
 /**
  * One protocol that the daemon serves. The daemon starts its doors when the engine runs, in order,
@@ -35,17 +34,10 @@ public interface Service extends AutoCloseable {
   default void retire() {}
 
   /**
-   * What {@code leasehold status} is to know of it: words without spaces, by name. They stand among
-   * those with which the sanlock socket tells the state of the daemon. No I/O.
+   * Adds what this service knows to the daemon's report, above all its problems. May be called at
+   * any time and from any thread, and must not wait for shared storage.
    */
-  default Map<String, String> facts() {
-    return Map.of();
-  }
-
-  /** What is wrong although it serves, a sentence each, as {@code leasehold status} says it. */
-  default List<String> troubles() {
-    return List.of();
-  }
+  default void report(Report.Builder report) {}
 
   /**
    * Serves no more. Gives up no lease: what becomes of those is the engine's business. Idempotent,

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.Facts;
-import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.ondisk.Name;
@@ -14,41 +15,35 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
- * What is wrong with this daemon although it protects its guests: in the log, as events, and in
- * {@code leasehold status} until it is over. Thread-safe.
+ * Keeps the problems of the daemon that belong to no {@link Service}, from their beginning until
+ * they are over. Thread-safe.
  */
 final class Troubles implements LeaseListener {
   private static final String LATE_WRITES = "late writes ";
 
   private final EventLog events;
-  private final Map<String, String> open = new ConcurrentSkipListMap<>();
+  private final Map<String, List<Problem>> open = new ConcurrentSkipListMap<>();
 
   Troubles(EventLog events) {
     this.events = events;
   }
 
   /**
-   * Something is wrong from now on.
+   * Reports a problem from now on, and records its beginning as an event.
    *
-   * @param about a key for it
-   * @param words with what is to be done
+   * @param about the key under which the problem is replaced or ended
    */
-  void begin(String about, String words) {
-    open.put(about, words);
-    events.configuration(about, true, words);
+  void begin(String about, Problem problem) {
+    open.put(about, List.of(problem));
+    events.configuration(about, true, ProblemText.sentence(problem));
   }
 
-  /** The same, though nobody need be told who does not look. */
-  void note(String about, String words) {
-    open.put(about, words);
+  /** Reports these problems in the place of the previous ones of the key, without an event. */
+  void note(String about, List<Problem> problems) {
+    open.put(about, List.copyOf(problems));
   }
 
-  /** Ends what {@link #note} has begun. */
-  void forget(String about) {
-    open.remove(about);
-  }
-
-  /** It is over. */
+  /** Ends the problem of a key, and records an event with these words. */
   void over(String about, String words) {
     open.remove(about);
     events.configuration(about, false, words);
@@ -58,8 +53,7 @@ final class Troubles implements LeaseListener {
   @Override
   public void writesMayLand(Name lockspace, LateWriter writer, Optional<Duration> untilReset) {
     if (untilReset.isEmpty()) {
-      String words = Facts.words(writer, Optional.empty());
-      note(LATE_WRITES + lockspace, StatusVerdict.NOT_PROTECTED + words);
+      note(LATE_WRITES + lockspace, List.of(Facts.problem(writer)));
     }
   }
 
@@ -68,8 +62,8 @@ final class Troubles implements LeaseListener {
     open.remove(LATE_WRITES + lockspace);
   }
 
-  /** All of it, a sentence each. */
-  List<String> lines() {
-    return List.copyOf(open.values());
+  /** The problems that are not over. */
+  List<Problem> problems() {
+    return open.values().stream().flatMap(List::stream).toList();
   }
 }

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
-import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.EventName;
-import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.guests.RunningGuest;
 import java.nio.file.Path;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -63,24 +64,16 @@ final class UnprotectedGuests {
     sure.forEach(
         (pid, name) -> {
           if (!told.containsKey(pid)) {
-            events.guestLeases(EventName.GUEST_UNPROTECTED, name, words(List.of(name)));
+            events.guestLeases(
+                EventName.GUEST_UNPROTECTED, name, ProblemText.sentence(problem(name)));
           }
         });
     told = sure;
-    if (sure.isEmpty()) {
-      troubles.forget(ABOUT);
-    } else {
-      troubles.note(ABOUT, StatusVerdict.NOT_PROTECTED + words(sure.values()));
-    }
+    troubles.note(ABOUT, sure.values().stream().map(UnprotectedGuests::problem).toList());
   }
 
-  private static String words(Collection<String> names) {
-    HolderNames guests = new HolderNames();
-    names.forEach(guests::addGuest);
-    return ("%s %s here without leases, and can be started on other hosts at the same time; mend"
-            + " what \"leasehold check\" finds. With lock_manager = \"lockd\" a guest then gets"
-            + " its leases by itself; with libvirt's sanlock plugin it has to be started anew")
-        .formatted(guests.words(), guests.isOne() ? "runs" : "run");
+  private static Problem problem(String guest) {
+    return ProblemKind.GUEST_WITHOUT_LEASES.problem().with(Field.GUEST, guest);
   }
 
   /** Their names, by process. */

@@ -4,6 +4,7 @@ package dev.leasehold.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.events.DaemonEvent;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.EventName;
@@ -66,9 +67,11 @@ class UnprotectedGuestsTest {
         new UnprotectedGuests(
             libvirt, () -> new ResourceSnapshot(List.of(), List.of(leases)), troubles, events);
     guests.look();
-    assertThat(troubles.lines()).isEmpty(); // it may just be starting
+    assertThat(troubles.problems()).isEmpty(); // it may just be starting
     guests.look();
-    return String.join("\n", troubles.lines());
+    return String.join(
+        "\n",
+        ProblemText.lines(troubles.problems()).stream().map(ProblemText.Line::labelled).toList());
   }
 
   @Test

@@ -594,22 +594,25 @@ public final class Restarter {
     return hosts.life(member).isOver() && !site.endedOnPurpose(record) ? AtBoot.LOST : AtBoot.LATER;
   }
 
-  /** The guests of which people were told that they are down, a sentence each. */
-  public List<String> troubles() {
+  /**
+   * A guest that was lost with its host, and that is not restarted.
+   *
+   * @param host the name of the host with which the guest was lost
+   * @param cause why the guest is not restarted, and what to do, in words for people
+   */
+  public record DownGuest(String name, String host, String cause) {
+    /** Describes the guest of a record. */
+    public static DownGuest of(GuestRecord record, String cause) {
+      return new DownGuest(record.guest().name(), record.run().host(), cause);
+    }
+  }
+
+  /** The guests that were announced as down and have not been started since, sorted by name. */
+  public List<DownGuest> downGuests() {
     return down.values().stream()
         .filter(guest -> guest.told && !guest.started)
-        .map(guest -> words(guest.first, guest.why))
-        .sorted()
+        .map(guest -> DownGuest.of(guest.first, guest.why))
+        .sorted(Comparator.comparing(DownGuest::name))
         .toList();
-  }
-
-  /** That a guest is down, and why. */
-  public static String words(GuestRecord guest, String why) {
-    return about(guest.guest().name()) + guest.run().host() + ", is DOWN: " + why;
-  }
-
-  /** How those words begin. */
-  public static String about(String guest) {
-    return "guest " + guest + ", lost with host ";
   }
 }

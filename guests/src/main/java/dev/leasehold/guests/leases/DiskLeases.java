@@ -231,10 +231,20 @@ public final class DiskLeases implements AutoCloseable {
   /**
    * Something that is wrong with a guest's leases.
    *
-   * @param words for people, with what to do
+   * @param cause in words for people
    * @param urgent whether a guest is not protected
    */
-  public record Trouble(String words, boolean urgent) {}
+  public record Trouble(Kind kind, Guest guest, String cause, boolean urgent) {
+    /** What is wrong. */
+    public enum Kind {
+      /** The guest runs while another holder has the lease of one of its disks. */
+      SPLIT_BRAIN,
+      /** The guest cannot get one of its leases. */
+      LACKS_LEASE,
+      /** The guest has its leases only while its CPUs run. */
+      LIMITED
+    }
+  }
 
   /** What is wrong with the leases of guests. */
   public List<Trouble> troubles() {

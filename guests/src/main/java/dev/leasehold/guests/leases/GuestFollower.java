@@ -209,19 +209,24 @@ final class GuestFollower implements AutoCloseable {
           outcome.failures().stream().filter(it -> it.kind() == LeaseFailure.Kind.BUSY).findFirst();
       boolean isSplitBrain = busy.isPresent() && outcome.runs();
       String why = busy.orElse(outcome.failures().getFirst()).words();
-      String words =
-          isSplitBrain
-              ? ("SPLIT BRAIN: guest %s runs on this host, but %s. Both may be writing to the disk:"
-                      + " end one of them now (here: kill -9 %s), then check the disk")
-                  .formatted(guest.name(), why, guest.pid())
-              : "guest %s lacks a lease: %s".formatted(guest.name(), why);
-      boolean isNews = trouble.filter(known -> known.words().equals(words)).isEmpty();
-      trouble = Optional.of(new DiskLeases.Trouble(words, busy.isPresent() || outcome.runs()));
+      DiskLeases.Trouble found =
+          new DiskLeases.Trouble(
+              isSplitBrain
+                  ? DiskLeases.Trouble.Kind.SPLIT_BRAIN
+                  : DiskLeases.Trouble.Kind.LACKS_LEASE,
+              guest,
+              why,
+              busy.isPresent() || outcome.runs());
+      boolean isNews =
+          trouble
+              .filter(known -> known.kind() == found.kind() && known.cause().equals(why))
+              .isEmpty();
+      trouble = Optional.of(found);
       if (isSplitBrain && !isAlarmed) {
         isAlarmed = true;
-        log.splitBrain(guest, words);
+        log.splitBrain(guest, why);
       } else if (isNews && !isSplitBrain) {
-        log.warn(words);
+        log.warn("guest %s lacks a lease: %s".formatted(guest.name(), why));
       }
     }
 
@@ -230,11 +235,7 @@ final class GuestFollower implements AutoCloseable {
     }
 
     private DiskLeases.Trouble limited(String why) {
-      return new DiskLeases.Trouble(
-          ("guest %s has its leases only while its CPUs run, because %s; do not start it on another"
-                  + " host while it has a process here")
-              .formatted(holder.guest().name(), why),
-          false);
+      return new DiskLeases.Trouble(DiskLeases.Trouble.Kind.LIMITED, holder.guest(), why, false);
     }
   }
 }

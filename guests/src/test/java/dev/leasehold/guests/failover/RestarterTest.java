@@ -68,11 +68,11 @@ class RestarterTest implements Restarter.Site {
             "a runs",
             "c runs",
             "b: it needs 60 MiB, and this host has 10 to spare; make room on a host");
-    assertThat(restarter.troubles()).singleElement().asString().startsWith("guest b, lost with");
+    assertThat(restarter.downGuests()).extracting(Restarter.DownGuest::name).containsExactly("b");
     room = 60;
     pass(5, Life.OFF);
     assertThat(told).endsWith("b runs");
-    assertThat(restarter.troubles()).isEmpty();
+    assertThat(restarter.downGuests()).isEmpty();
   }
 
   @Test
@@ -153,8 +153,10 @@ class RestarterTest implements Restarter.Site {
     ran(SampleRecords.of("tpm", 1, "a TPM", 0));
     pass(30, Life.OFF);
     assertThat(told).hasSize(2);
-    assertThat(restarter.troubles().getFirst()).contains("which of /snap, /overlay have its data");
-    assertThat(restarter.troubles().getLast()).contains("a TPM, which stays with host kvm1");
+    assertThat(restarter.downGuests().getFirst().cause())
+        .contains("which of /snap, /overlay have its data");
+    assertThat(restarter.downGuests().getLast().cause())
+        .contains("a TPM, which stays with host kvm1");
     records.clear();
     pass(5, Life.OFF);
     assertThat(told).hasSize(4).contains("snap is settled", "tpm is settled");

@@ -25,7 +25,11 @@ import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
 import dev.leasehold.console.json.Json;
-import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.Problem.Severity;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.guests.check.Doctor;
 import dev.leasehold.guests.check.Surroundings;
 import dev.leasehold.guests.failover.FailoverCheck;
@@ -141,11 +145,19 @@ public final class CheckCommand implements Command {
         .ifPresent(found::add);
     host.abandoned()
         .ifPresent(it -> found.add(Finding.unsafe(Topic.DAEMON, it.words(now), it.remedy(now))));
-    facts.map(DaemonReport::troubles).orElse(List.of()).stream()
-        .filter(words -> words.startsWith(StatusVerdict.NOT_PROTECTED))
-        .map(words -> words.substring(StatusVerdict.NOT_PROTECTED.length()))
-        .filter(words -> known.stream().noneMatch(finding -> words.startsWith(finding.words())))
-        .forEach(words -> found.add(Finding.unsafe(Topic.LIBVIRT, words, "")));
+    for (ProblemText.Line line :
+        ProblemText.lines(facts.map(DaemonReport::problems).orElse(List.of()))) {
+      Problem problem = line.problem();
+      boolean isKnown = known.stream().anyMatch(it -> it.words().equals(problem.get(Field.CAUSE)));
+      boolean isOfStore =
+          problem.kind() == ProblemKind.STORE_NOT_SHARED
+              || problem.kind() == ProblemKind.LEASES_HIDDEN;
+      if (problem.severity() == Severity.CRITICAL && !(isOfStore && isKnown)) {
+        found.add(Finding.unsafe(Topic.LIBVIRT, line.sentence(), ""));
+      } else if (problem.severity() == Severity.UNKNOWN) {
+        found.add(Finding.warning(Topic.DAEMON, line.sentence(), ""));
+      }
+    }
     return found;
   }
 

@@ -32,6 +32,7 @@ import dev.leasehold.console.hostdaemon.DaemonAnswer;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.guests.check.Doctor;
@@ -74,12 +75,6 @@ public final class SetupCommand implements Command {
       List.of(
           "/etc/systemd/system/virtlockd.socket.d/leasehold.conf",
           "/etc/systemd/system/virtlockd.service.d/leasehold.conf");
-
-  /** What status says of guests that the daemon misses. */
-  private static final String WITHOUT = "without leases";
-
-  /** What {@code status} says of a guest whose lease somebody else has. */
-  private static final String SPLIT_BRAIN = "SPLIT BRAIN";
 
   /** A join takes some io timeouts. */
   private static final Duration PATIENCE = Duration.ofSeconds(90);
@@ -469,15 +464,14 @@ public final class SetupCommand implements Command {
     while (joined && lacksLeases(directory, guests) && System.nanoTime() < end) {
       HostPorts.pause().sleep(Duration.ofMillis(200)); // the daemon gives them their leases
     }
-    Said status = ask("leasehold", "status");
     while (joined
         && MANAGER.is(LOCKD)
-        && status.text.contains(WITHOUT)
-        && !status.text.contains(SPLIT_BRAIN)
+        && reports(directory, ProblemKind.GUEST_WITHOUT_LEASES)
+        && !reports(directory, ProblemKind.SPLIT_BRAIN)
         && System.nanoTime() < end) {
       HostPorts.pause().sleep(Duration.ofSeconds(1)); // the daemon looks now and then
-      status = ask("leasehold", "status");
     }
+    Said status = ask("leasehold", "status");
     terminal.endProgress();
     if (!joined && !guests.isEmpty()) {
       terminal.say(
@@ -507,7 +501,12 @@ public final class SetupCommand implements Command {
   private static boolean lacksLeases(LeaseDirectory directory, List<String> guests) throws Failure {
     return MANAGER.is(LOCKD)
         && withoutLeases(directory).stream().anyMatch(guests::contains)
-        && !ask("leasehold", "status").text.contains(SPLIT_BRAIN);
+        && !reports(directory, ProblemKind.SPLIT_BRAIN);
+  }
+
+  /** Whether the daemon reports a problem of this kind now. */
+  private static boolean reports(LeaseDirectory directory, ProblemKind kind) {
+    return !DaemonInquiry.ask(directory, System.getenv()).problems(kind).isEmpty();
   }
 
   /** What a program of this system said. */

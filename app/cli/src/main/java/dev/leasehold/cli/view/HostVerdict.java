@@ -7,6 +7,7 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostStanding;
@@ -56,7 +57,7 @@ final class HostVerdict {
     Optional<LocalHost.Abandoned> abandoned = host.abandoned();
     if (abandoned.isPresent()) {
       return StatusVerdict.critical(
-          StatusVerdict.NOT_PROTECTED + abandoned.get().words(now), abandoned.get().remedy(now));
+          ProblemText.NOT_PROTECTED + abandoned.get().words(now), abandoned.get().remedy(now));
     }
     boolean isDaemons = host.directory().origin() == LeaseDirectory.Origin.DAEMON;
     return switch (host.daemon()) {
@@ -145,11 +146,11 @@ final class HostVerdict {
 
   private static StatusVerdict ofRuns(View view) {
     if (view.directory().isDefault()) {
-      return StatusVerdict.ok(
-          view.leases(true).isEmpty()
-              ? "no \"leasehold run\" uses a disk of this machine now"
-              : "protected from other starts on this host: what \"leasehold run\" uses",
-          "");
+      return view.leases(true).isEmpty()
+          ? StatusVerdict.ok("no \"leasehold run\" uses a disk of this machine now", "")
+          : StatusVerdict.ok(
+                  "protected from other starts on this host: what \"leasehold run\" uses", "")
+              .claiming(StatusVerdict.Claim.PROTECTED);
     }
     List<SeenHost> runs =
         view.hosts().stream()
@@ -170,11 +171,10 @@ final class HostVerdict {
               "AT RISK: %s has not renewed its leases for %d s".formatted(run, age.age()), remedy);
     }
     String those = runs.size() == 1 ? "a run" : runs.size() + " runs";
-    return StatusVerdict.ok(
-        runs.isEmpty()
-            ? "nothing of this host uses this directory now"
-            : "protected: " + those + " of \"leasehold run\" on this host",
-        "");
+    return runs.isEmpty()
+        ? StatusVerdict.ok("nothing of this host uses this directory now", "")
+        : StatusVerdict.ok("protected: " + those + " of \"leasehold run\" on this host", "")
+            .claiming(StatusVerdict.Claim.PROTECTED);
   }
 
   /** Also what a run has started, and left behind. */

@@ -11,6 +11,7 @@ import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.console.report.ReportJson;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
@@ -40,6 +41,7 @@ final class ViewJson {
         .put("daemon", daemon(host.daemon(), directory))
         .put("hosts", hosts(view, all))
         .put("leases", leases(view, all))
+        .put("report", host.daemon().said().flatMap(DaemonReport::report).map(ReportJson::encode))
         .put("loss", host.openLoss().map(loss -> loss(loss, host)))
         .put("fault", fault);
   }

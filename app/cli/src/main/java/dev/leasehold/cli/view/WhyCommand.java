@@ -13,12 +13,16 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.daemon.verdict.StopOutcome;
-import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -29,8 +33,6 @@ import java.util.stream.Stream;
 
 /** {@code leasehold why GUEST}. */
 public final class WhyCommand implements Command {
-
-  private static final String RUNS = " runs";
 
   @Override
   public CommandSpec spec() {
@@ -78,7 +80,7 @@ public final class WhyCommand implements Command {
       }
     }
     Optional<StatusVerdict> runs =
-        all.stream().filter(one -> one.words().startsWith(asked.guest() + RUNS)).findFirst();
+        all.stream().filter(one -> one.claim() == StatusVerdict.Claim.GUEST_RUNS).findFirst();
     if (runs.isPresent() || (all.size() == 1 && unread.isEmpty())) {
       return runs.orElse(all.getFirst());
     }
@@ -121,7 +123,12 @@ public final class WhyCommand implements Command {
   /** The most telling reason; others stand behind it. */
   private static StatusVerdict of(
       Subject subject, List<LeaseLine> leases, boolean isGuest, View view) throws Failure {
-    if (leases.isEmpty() && !isGuest && !subject.isPath() && subject.isMissing()) {
+    Optional<StatusVerdict> down = down(subject.operand(), view.host().daemon());
+    if (down.isEmpty()
+        && leases.isEmpty()
+        && !isGuest
+        && !subject.isPath()
+        && subject.isMissing()) {
       String where =
           view.directory().isDefault()
               ? "No run of this machine uses a disk of this name."
@@ -148,7 +155,9 @@ public final class WhyCommand implements Command {
         boolean itself = isGuest && holding.isGuest(subject.operand());
         if (itself && holding.host().filter(SeenHost::isSilent).isEmpty()) {
           String where = holding.inWords().place(now, ZoneId.systemDefault());
-          return StatusVerdict.ok(subject.guest() + RUNS + where, "").with(reasons);
+          return StatusVerdict.ok(subject.guest() + " runs" + where, "")
+              .claiming(StatusVerdict.Claim.GUEST_RUNS)
+              .with(reasons);
         }
         if (!isGuest || itself || subject.isKeptOut(lease, holding.holder())) {
           reasons.add(holding.inTheWay(disk, start, view));
@@ -168,10 +177,7 @@ public final class WhyCommand implements Command {
                 "see whether a \"leasehold cleanup\" is stopped there"));
       }
     }
-    view.host().daemon().said().stream()
-        .flatMap(facts -> facts.troubles().stream())
-        .filter(words -> words.startsWith(Restarter.about(subject.operand())))
-        .forEach(words -> reasons.addFirst(StatusVerdict.critical(Printable.line(words), "")));
+    down.ifPresent(reasons::addFirst);
     newer.ifPresent(reasons::addFirst);
     Optional<StatusVerdict> stopped = stopped(subject, view.host(), leases, now);
     if (!reasons.isEmpty()) {
@@ -192,6 +198,17 @@ public final class WhyCommand implements Command {
         "");
   }
 
+  /** Why failover has not restarted the guest, if the daemon reports it as down. */
+  static Optional<StatusVerdict> down(String guest, DaemonAnswer daemon) {
+    List<Problem> problems =
+        daemon.problems(ProblemKind.GUEST_DOWN).stream()
+            .filter(problem -> problem.get(Field.GUEST).equals(guest))
+            .toList();
+    return ProblemText.lines(problems).stream()
+        .map(line -> StatusVerdict.critical(line.sentence(), ""))
+        .findFirst();
+  }
+
   /** Who holds it cannot be said. */
   private static StatusVerdict unreadable(LeaseLine lease, String disk, View view) {
     String fault = Printable.line(lease.fault().orElseThrow());
@@ -205,6 +222,10 @@ public final class WhyCommand implements Command {
     Instant now = HostPorts.clock().wallTime();
     StatusVerdict here = HostVerdict.of(host);
     Optional<StatusVerdict> stopped = stopped(subject, host, List.of(), now);
+    Optional<StatusVerdict> down = down(subject.operand(), host.daemon());
+    if (down.isPresent()) {
+      return down.get().with(here.isAlarming() ? List.of(here.with(List.of())) : List.of());
+    }
     return here.isOk() && stopped.isPresent()
         ? stopped.get()
         : here.with(stopped.stream().map(past -> StatusVerdict.warning(past.words(), "")).toList());

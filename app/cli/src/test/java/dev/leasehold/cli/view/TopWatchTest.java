@@ -80,9 +80,8 @@ class TopWatchTest {
             sightings,
             List.of(),
             "",
+            "",
             Optional.empty(),
-            Optional.empty(),
-            List.of(),
             Duration.ofSeconds(5000).toNanos());
     return hosts.look(image.used().getFirst(), own.isPresent(), Optional.of(daemon), 60);
   }

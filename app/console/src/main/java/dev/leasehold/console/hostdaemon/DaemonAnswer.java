@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.hostdaemon;
 
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.ProblemKind;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 
 /** What came of asking the daemon of this host. */
@@ -36,6 +39,11 @@ public sealed interface DaemonAnswer {
   /** Its lockspace in the directory that it was asked about, if it has joined that. */
   default Optional<DaemonSpace> here() {
     return said().flatMap(DaemonReport::here);
+  }
+
+  /** The problems of one kind that the daemon reports; none if it did not answer. */
+  default List<Problem> problems(ProblemKind kind) {
+    return said().flatMap(DaemonReport::report).map(it -> it.problemsOf(kind)).orElse(List.of());
   }
 
   /** W in seconds, as this host reckons with it. */

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
@@ -23,7 +24,10 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 
-/** Asks a daemon for its facts, in the words of STATUS (docs/spec/wire.md 4.21 – 4.23). */
+/**
+ * Asks a daemon for its STATUS (docs/spec/wire.md 4.21 – 4.23), and Leasehold's daemon for its
+ * report.
+ */
 public final class DaemonReader {
   private static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
 
@@ -53,7 +57,10 @@ public final class DaemonReader {
     DaemonWords words = new DaemonWords(status, Duration.ofNanos(bootNanos).toSeconds());
     Optional<WireState> here = of(directory, words).filter(one -> !one.word("list").equals("add"));
     Name name = Name.of(directory.lockspace());
-    boolean isKept = words.isKept(directory.lockspacePath());
+    Optional<Report> report =
+        words.isLeasehold()
+            ? Optional.of(ReportSocket.read(ReportSocket.beside(socket), limit))
+            : Optional.empty();
     return new DaemonReport(
         words.hostName(),
         words.watchdog(),
@@ -62,9 +69,8 @@ public final class DaemonReader {
         here.isPresent() ? hosts(words, name) : Map.of(),
         here.isPresent() ? words.held(name) : List.of(),
         words.resumed(),
-        DaemonWords.obstacle(words.daemon()).filter(_ -> isKept),
-        DaemonWords.joinedBy(words.daemon()).filter(_ -> isKept),
-        DaemonWords.troubles(words.daemon()),
+        directory.lockspacePath(),
+        report,
         bootNanos);
   }
 

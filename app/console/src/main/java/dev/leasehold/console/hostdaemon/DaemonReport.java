@@ -2,6 +2,8 @@
 package dev.leasehold.console.hostdaemon;
 
 import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.lease.Member;
 import java.time.Instant;
 import java.util.List;
@@ -17,9 +19,8 @@ import java.util.Optional;
  * @param hosts what it has seen of the hosts in that, by host id
  * @param held what it holds in that
  * @param resumed when it was restarted and went on with its leases, in words; empty if it was not
- * @param obstacle what keeps it out of the lease directory of its configuration
- * @param joinedBy when it will have joined that at the latest, if it is joining
- * @param troubles what is wrong with it although it protects its guests, a sentence each
+ * @param askedPath the path of the lockspace that it was asked about
+ * @param report empty if the daemon is sanlock's, which has no report
  * @param askedNanos that moment, by the clock that counts suspended time
  */
 public record DaemonReport(
@@ -30,10 +31,42 @@ public record DaemonReport(
     Map<Long, DaemonSighting> hosts,
     List<DaemonHeld> held,
     String resumed,
-    Optional<Obstacle> obstacle,
-    Optional<Instant> joinedBy,
-    List<String> troubles,
+    String askedPath,
+    Optional<Report> report,
     long askedNanos) {
+
+  /** What keeps the daemon out of the store that it was asked about. */
+  public Optional<Obstacle> obstacle() {
+    return inAskedStore().flatMap(Report.ThisHost::obstacle);
+  }
+
+  /** When the daemon will have joined the store that it was asked about, while it is joining. */
+  public Optional<Instant> joinedBy() {
+    return inAskedStore().flatMap(Report.ThisHost::joinedBy);
+  }
+
+  /** A daemon that cannot start knows no store, and its obstacle holds for every store. */
+  private Optional<Report.ThisHost> inAskedStore() {
+    return report.filter(it -> it.stores().isEmpty() || it.isPrimary(askedPath)).map(Report::host);
+  }
+
+  /** The problems that the daemon reports, the worst first. */
+  public List<Problem> problems() {
+    return report.map(Report::problems).orElse(List.of());
+  }
+
+  /**
+   * The fire timeout, in seconds, that a host has published in the store that the daemon was asked
+   * about; 0 if it is not known.
+   */
+  public int publishedFireTimeout(long hostId) {
+    return report.filter(it -> it.isPrimary(askedPath)).stream()
+        .flatMap(it -> it.hosts().stream())
+        .filter(host -> host.hostId() == hostId)
+        .mapToInt(Report.Host::fireTimeout)
+        .max()
+        .orElse(0);
+  }
 
   /** Whether a record in the lockspace that it was asked about is the daemon's own. */
   public boolean isOwn(Member member) {

@@ -48,7 +48,11 @@ public final class DaemonSocket {
    * @throws IOException if nobody listens, or somebody whom root has not started
    */
   public static void requireDaemon(Path socket, Duration limit) throws IOException {
-    int user = UnixSockets.userOfListener(socket, limit);
+    requireDaemonUser(UnixSockets.userOfListener(socket, limit));
+  }
+
+  /** Refuses a listener whose user cannot be that of the daemon. */
+  static void requireDaemonUser(int user) throws IOException {
     boolean believed =
         user == 0
             || user == OwnDirectory.userId()

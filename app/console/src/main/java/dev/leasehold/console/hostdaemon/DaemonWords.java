@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.hostdaemon;
 
-import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
-import dev.leasehold.console.Printable;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
@@ -45,11 +43,6 @@ public final class DaemonWords {
     return status.stream().filter(record -> record.type() == type).toList();
   }
 
-  /** The words about the daemon itself. */
-  Map<String, String> daemon() {
-    return daemon;
-  }
-
   /** With which it signs. */
   String hostName() {
     List<WireState> own = records(WireState.DAEMON);
@@ -61,7 +54,8 @@ public final class DaemonWords {
     return records(WireState.LOCKSPACE);
   }
 
-  private boolean isLeasehold() {
+  /** Whether the daemon is Leasehold's, and not sanlock's. */
+  boolean isLeasehold() {
     return daemon.containsKey(PROTECTS);
   }
 
@@ -90,43 +84,8 @@ public final class DaemonWords {
             ClockTime.withDate(Instant.ofEpochSecond(at)), number(daemon, "resumed_after", 0));
   }
 
-  /** Whether the daemon keeps this lockspace joined by itself; an older one does not say which. */
-  boolean isKept(String lockspacePath) {
-    String kept = daemon.get("keeps_joined");
-    return kept == null || decoded(kept).equals(lockspacePath);
-  }
-
-  /**
-   * What keeps a daemon out of its lease directory.
-   *
-   * @param words that it has for its state
-   */
-  public static Optional<Obstacle> obstacle(Map<String, String> words) {
-    return Optional.ofNullable(words.get("obstacle"))
-        .map(text -> new Obstacle(decoded(text), flag(words, "storage_hangs")));
-  }
-
-  /**
-   * What is wrong with a daemon although it protects its guests, a sentence each.
-   *
-   * @param words that it has for its state
-   */
-  public static List<String> troubles(Map<String, String> words) {
-    return decoded(words.getOrDefault("troubles", "")).lines().map(Printable::line).toList();
-  }
-
   private static String decoded(String word) {
     return URLDecoder.decode(word, StandardCharsets.UTF_8);
-  }
-
-  /**
-   * When it will have joined that at the latest, if it is joining.
-   *
-   * @param words that it has for its state
-   */
-  public static Optional<Instant> joinedBy(Map<String, String> words) {
-    long at = number(words, "joined_by", 0);
-    return at == 0 ? Optional.empty() : Optional.of(Instant.ofEpochSecond(at));
   }
 
   DaemonSpace space(WireState space) {

@@ -8,6 +8,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /** A JSON object. Its members keep the order in which they were put. */
 public final class Json {
@@ -36,6 +37,49 @@ public final class Json {
   /** Adds a number of 64 bits without a sign: what is on disk. */
   public Json putUnsigned(String name, long value) {
     return put(name, new BigInteger(Long.toUnsignedString(value)));
+  }
+
+  /**
+   * Returns a member that may be missing or null.
+   *
+   * @throws IllegalArgumentException if the member has another type
+   */
+  public <T> Optional<T> find(String name, Class<T> type) {
+    Object member = members.getOrDefault(name, NULL);
+    return member.equals(NULL) ? Optional.empty() : Optional.of(cast(name, member, type));
+  }
+
+  /**
+   * Returns a member that must be there.
+   *
+   * @throws IllegalArgumentException if the member is missing, is null, or has another type
+   */
+  public <T> T get(String name, Class<T> type) {
+    return cast(name, members.getOrDefault(name, NULL), type);
+  }
+
+  /**
+   * Returns a member that is a list of objects, with each object converted.
+   *
+   * @throws IllegalArgumentException if the member is missing, or is no list of objects
+   */
+  public <T> List<T> list(String name, Function<Json, T> convert) {
+    List<?> items = get(name, List.class);
+    return items.stream().map(item -> convert.apply(cast(name, item, Json.class))).toList();
+  }
+
+  /** Returns the constant that {@link #put} writes as the text of this member, if there is one. */
+  public <E extends Enum<E>> Optional<E> constant(String name, Class<E> type) {
+    String text = get(name, String.class);
+    return Stream.of(type.getEnumConstants()).filter(one -> value(one).equals(text)).findFirst();
+  }
+
+  private static <T> T cast(String name, Object member, Class<T> type) {
+    if (!type.isInstance(member)) {
+      throw new IllegalArgumentException(
+          "the member \"" + name + "\" is missing or has the wrong type");
+    }
+    return type.cast(member);
   }
 
   private static Object value(Object given) {

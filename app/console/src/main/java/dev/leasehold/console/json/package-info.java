@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/** Writing JSON (RFC 8259). It knows nothing of leases, and it does not read JSON. */
+/** Writes and parses JSON (RFC 8259). This package knows nothing of leases. */
 @NullMarked
 package dev.leasehold.console.json;
 

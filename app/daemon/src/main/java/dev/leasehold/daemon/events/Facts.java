@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.TakeOver;
 import dev.leasehold.engine.holder.HolderLabel;
@@ -64,15 +68,19 @@ public final class Facts {
    * @param reset when the watchdog resets this host; empty without a watchdog
    */
   public static String words(LateWriter writer, Optional<String> reset) {
-    String storage = writer.where().isEmpty() ? "a disk" : writer.where();
-    String then =
-        reset.isPresent()
-            ? "; this host is reset at "
-                + reset.get()
-                + " unless it is proven before that nothing can"
-            : ", also when another host has the lease: there is no watchdog that resets this"
-                + " host. Switch it off before its guests are started elsewhere";
-    return writer.who() + " was stopped, but what it wrote may still reach " + storage + then;
+    Problem problem = problem(writer);
+    return reset
+        .map(at -> ProblemText.lateWritesUntilReset(problem, at))
+        .orElseGet(() -> ProblemText.sentence(problem));
+  }
+
+  /** Describes a stopped holder whose writes may still reach the storage. */
+  public static Problem problem(LateWriter writer) {
+    return ProblemKind.LATE_WRITES
+        .problem()
+        .with(Field.HOLDER, writer.who())
+        .with(Field.PID, writer.pid())
+        .with(Field.STORAGE, writer.where());
   }
 
   static Map<String, Object> host(HostView host) {

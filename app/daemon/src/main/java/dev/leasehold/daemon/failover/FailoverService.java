@@ -6,6 +6,11 @@ import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Service;
 import dev.leasehold.daemon.command.ConfiguredCommand;
@@ -47,7 +52,6 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.ObjLongConsumer;
-import java.util.stream.Stream;
 
 /**
  * Starts lost guests again, and at boot those that are marked for it. It serves nobody at a socket,
@@ -66,7 +70,7 @@ public final class FailoverService implements Service {
   private final GuestStore store;
 
   /** What keeps a thread from its work, by its name. */
-  private final Map<String, String> faults = new ConcurrentHashMap<>();
+  private final Map<String, Problem> faults = new ConcurrentHashMap<>();
 
   private volatile Optional<AtWork> work = Optional.empty();
   private volatile ObjLongConsumer<Member> fence = (_, _) -> {};
@@ -119,15 +123,17 @@ public final class FailoverService implements Service {
   }
 
   @Override
-  public List<String> troubles() {
-    return Stream.concat(
-            work.stream().flatMap(AtWork::troubles), faults.values().stream().distinct())
-        .toList();
+  public void report(Report.Builder report) {
+    work.ifPresent(it -> it.report(report));
+    faults.values().stream().distinct().forEach(report::addProblem);
   }
 
-  @Override
-  public Map<String, String> facts() {
-    return Map.of("guests_down", work.map(it -> it.restarter.troubles().size()).orElse(0) + "");
+  private static Problem problemOf(Restarter.DownGuest guest) {
+    return ProblemKind.GUEST_DOWN
+        .problem()
+        .with(Field.GUEST, guest.name())
+        .with(Field.HOST, guest.host())
+        .because(guest.cause());
   }
 
   /** A daemon that is to end starts no more guests, and keeps the records of those that run. */
@@ -142,9 +148,9 @@ public final class FailoverService implements Service {
   }
 
   private void fault(String thread, String why) {
-    String words = "restart_guests does not work: " + why;
-    if (!words.equals(faults.put(thread, words))) {
-      context.log().warn(words);
+    Problem problem = ProblemKind.FAILOVER_FAILS.problem().because(why);
+    if (!problem.equals(faults.put(thread, problem))) {
+      context.log().warn(ProblemText.sentence(problem));
     }
   }
 
@@ -208,12 +214,12 @@ public final class FailoverService implements Service {
       repeat("autostart", () -> autostart(marked, ran));
     }
 
-    Stream<String> troubles() {
-      String words =
-          " is damaged: no host starts its guest by itself; start it by hand, or remove the file";
-      Stream<String> unread = damaged.stream().limit(1).map(file -> file + words);
-      return Stream.of(restarter.troubles().stream(), keeper.troubles().stream(), unread)
-          .flatMap(some -> some);
+    void report(Report.Builder report) {
+      restarter.downGuests().forEach(guest -> report.addProblem(problemOf(guest)));
+      keeper.problems().forEach(report::addProblem);
+      for (String file : damaged) {
+        report.addProblem(ProblemKind.GUEST_RECORD_DAMAGED.problem().with(Field.FILE, file));
+      }
     }
 
     private boolean lookHere() {
@@ -567,7 +573,8 @@ public final class FailoverService implements Service {
 
     @Override
     public void notRestarted(GuestRecord guest, String why) {
-      tell(EventName.GUEST_DOWN, guest, Optional.empty(), Restarter.words(guest, why));
+      String words = ProblemText.sentence(problemOf(Restarter.DownGuest.of(guest, why)));
+      tell(EventName.GUEST_DOWN, guest, Optional.empty(), words);
     }
 
     @Override

@@ -3,6 +3,10 @@ package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.HostStanding;
@@ -56,7 +60,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   private final Map<UUID, GuestRecord> begun = new ConcurrentHashMap<>();
 
   /** Why the record of a guest could not be written. */
-  private final Map<UUID, String> faults = new ConcurrentHashMap<>();
+  private final Map<UUID, Problem> faults = new ConcurrentHashMap<>();
 
   /** What the other hosts know of the guests that are here. */
   private final Map<UUID, GuestRecord> written = new ConcurrentHashMap<>();
@@ -320,16 +324,21 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /** Which guests would not run again, because their records are missing. */
-  List<String> troubles() {
-    return faults.values().stream().sorted().limit(1).toList();
+  List<Problem> problems() {
+    return faults.values().stream()
+        .sorted(Comparator.comparing(it -> it.get(Field.GUEST)))
+        .toList();
   }
 
   private void fault(Guest guest, IOException why) {
-    String words =
-        "guest %s would not run again if this host died: its definition cannot be kept in %s: %s"
-            .formatted(guest.name(), config.diskLeaseDir(), Reason.of(why));
-    if (!words.equals(faults.put(guest.uuid(), words))) {
-      context.log().warn(words);
+    Problem problem =
+        ProblemKind.DEFINITION_NOT_KEPT
+            .problem()
+            .with(Field.GUEST, guest.name())
+            .with(Field.STORE, config.diskLeaseDir())
+            .because(Reason.of(why));
+    if (!problem.equals(faults.put(guest.uuid(), problem))) {
+      context.log().warn(ProblemText.sentence(problem));
     }
   }
 

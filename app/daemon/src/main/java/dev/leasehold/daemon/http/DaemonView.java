@@ -5,7 +5,6 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
-import dev.leasehold.console.hostdaemon.DaemonWords;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.verdict.DaemonStanding;
@@ -62,7 +61,7 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
             .map(view -> DaemonSpace.of(view, clock().monotonicSeconds()))
             .toList();
     String path = lockspace.toString();
-    Map<String, String> facts = context.facts().get();
+
     DaemonReport report =
         new DaemonReport(
             "",
@@ -75,9 +74,8 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
             Map.of(),
             List.of(),
             "",
-            DaemonWords.obstacle(facts),
-            DaemonWords.joinedBy(facts),
-            DaemonWords.troubles(facts),
+            path,
+            Optional.of(context.report().get()),
             0);
     return DaemonStanding.of(
         report,

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.http;
 
 import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.SeenHost;
@@ -186,7 +187,8 @@ final class Metrics implements LeaseListener {
     DaemonStanding standing = daemon.standing(state);
     isProtected.set(standing.verdict(daemon.clock().wallTime()).isAlarming() ? 0 : 1);
     guestsDown.set(
-        Integer.parseInt(daemon.context().facts().get().getOrDefault("guests_down", "0")));
+        (double)
+            standing.problems().stream().filter(it -> it.kind() == ProblemKind.GUEST_DOWN).count());
     for (LockspaceView view : state.lockspaces()) {
       set(view);
       set(view.spec().name().toString(), daemon.hosts(view));

@@ -7,6 +7,8 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.journal.LossReport;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -22,16 +24,15 @@ import java.util.function.Function;
  * @param disks with the lease directory
  * @param others with lockspaces that others have joined, as VDSM does
  * @param losses in all of them, oldest first
- * @param troubles what else is wrong, a sentence each
+ * @param problems what the daemon reports besides
  * @param unasked that libvirt does not ask for leases, if it does not
  */
 public record DaemonStanding(
     HostStanding disks,
     List<HostStanding> others,
     List<LossReport> losses,
-    List<String> troubles,
+    List<Problem> problems,
     Optional<Finding> unasked) {
-  private static final String NO_GUEST = StatusVerdict.NOT_PROTECTED + "no guest can be started: ";
 
   /**
    * Looks at all lockspaces.
@@ -88,12 +89,12 @@ public record DaemonStanding(
               LossReport.in(other.getKey(), losses),
               outcomes));
     }
-    return new DaemonStanding(disks, List.copyOf(others), losses, facts.troubles(), unasked);
+    return new DaemonStanding(disks, List.copyOf(others), losses, facts.problems(), unasked);
   }
 
   /** Whether nothing is to be said of the lockspaces of others. */
   public boolean othersAreWell(Instant now) {
-    return troubles.isEmpty() && others.stream().allMatch(one -> one.verdict(now).isOk());
+    return problems.isEmpty() && others.stream().allMatch(one -> one.verdict(now).isOk());
   }
 
   /** The worst of all, with the others that are not well behind it. */
@@ -109,18 +110,17 @@ public record DaemonStanding(
         disks.here().filter(space -> StoreAddress.isAdditional(space.name())).isPresent();
     others.forEach(other -> all.add(other.verdictByName(now, isFurther)));
     List<StatusVerdict> matters = new ArrayList<>();
-    for (String words : troubles) {
-      if (words.startsWith(StatusVerdict.NOT_PROTECTED)) {
-        all.addFirst(StatusVerdict.critical(words, ""));
-      } else {
-        matters.add(StatusVerdict.warning(words, ""));
-      }
+    List<StatusVerdict> alarms = new ArrayList<>();
+    for (ProblemText.Line line : ProblemText.lines(problems)) {
+      StatusVerdict verdict = StatusVerdict.of(line);
+      (verdict.isAlarming() ? alarms : matters).add(verdict);
     }
+    all.addAll(0, alarms);
     if (unasked.isPresent() && disks.here().isPresent()) {
       String words = unasked.get().words();
       String remedy = unasked.get().remedy();
       if (disks.holders().isEmpty()) { // who has a lease has asked for it
-        all.add(StatusVerdict.critical(StatusVerdict.NOT_PROTECTED + words, remedy));
+        all.add(StatusVerdict.critical(ProblemText.NOT_PROTECTED + words, remedy));
       } else {
         matters.addFirst(StatusVerdict.warning(words, remedy));
       }
@@ -132,7 +132,7 @@ public record DaemonStanding(
 
   /** If all is well in the lease directory, guests in additional stores are named with its own. */
   private StatusVerdict ofDisks(Instant now) {
-    StatusVerdict first = disks.verdict(now);
+
     HolderNames all = new HolderNames();
     boolean anyIsWell = false;
     for (HostStanding other : others) {
@@ -142,17 +142,12 @@ public record DaemonStanding(
         anyIsWell = true;
       }
     }
-    if (anyIsWell && first.words().startsWith(NO_GUEST)) {
-      return StatusVerdict.critical(
-          StatusVerdict.NOT_PROTECTED
-              + "no guest that needs the primary store can be started: "
-              + first.words().substring(NO_GUEST.length()),
-          first.remedy());
-    }
+    StatusVerdict first = anyIsWell ? disks.verdictBesideWorkingStore(now) : disks.verdict(now);
     if (all.isEmpty() || !first.isOk()) {
       return first;
     }
     all.addAll(disks.holders());
-    return StatusVerdict.ok(StatusVerdict.PROTECTED + ": " + all.words(), "");
+    return StatusVerdict.ok(StatusVerdict.PROTECTED + ": " + all.words(), "")
+        .claiming(StatusVerdict.Claim.PROTECTED);
   }
 }

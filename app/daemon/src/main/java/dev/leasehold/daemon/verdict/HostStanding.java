@@ -9,6 +9,7 @@ import dev.leasehold.console.Printable;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
+import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
@@ -61,6 +62,18 @@ public record HostStanding(
 
   /** What matters most. */
   public StatusVerdict verdict(Instant now) {
+    return verdict(now, "no guest can be started: ");
+  }
+
+  /** The verdict of the primary store while guests can still be started in an additional store. */
+  StatusVerdict verdictBesideWorkingStore(Instant now) {
+    return verdict(now, "no guest that needs the primary store can be started: ");
+  }
+
+  /**
+   * @param noStart says which guests cannot be started if the store is not usable
+   */
+  private StatusVerdict verdict(Instant now, String noStart) {
     if (watchdog.resetIn().isPresent()) {
       return StatusVerdict.critical(watchdog.words(), "");
     }
@@ -69,7 +82,7 @@ public record HostStanding(
       return lost(loss.get(), now);
     }
     if (here.isEmpty()) {
-      return notJoined(now);
+      return notJoined(now, noStart);
     }
     return switch (here.get().health()) {
       case JOINING, LEAVING ->
@@ -80,8 +93,8 @@ public record HostStanding(
                   + (holders.isEmpty() ? "" : "; " + holders.words() + " must end"),
               "look at the storage now");
       case FAILING, AT_RISK -> atRisk(here.get(), now);
-      case MISSING -> missing(here.get());
-      case WELL -> well();
+      case MISSING -> missing(here.get(), noStart);
+      case WELL -> well().claiming(StatusVerdict.Claim.PROTECTED);
     };
   }
 
@@ -125,7 +138,11 @@ public record HostStanding(
       again = "look at that storage: this host joins again by itself";
     }
     return new StatusVerdict(
-        verdict.level(), verdict.words() + where, isOver ? again : verdict.remedy(), List.of());
+        verdict.level(),
+        verdict.words() + where,
+        isOver ? again : verdict.remedy(),
+        List.of(),
+        verdict.claim());
   }
 
   /** The last loss, if the host has not joined again since. */
@@ -161,10 +178,10 @@ public record HostStanding(
         : obstacle.get().words();
   }
 
-  private StatusVerdict notJoined(Instant now) {
+  private StatusVerdict notJoined(Instant now, String noStart) {
     if (obstacle.isPresent()) {
       return StatusVerdict.critical(
-          StatusVerdict.NOT_PROTECTED + "no guest can be started: " + obstacle.get().words(), "");
+          ProblemText.NOT_PROTECTED + noStart + obstacle.get().words(), "");
     }
     if (joinedBy.isPresent()) {
       String by = ClockTime.of(joinedBy.get(), now);
@@ -177,12 +194,14 @@ public record HostStanding(
         "libvirt's sanlock plugin does that when libvirt starts; \"leasehold check\" says more");
   }
 
-  private StatusVerdict missing(DaemonSpace space) {
+  private StatusVerdict missing(DaemonSpace space, String noStart) {
     String others = holders.isEmpty() ? "" : "; " + holders.words("runs on", "run on");
     return StatusVerdict.critical(
-        ("NOT PROTECTED: no guest can be started: %s is not there any more (removed, or its"
-                + " directory unmounted)%s")
-            .formatted(space.path(), others),
+        ProblemText.NOT_PROTECTED
+            + noStart
+            + space.path()
+            + " is not there any more (removed, or its directory unmounted)"
+            + others,
         "mount the directory again; if its files are lost, end all guests that have leases there,"
             + " on all hosts");
   }

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.verdict;
 
 import dev.leasehold.console.json.Json;
+import dev.leasehold.console.report.ProblemText;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -13,14 +14,22 @@ import java.util.Optional;
  * @param words what is wrong, if something is
  * @param remedy what to do now; empty if nothing is to be done
  * @param also what is less urgent
+ * @param claim what the words assert, for code that combines verdicts
  */
-public record StatusVerdict(Level level, String words, String remedy, List<StatusVerdict> also) {
-
+public record StatusVerdict(
+    Level level, String words, String remedy, List<StatusVerdict> also, Claim claim) {
   /** How {@link #words} begin where guests have their disks for themselves. */
   public static final String PROTECTED = "protected";
 
-  /** How they begin where guests may share their disks with others, or none can be started. */
-  public static final String NOT_PROTECTED = "NOT PROTECTED: ";
+  /** What a verdict asserts beyond its level. */
+  public enum Claim {
+    /** The verdict asserts nothing that other code asks for. */
+    NONE,
+    /** The holders on this host have their disks for themselves. */
+    PROTECTED,
+    /** The guest that was asked about runs. */
+    GUEST_RUNS
+  }
 
   /** How bad it is, the worst last. The numbers are those of Nagios. */
   public enum Level {
@@ -52,22 +61,36 @@ public record StatusVerdict(Level level, String words, String remedy, List<Statu
 
   /** Something is to be done at once. */
   public static StatusVerdict critical(String words, String remedy) {
-    return new StatusVerdict(Level.CRITICAL, words, remedy, List.of());
+    return new StatusVerdict(Level.CRITICAL, words, remedy, List.of(), Claim.NONE);
   }
 
   /** Something is to be done. */
   public static StatusVerdict warning(String words, String remedy) {
-    return new StatusVerdict(Level.WARNING, words, remedy, List.of());
+    return new StatusVerdict(Level.WARNING, words, remedy, List.of(), Claim.NONE);
   }
 
   /** All is well. */
   public static StatusVerdict ok(String words, String remedy) {
-    return new StatusVerdict(Level.OK, words, remedy, List.of());
+    return new StatusVerdict(Level.OK, words, remedy, List.of(), Claim.NONE);
   }
 
   /** It cannot be found out. */
   public static StatusVerdict unknown(String words, String remedy) {
-    return new StatusVerdict(Level.UNKNOWN, words, remedy, List.of());
+    return new StatusVerdict(Level.UNKNOWN, words, remedy, List.of(), Claim.NONE);
+  }
+
+  /** Returns the verdict of a line of problems. */
+  public static StatusVerdict of(ProblemText.Line line) {
+    return switch (line.problem().severity()) {
+      case WARNING -> warning(line.labelled(), "");
+      case UNKNOWN -> unknown(line.labelled(), "");
+      case CRITICAL -> critical(line.labelled(), "");
+    };
+  }
+
+  /** Returns this verdict with a claim. */
+  public StatusVerdict claiming(Claim asserted) {
+    return new StatusVerdict(level, words, remedy, also, asserted);
   }
 
   /** In one line. */
@@ -101,7 +124,7 @@ public record StatusVerdict(Level level, String words, String remedy, List<Statu
 
   /** The same with other matters behind it. */
   public StatusVerdict with(List<StatusVerdict> others) {
-    return new StatusVerdict(level, words, remedy, others);
+    return new StatusVerdict(level, words, remedy, others, claim);
   }
 
   /**
@@ -121,8 +144,9 @@ public record StatusVerdict(Level level, String words, String remedy, List<Statu
       return with(all);
     }
     StatusVerdict first = all.removeFirst();
-    String brief = words.startsWith(PROTECTED) ? PROTECTED : words;
-    return new StatusVerdict(Level.WARNING, brief + ", but " + first.words, first.remedy, all);
+    String brief = claim == Claim.PROTECTED ? PROTECTED : words;
+    return new StatusVerdict(
+        Level.WARNING, brief + ", but " + first.words, first.remedy, all, claim);
   }
 
   /** The shape is in docs/cli.md. */

@@ -4,6 +4,7 @@ package dev.leasehold.daemon.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Environment;
 import dev.leasehold.daemon.config.DaemonOption;
@@ -121,7 +122,7 @@ final class TestHost implements AutoCloseable {
             restart,
             null,
             events,
-            Map::of,
+            () -> new Report.Builder("").build(),
             () -> {});
   }
 

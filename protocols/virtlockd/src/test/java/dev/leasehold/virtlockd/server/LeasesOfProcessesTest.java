@@ -18,7 +18,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.engine.resource.LeaseSnapshot;
-import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.virtlockd.rpc.LockCall;
 import dev.leasehold.virtlockd.rpc.RpcError;
 import java.io.IOException;
@@ -231,17 +230,18 @@ class LeasesOfProcessesTest {
     Qemu rival = Qemu.on(two, "rival").boot("/srv/contested");
     Qemu guest = Qemu.on(one, "lacking").boot("/srv/lacking");
     guest.is(RUNNING, "/srv/lacking", "/srv/contested");
-    eventually(
-        ".*SPLIT BRAIN: guest lacking runs on this host, but disk /srv/contested .*",
-        this::troubles);
+    eventually(".*SPLIT_BRAIN lacking: disk /srv/contested .*", this::troubles);
     rival.end();
     guest.awaitHolds("/srv/contested", EXCLUSIVE);
     eventually("(?s).*ran without the lease of disk /srv/contested.*", one.log::toString);
-    eventually("false", () -> String.valueOf(troubles().contains("SPLIT BRAIN")));
+    eventually("false", () -> String.valueOf(troubles().contains("SPLIT_BRAIN")));
   }
 
   private String troubles() {
-    return one.leases.troubles().stream().map(DiskLeases.Trouble::words).toList().toString();
+    return one.leases.troubles().stream()
+        .map(it -> it.kind() + " " + it.guest().name() + ": " + it.cause())
+        .toList()
+        .toString();
   }
 
   @Test
@@ -260,7 +260,7 @@ class LeasesOfProcessesTest {
     Qemu guest = Qemu.on(one, "unknown");
     assertThat(guest.exec()).isEqualTo(GRANTED);
     assertThat(guest.acquire("/srv/unknown")).isEqualTo(GRANTED);
-    assertThat(troubles()).contains("guest unknown has its leases only while its CPUs run");
+    assertThat(troubles()).contains("LIMITED unknown: ");
     guest.release("/srv/unknown");
     assertThat(guest.holds("/srv/unknown")).isEqualTo(NONE);
   }

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.console.hostdaemon;
+
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.console.report.ReportJson;
+import dev.leasehold.linux.socket.StreamConnection;
+import dev.leasehold.linux.socket.UnixSockets;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+
+/** The client's side of the socket at which a daemon serves its {@link Report}. */
+public final class ReportSocket {
+  /** The name is no longer than "sanlock.sock", so its path fits into a socket address, too. */
+  private static final String NAME = "report.sock";
+
+  private static final int CHUNK = 64 * 1024;
+
+  private ReportSocket() {}
+
+  /** Returns the path of the report socket of the daemon that has this sanlock socket. */
+  public static Path beside(Path sanlockSocket) {
+    return sanlockSocket.resolveSibling(NAME);
+  }
+
+  /**
+   * Reads the report. If that fails, the result has the one problem {@link
+   * ProblemKind#REPORT_UNAVAILABLE}, so that nobody takes the host for healthy.
+   *
+   * @param limit for the connection, and for each read
+   */
+  public static Report read(Path socket, Duration limit) {
+    try (UnixSockets sockets = new UnixSockets();
+        StreamConnection connection = sockets.connect(socket, limit)) {
+      DaemonSocket.requireDaemonUser(connection.peer().uid());
+      ByteArrayOutputStream all = new ByteArrayOutputStream();
+      byte[] chunk = new byte[CHUNK];
+      int count = connection.read(chunk, 0, CHUNK, limit);
+      while (count != StreamConnection.END) {
+        all.write(chunk, 0, count);
+        count = connection.read(chunk, 0, CHUNK, limit);
+      }
+      return ReportJson.parse(all.toString(StandardCharsets.UTF_8));
+    } catch (IOException e) {
+      Report.Builder report = new Report.Builder("");
+      report.addProblem(
+          ProblemKind.REPORT_UNAVAILABLE
+              .problem()
+              .with(Field.FILE, socket)
+              .because(String.valueOf(e.getMessage())));
+      return report.build();
+    }
+  }
+}

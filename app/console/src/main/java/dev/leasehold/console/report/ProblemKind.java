@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.console.report;
+
+import dev.leasehold.console.report.Problem.Severity;
+import java.util.Map;
+
+/**
+ * Every kind of problem that a daemon reports, with its usual severity.
+ *
+ * <p>To add a kind of problem:
+ *
+ * <ol>
+ *   <li>Add a constant here. Its name in lower case is the {@code kind} in JSON.
+ *   <li>Give it a sentence in {@link ProblemText}; the compiler insists on that.
+ *   <li>Add a row to the table in docs/report.md; a test insists on that.
+ *   <li>Report it from the daemon: in {@code Service.report} of the service that knows of it, or
+ *       through {@code Troubles} if it belongs to no service.
+ * </ol>
+ *
+ * <p>The terminal, {@code --monitor}, {@code --json}, the status page and the metrics then show the
+ * problem without further changes.
+ */
+public enum ProblemKind {
+  /** A guest runs on this host, and has never asked for its leases. */
+  GUEST_WITHOUT_LEASES(Severity.CRITICAL),
+
+  /** A guest runs on this host while another holder has the lease of one of its disks. */
+  SPLIT_BRAIN(Severity.CRITICAL),
+
+  /**
+   * A guest cannot get one of its leases. It is a warning while the guest is paused and nobody else
+   * holds the lease.
+   */
+  GUEST_LACKS_LEASE(Severity.CRITICAL),
+
+  /** A guest has its leases only while its CPUs run. */
+  GUEST_LEASES_LIMITED(Severity.WARNING),
+
+  /** Writes of a stopped holder may still reach the storage, and no watchdog resets this host. */
+  LATE_WRITES(Severity.CRITICAL),
+
+  /** A guest was lost with its host, and failover has not restarted it. */
+  GUEST_DOWN(Severity.WARNING),
+
+  /**
+   * The definition of a guest cannot be written to the store, so failover could not restart the
+   * guest.
+   */
+  DEFINITION_NOT_KEPT(Severity.WARNING),
+
+  /** The failover record of a guest is damaged. */
+  GUEST_RECORD_DAMAGED(Severity.WARNING),
+
+  /** Failover does not work on this host. */
+  FAILOVER_FAILS(Severity.WARNING),
+
+  /** Failover is enabled, but the cluster has additional stores. */
+  FAILOVER_WITH_SEVERAL_STORES(Severity.WARNING),
+
+  /**
+   * An additional store cannot be joined. It is a warning if this host has never joined the store,
+   * or if the store is being removed.
+   */
+  STORE_UNAVAILABLE(Severity.CRITICAL),
+
+  /** The primary store is on storage that other hosts do not see. */
+  STORE_NOT_SHARED(Severity.CRITICAL),
+
+  /** Other hosts see the disks of guests of this host, but not the store with their leases. */
+  LEASES_HIDDEN(Severity.CRITICAL),
+
+  /** A check of the storage of the primary store has found a flaw. */
+  STORAGE_UNSUITABLE(Severity.WARNING),
+
+  /** A record of the cluster cannot be read or written. */
+  RECORD_FAILS(Severity.WARNING),
+
+  /** Settings of the cluster have changed, and take effect when the daemon is restarted. */
+  SETTINGS_PENDING(Severity.WARNING),
+
+  /** The socket to which libvirt connects does not lead to the daemon. */
+  LIBVIRT_SOCKET_LOST(Severity.CRITICAL),
+
+  /** A service of the daemon could not be started, and is tried again. */
+  SERVICE_UNAVAILABLE(Severity.WARNING),
+
+  /** The configuration has a mistake, so the daemon uses the last valid configuration. */
+  CONFIGURATION_IGNORED(Severity.WARNING),
+
+  /** The configuration is valid again, and takes effect when the daemon is restarted. */
+  CONFIGURATION_PENDING(Severity.WARNING),
+
+  /** Files of another user were found in the run directory, and were set aside. */
+  FOREIGN_FILES(Severity.WARNING),
+
+  /** The journal of the previous daemon was missing or damaged. */
+  JOURNAL_LOST(Severity.WARNING),
+
+  /** The journal cannot be written, so no further lease is granted. */
+  JOURNAL_UNWRITABLE(Severity.WARNING),
+
+  /** The daemon is to end, and keeps running while leases are in use. */
+  DAEMON_ENDING(Severity.WARNING),
+
+  /** The daemon answers at the sanlock socket, but the command could not read its report. */
+  REPORT_UNAVAILABLE(Severity.UNKNOWN),
+
+  /** The daemon has reported a kind that this version of the command does not know. */
+  OTHER(Severity.WARNING);
+
+  private final Severity severity;
+
+  ProblemKind(Severity severity) {
+    this.severity = severity;
+  }
+
+  /** Returns a problem of this kind with the usual severity, and without fields yet. */
+  public Problem problem() {
+    return new Problem(this, severity, Map.of());
+  }
+}

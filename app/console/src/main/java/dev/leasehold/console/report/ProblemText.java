@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.console.report;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.Problem.Severity;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Makes sentences of problems, for the terminal, the status page, events and the log. No other
+ * class words a problem, and no code may decide anything by these sentences.
+ */
+public final class ProblemText {
+  /** The label of a line that says that guests are in danger, or that none can be started. */
+  public static final String NOT_PROTECTED = "NOT PROTECTED: ";
+
+  private ProblemText() {}
+
+  /**
+   * A line of {@code status}, which is safe to print.
+   *
+   * @param problem the first of the problems that the line tells of
+   * @param sentence the line without its label
+   */
+  public record Line(Problem problem, String sentence) {
+    /** Returns the sentence behind the label of its severity. */
+    public String labelled() {
+      Severity severity = problem.severity();
+      return switch (severity) {
+        case WARNING -> sentence;
+        case UNKNOWN -> "NOT KNOWN: " + sentence;
+        case CRITICAL -> NOT_PROTECTED + sentence;
+      };
+    }
+  }
+
+  /**
+   * Returns a line for each problem, except that all guests without leases share the first line.
+   */
+  public static List<Line> lines(List<Problem> problems) {
+    List<Line> lines = new ArrayList<>();
+    List<Problem> withoutLeases = new ArrayList<>();
+    for (Problem problem : problems) {
+      if (problem.kind() == ProblemKind.GUEST_WITHOUT_LEASES) {
+        withoutLeases.add(problem);
+      } else {
+        lines.add(new Line(problem, Printable.line(sentence(problem).strip().replace("\n", "; "))));
+      }
+    }
+    if (!withoutLeases.isEmpty()) {
+      lines.addFirst(new Line(withoutLeases.getFirst(), withoutLeases(withoutLeases)));
+    }
+    return lines;
+  }
+
+  /** Says what is wrong, why, and what to do. Control characters of the fields are not escaped. */
+  public static String sentence(Problem problem) {
+    String guest = problem.get(Field.GUEST);
+    String store = problem.get(Field.STORE);
+    String cause = problem.get(Field.CAUSE);
+    return switch (problem.kind()) {
+      case GUEST_WITHOUT_LEASES -> withoutLeases(List.of(problem));
+      case SPLIT_BRAIN ->
+          ("SPLIT BRAIN: guest %s runs on this host, but %s. Both may be writing to the disk:"
+                  + " end one of them now (here: kill -9 %s), then check the disk")
+              .formatted(guest, cause, problem.get(Field.PID));
+      case GUEST_LACKS_LEASE -> "guest %s lacks a lease: %s".formatted(guest, cause);
+      case GUEST_LEASES_LIMITED ->
+          ("guest %s has its leases only while its CPUs run, because %s; do not start it on another"
+                  + " host while it has a process here")
+              .formatted(guest, cause);
+      case LATE_WRITES ->
+          lateWrites(problem)
+              + ", also when another host has the lease: there is no watchdog that resets this"
+              + " host. Switch it off before its guests are started elsewhere";
+      case GUEST_DOWN ->
+          "guest " + guest + ", lost with host " + problem.get(Field.HOST) + ", is DOWN: " + cause;
+      case DEFINITION_NOT_KEPT ->
+          "guest %s would not run again if this host died: its definition cannot be kept in %s: %s"
+              .formatted(guest, store, cause);
+      case GUEST_RECORD_DAMAGED ->
+          problem.get(Field.FILE)
+              + " is damaged: no host starts its guest by itself; start it by hand, or remove the"
+              + " file";
+      case FAILOVER_FAILS -> "restart_guests does not work: " + cause;
+      case FAILOVER_WITH_SEVERAL_STORES -> LeaseholdConfig.NO_RESTARTS;
+      case STORE_UNAVAILABLE ->
+          "no guest with a lease in %s can be started: %s".formatted(store, cause);
+      case STORE_NOT_SHARED ->
+          cause
+              + "; set disk_lease_dir in leasehold.conf to a directory that all hosts share, or to"
+              + " another one if this host is alone";
+      case LEASES_HIDDEN ->
+          cause
+              + ", but disks of its guests are on storage that hosts share; set disk_lease_dir in"
+              + " leasehold.conf to a directory there, the same on all hosts";
+      case STORAGE_UNSUITABLE -> cause + "; " + problem.get(Field.REMEDY);
+      case SETTINGS_PENDING ->
+          ("the cluster's %s has changed; restart the daemon to take that, while guests keep"
+                  + " running: systemctl restart leasehold")
+              .formatted(problem.get(Field.SETTINGS).replace(" ", " and "));
+      case LIBVIRT_SOCKET_LOST -> "no guest can be started: " + cause;
+      case SERVICE_UNAVAILABLE ->
+          "the daemon runs without " + problem.get(Field.SERVICE) + ", and tries again: " + cause;
+      case CONFIGURATION_IGNORED ->
+          "the configuration is ignored since "
+              + since(problem)
+              + ", and the daemon goes on with the last one that was right: "
+              + cause;
+      case CONFIGURATION_PENDING ->
+          "the configuration is right again: restart the daemon, which uses the old one";
+      case JOURNAL_UNWRITABLE -> "no other guest can be started: " + cause;
+      case DAEMON_ENDING ->
+          "the daemon "
+              + cause
+              + " at "
+              + since(problem)
+              + ", and goes on for "
+              + problem.get(Field.HOLDER);
+      case REPORT_UNAVAILABLE ->
+          ("the daemon's report cannot be read at %s: %s; look at its log (journalctl -u"
+                  + " leasehold), or restart it: systemctl restart leasehold")
+              .formatted(problem.get(Field.FILE), cause);
+      case RECORD_FAILS, FOREIGN_FILES, JOURNAL_LOST, OTHER -> cause;
+    };
+  }
+
+  /**
+   * Words {@link ProblemKind#LATE_WRITES} for a host whose watchdog resets it at the given time.
+   */
+  public static String lateWritesUntilReset(Problem problem, String reset) {
+    return lateWrites(problem)
+        + "; this host is reset at "
+        + reset
+        + " unless it is proven before that nothing can";
+  }
+
+  private static String lateWrites(Problem problem) {
+    String storage = problem.get(Field.STORAGE);
+    return problem.get(Field.HOLDER)
+        + " was stopped, but what it wrote may still reach "
+        + (storage.isEmpty() ? "a disk" : storage);
+  }
+
+  private static String withoutLeases(List<Problem> problems) {
+    HolderNames guests = new HolderNames();
+    problems.forEach(problem -> guests.addGuest(problem.get(Field.GUEST)));
+    return ("%s %s here without leases, and can be started on other hosts at the same time; mend"
+            + " what \"leasehold check\" finds. With lock_manager = \"lockd\" a guest then gets"
+            + " its leases by itself; with libvirt's sanlock plugin it has to be started anew")
+        .formatted(guests.words(), guests.isOne() ? "runs" : "run");
+  }
+
+  private static String since(Problem problem) {
+    try {
+      Instant since = Instant.parse(problem.get(Field.SINCE));
+      return ClockTime.of(since, since);
+    } catch (DateTimeParseException e) {
+      return "an unknown time";
+    }
+  }
+}

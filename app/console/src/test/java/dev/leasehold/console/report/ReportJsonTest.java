@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.console.report;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.console.json.JsonWriter;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.Problem.Severity;
+import dev.leasehold.testkit.JsonReader;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+
+class ReportJsonTest {
+  private static final Path DOCUMENT =
+      Path.of(System.getProperty("leasehold.root"), "docs/report.md");
+
+  private static Report everything() {
+    Report.Builder report = new Report.Builder("kvm1");
+    report.obstacle(
+        new Obstacle("a \"quote\", a \\, a <tag>,\na tab\t and \u65e5\ud83d\ude00", true));
+    report.joinedBy(Instant.parse("2026-11-22T13:35:22Z"));
+    report.addHost(new Report.Host(2, -1, "kvm2", "0.1.0", true, 60, -512));
+    report.addStore(StoreAddress.primary("/mnt/leases"));
+    report.addStore(StoreAddress.additional("/dev/san", new UUID(1, 2)));
+    report.addActiveGuest("db1");
+    for (ProblemKind kind : ProblemKind.values()) {
+      report.addProblem(kind.problem().with(Field.GUEST, "web1").because("a cause"));
+    }
+    return report.build();
+  }
+
+  private static String text(Report report) {
+    return JsonWriter.line(ReportJson.encode(report));
+  }
+
+  @Test
+  void aReportIsParsedAsItWasEncoded() throws IOException {
+    Report report = everything();
+    assertThat(ReportJson.parse(text(report))).isEqualTo(report);
+    assertThat(ReportJson.parse(JsonWriter.render(ReportJson.encode(report)))).isEqualTo(report);
+  }
+
+  @Test
+  void anIncompleteReportIsRefused() {
+    String text = text(everything());
+    for (int length = 0; length < text.length(); length += 7) {
+      String part = text.substring(0, length);
+      assertThatThrownBy(() -> ReportJson.parse(part)).isInstanceOf(IOException.class);
+    }
+  }
+
+  @Test
+  void anotherVersionAndMalformedTextsAreRefused() {
+    assertThatThrownBy(() -> ReportJson.parse("{\"version\":2}")).hasMessageContaining("version 2");
+    for (String text :
+        List.of(
+            "{\"version\":\"1\"}", "{\"a\":" + "[".repeat(100_000), "{\"\\uxxxx\":1}", "{}{}")) {
+      assertThatThrownBy(() -> ReportJson.parse(text)).isInstanceOf(IOException.class);
+    }
+  }
+
+  @Test
+  void aProblemOfAnUnknownKindKeepsItsSeverityAndItsSentence() throws IOException {
+    Report.Builder report = new Report.Builder("kvm1");
+    report.addProblem(ProblemKind.LIBVIRT_SOCKET_LOST.problem().because("it is gone"));
+    String newer =
+        text(report.build()).replace("\"libvirt_socket_lost\"", "\"new_kind\",\"new_field\":[1.5]");
+    List<Problem> problems = ReportJson.parse(newer).problemsOf(ProblemKind.OTHER);
+    assertThat(problems).extracting(Problem::severity).containsExactly(Severity.CRITICAL);
+    assertThat(ProblemText.lines(problems).getFirst().labelled())
+        .isEqualTo("NOT PROTECTED: no guest can be started: it is gone");
+  }
+
+  @Test
+  void everyKindIsDocumentedWithItsSeverity() throws IOException {
+    String page = Files.readString(DOCUMENT);
+    for (ProblemKind kind : ProblemKind.values()) {
+      assertThat(page)
+          .contains(
+              "| `%s` | %s |".formatted(kind, kind.problem().severity()).toLowerCase(Locale.ROOT));
+    }
+  }
+
+  @Test
+  void theDocumentedExampleIsWhatTheDaemonWrites() throws IOException {
+    String page = Files.readString(DOCUMENT);
+    int start = page.indexOf("{\"version\"");
+    String example = page.substring(start, page.indexOf("\n\n", start));
+    assertThat(JsonReader.read(text(ReportJson.parse(example))))
+        .isEqualTo(JsonReader.read(example));
+  }
+}
