@@ -36,7 +36,8 @@ final class HostWatch {
    *
    * @param isOwn whether a run or the daemon of this machine has written the record in this boot
    * @param daemon what that says, if it has joined the lockspace
-   * @param fireTimeout W in seconds
+   * @param fireTimeout W of this host in seconds; a host that has published a longer W is waited
+   *     for by that
    */
   SeenHost look(Slot slot, boolean isOwn, Optional<DaemonReport> daemon, int fireTimeout) {
     Seen now = seen.merge(slot.hostId(), first(slot, daemon), this::follow);
@@ -44,7 +45,9 @@ final class HostWatch {
         isOwn
             ? Duration.ofSeconds(clock.monotonicSeconds() - slot.record().timestamp())
             : Duration.ofNanos(clock.bootNanos() - now.sinceNanos());
-    return SeenHost.of(slot, unchanged, isOwn ? Known.EXACTLY : now.known(), fireTimeout);
+    int published = daemon.map(facts -> facts.publishedFireTimeout(slot.hostId())).orElse(0);
+    Known known = isOwn ? Known.EXACTLY : now.known();
+    return SeenHost.of(slot, unchanged, known, Math.max(fireTimeout, published));
   }
 
   private Seen follow(Seen before, Seen now) {

@@ -42,7 +42,7 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
 
   /** The hosts of a lockspace. */
   List<SeenHost> hosts(LockspaceView view) {
-    return SeenHost.all(manager(), view, clock(), context.options().watchdogFireTimeout());
+    return SeenHost.all(manager(), view, clock());
   }
 
   /** Its last renewals, oldest first. */

@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.verdict;
 
+import dev.leasehold.cluster.Heartbeat;
+import dev.leasehold.cluster.Heartbeat.Mark;
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.lease.Timing;
 import java.time.Duration;
 import java.time.Instant;
 
 /**
- * What the time without a sign of life means ({@link Timing}): a host is silent, then its leases
- * are lost, and then it is dead: others may take them.
+ * The {@link Heartbeat} of a host in whole seconds and in words. All thresholds and verdicts come
+ * from the heartbeat: a host is unresponsive, then its leases are lost, and then it is dead, so
+ * that others may take them.
  *
- * @param age seconds since its last renewal, as far as is known
- * @param silentAfter seconds
- * @param lostAfter seconds
- * @param deadAfter seconds; {@link #NEVER} if only somebody who says that it is off frees them
+ * @param known how exactly the time of the last renewal is known
  */
-public record HostAge(long age, Known known, long silentAfter, long lostAfter, long deadAfter) {
+public record HostAge(Heartbeat heartbeat, Known known) {
   /** Leases that do not expire by time. */
   public static final long NEVER = Long.MAX_VALUE;
 
@@ -30,56 +31,82 @@ public record HostAge(long age, Known known, long silentAfter, long lostAfter, l
   }
 
   /**
-   * Of a host whose leases expire by time.
+   * The age of a host whose leases expire by time.
    *
    * @param ioTimeout N of that host in seconds
-   * @param fireTimeout W in seconds, which is the same on all hosts
+   * @param fireTimeout W in seconds, by which that host is waited for
    */
   public static HostAge of(Duration age, Known known, int ioTimeout, int fireTimeout) {
+    return of(Mark.HELD, age, known, ioTimeout, fireTimeout);
+  }
+
+  /** The age of a host whose delta lease has the given mark. */
+  static HostAge of(Mark mark, Duration age, Known known, int ioTimeout, int fireTimeout) {
     Timing timing = new Timing(Math.clamp(ioTimeout, 1, 0xFF), Math.max(0, fireTimeout));
-    return new HostAge(
-        Math.max(0, age.toSeconds()),
-        known,
-        Timing.longestPause(timing.ioTimeout()).toSeconds(),
-        timing.renewalFail().toSeconds(),
-        timing.hostDead(0).toSeconds() + 1);
+    Duration silence = Duration.ofSeconds(Math.max(0, age.toSeconds()));
+    return new HostAge(new Heartbeat(mark, silence, known != Known.AT_LEAST, timing), known);
   }
 
-  /**
-   * The same where time alone does not decide.
-   *
-   * @param byWord whether only somebody who says that the host is off frees its leases
-   * @param declared whether somebody has said so
-   */
-  HostAge ending(boolean byWord, boolean declared) {
-    return declared
-        ? new HostAge(age, known, 0, 0, 0)
-        : byWord ? new HostAge(age, known, silentAfter, lostAfter, NEVER) : this;
+  /** The age of a host that the engine of this host watches. */
+  static HostAge of(Heartbeat heartbeat) {
+    HostAge exact = new HostAge(heartbeat, heartbeat.wasSeen() ? Known.SEEN : Known.AT_LEAST);
+    return exact.withAge(exact.age());
   }
 
-  /** The same of a host that nobody has found dead yet, although it may be time. */
+  /** This age, but short of death: the time may be up, but no read has confirmed that yet. */
   HostAge undecided() {
-    return new HostAge(Math.min(age, deadAfter - 1), known, silentAfter, lostAfter, deadAfter);
+    return heartbeat.liveness() == Liveness.DEAD ? withAge(deadAfter() - 1) : this;
+  }
+
+  private HostAge withAge(long seconds) {
+    return new HostAge(
+        new Heartbeat(
+            heartbeat.mark(), Duration.ofSeconds(seconds), heartbeat.wasSeen(), heartbeat.timing()),
+        known);
+  }
+
+  private boolean isFenced() {
+    return heartbeat.liveness() == Liveness.FENCED;
+  }
+
+  /** The seconds since the last renewal, as far as they are known. */
+  public long age() {
+    return heartbeat.silence().toSeconds();
+  }
+
+  /** The age beyond which the host is unresponsive; 0 if it is fenced. */
+  public long silentAfter() {
+    return isFenced() ? 0 : heartbeat.unresponsiveAfter().toSeconds();
+  }
+
+  /** The age at which the host has lost its leases; 0 if it is fenced. */
+  public long lostAfter() {
+    return isFenced() ? 0 : heartbeat.lostAfter().toSeconds();
+  }
+
+  /** The age at which the host is dead; 0 if it is fenced, {@link #NEVER} if it must be fenced. */
+  public long deadAfter() {
+    return isFenced() ? 0 : heartbeat.deadAfter().map(Duration::toSeconds).orElse(NEVER);
   }
 
   /** When it is dead, by what is known. */
   public Instant deadAt(Instant now) {
-    return now.plusSeconds(deadAfter - age);
+    return now.plusSeconds(deadAfter() - age());
   }
 
   /** Whether it has had the time to renew. */
   public boolean isSilent() {
-    return age > silentAfter || deadAfter == 0;
+    return heartbeat.liveness() == Liveness.UNRESPONSIVE || isDead();
   }
 
   /** Whether it has lost its leases. */
   public boolean isLost() {
-    return age >= lostAfter;
+    return age() >= lostAfter();
   }
 
   /** Whether others may take them. */
   public boolean isDead() {
-    return age >= deadAfter;
+    return heartbeat.liveness() == Liveness.DEAD || isFenced();
   }
 
   /**
@@ -91,13 +118,13 @@ public record HostAge(long age, Known known, long silentAfter, long lostAfter, l
     if (isDead()) {
       return "dead, may be taken";
     }
-    if (isLost() && deadAfter == NEVER) {
+    if (isLost() && deadAfter() == NEVER) {
       return "lost, kept until it is declared dead";
     }
     String most = known == Known.AT_LEAST ? "\u2264 " : "";
     return isLost()
-        ? "dead at " + ClockTime.of(deadAt(now), now) + " (" + most + (deadAfter - age) + " s)"
-        : "lost in " + most + (lostAfter - age) + " s";
+        ? "dead at " + ClockTime.of(deadAt(now), now) + " (" + most + (deadAfter() - age()) + " s)"
+        : "lost in " + most + (lostAfter() - age()) + " s";
   }
 
   /**
@@ -106,15 +133,15 @@ public record HostAge(long age, Known known, long silentAfter, long lostAfter, l
    * @param free for example {@code its disks are free}
    */
   public String silence(String free, Instant now) {
-    if (deadAfter == 0) {
+    if (isFenced()) {
       return "was declared dead; " + free;
     }
     if (isDead()) {
       return "is dead; " + free(free, now);
     }
     return (known == Known.AT_LEAST
-            ? "has been silent for at least " + age + " s"
-            : "is silent since " + ClockTime.of(now.minusSeconds(age), now))
+            ? "has been silent for at least " + age() + " s"
+            : "is silent since " + ClockTime.of(now.minusSeconds(age()), now))
         + "; "
         + free(free, now);
   }
@@ -122,7 +149,7 @@ public record HostAge(long age, Known known, long silentAfter, long lostAfter, l
   /** When others can take its disks. Whoever has watched it for longer finds out sooner. */
   String free(String free, Instant now) {
     return free
-        + (deadAfter == NEVER
+        + (deadAfter() == NEVER
             ? " when somebody says that it is off"
             : (isDead() ? " since " : known == Known.AT_LEAST ? " by " : " at ")
                 + ClockTime.of(deadAt(now), now));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.verdict;
 
+import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.LockspaceImage.Slot;
@@ -27,8 +28,8 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 
 /**
- * One host id of a lockspace, by what was seen of its record: the only place that says whether a
- * host is alive, for commands, page and metrics alike.
+ * One host id of a lockspace, by what was seen of its record: the verdict of its {@link Heartbeat},
+ * as commands, the status page and the metrics show it.
  *
  * @param signed the owner name in its record, as it is there
  * @param generation of its delta lease
@@ -76,10 +77,7 @@ public record SeenHost(
   public static SeenHost of(Slot slot, Duration unchanged, Known known, int fireTimeout) {
     LeaderRecord record = slot.record();
     HostAge age =
-        HostAge.of(unchanged, known, record.ioTimeout(), fireTimeout)
-            .ending(
-                record.hasFlag(LeaderRecord.NO_TIMEOUT),
-                record.hasFlag(LeaderRecord.DECLARED_DEAD));
+        HostAge.of(Heartbeat.Mark.of(record), unchanged, known, record.ioTimeout(), fireTimeout);
     return new SeenHost(
         slot.hostId(),
         record.resourceName().toString(),
@@ -92,25 +90,26 @@ public record SeenHost(
   }
 
   private static State state(HostAge age) {
-    if (age.isSilent()) {
-      return age.isDead() ? State.DEAD : State.SILENT;
-    }
-    return age.known() == Known.AT_LEAST ? State.UNKNOWN : State.ALIVE;
+    return switch (age.heartbeat().liveness()) {
+      case ALIVE -> State.ALIVE;
+      case UNKNOWN -> State.UNKNOWN;
+      case LATE -> age.heartbeat().wasSeen() ? State.ALIVE : State.UNKNOWN;
+      case UNRESPONSIVE -> State.SILENT;
+      case DEAD, FENCED -> State.DEAD;
+      case LEFT -> State.LEFT;
+    };
   }
 
   /**
    * As the daemon's engine has it. Time in which nobody looked makes no host silent or dead.
    *
    * @param ownIoTimeout that of this host, for hosts that do not tell theirs
-   * @param bootSeconds now
-   * @param fireTimeout W in seconds
+   * @param bootNanos now
    */
-  public static SeenHost of(HostView host, int ownIoTimeout, long bootSeconds, int fireTimeout) {
-    int ioTimeout = host.ioTimeout() == 0 ? ownIoTimeout : host.ioTimeout();
-    Known known = host.lastLive() == 0 ? Known.AT_LEAST : Known.SEEN;
-    long last = host.lastLive() == 0 ? host.firstCheck() : host.lastLive();
-    HostAge now = age(host, bootSeconds - last, known, ioTimeout, fireTimeout);
-    HostAge looked = age(host, host.lastCheck() - last, known, ioTimeout, fireTimeout).undecided();
+  public static SeenHost of(HostView host, int ownIoTimeout, long bootNanos) {
+    HostAge now = HostAge.of(Heartbeat.of(host, ownIoTimeout, bootNanos));
+    long lastCheck = Duration.ofSeconds(host.lastCheck()).toNanos();
+    HostAge looked = HostAge.of(Heartbeat.of(host, ownIoTimeout, lastCheck)).undecided();
     State state =
         switch (host.state()) {
           case FREE -> State.LEFT;
@@ -122,31 +121,23 @@ public record SeenHost(
         host.ownerName().toString(),
         host.generation(),
         host.timestamp(),
-        ioTimeout,
+        now.heartbeat().timing().ioTimeout(),
         state,
         host.state() == HostState.DEAD ? now : now.undecided(),
         Optional.empty());
-  }
-
-  private static HostAge age(
-      HostView host, long seconds, Known known, int ioTimeout, int fireTimeout) {
-    return HostAge.of(Duration.ofSeconds(seconds), known, ioTimeout, fireTimeout)
-        .ending(host.neverExpires(), host.declaredDead());
   }
 
   /**
    * All hosts of a lockspace that this host has joined; none before it was looked at.
    *
    * @param clock of the engine
-   * @param fireTimeout W in seconds
    */
-  public static List<SeenHost> all(
-      LeaseManager manager, LockspaceView lockspace, Clock clock, int fireTimeout) {
-    long boot = Duration.ofNanos(clock.bootNanos()).toSeconds();
+  public static List<SeenHost> all(LeaseManager manager, LockspaceView lockspace, Clock clock) {
+    long boot = clock.bootNanos();
     try {
       return manager.lockspaces().hosts(lockspace.spec().name(), OptionalLong.empty()).stream()
           .filter(host -> host.timestamp() != 0 || host.ownerName().length() != 0)
-          .map(host -> of(host, lockspace.ioTimeout(), boot, fireTimeout))
+          .map(host -> of(host, lockspace.ioTimeout(), boot))
           .toList();
     } catch (LeaseException e) {
       return List.of();
