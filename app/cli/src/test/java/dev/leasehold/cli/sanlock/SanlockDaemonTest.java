@@ -3,6 +3,10 @@ package dev.leasehold.cli.sanlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.console.hostdaemon.ReportSocket;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.client.RegisteredProcess;
 import dev.leasehold.sanlock.client.SanlockClient;
@@ -13,6 +17,7 @@ import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -239,7 +244,12 @@ class SanlockDaemonTest {
       TestDaemon.until("the guard's end", () -> ProcessHandle.of(guard).isEmpty());
     }
     try (TestDaemon last = TestDaemon.start(dir)) {
-      assertThat(last.ours("client", "status", "-D")).contains("cannot+be+understood");
+      Report report = ReportSocket.read(dir.resolve("run/report.sock"), Duration.ofSeconds(30));
+      assertThat(report.problemsOf(ProblemKind.JOURNAL_LOST))
+          .map(ProblemText::sentence)
+          .singleElement()
+          .asString()
+          .contains("cannot be understood");
       assertThat(journal.resolveSibling("leasehold.holders.unreadable")).hasBinaryContent(lease);
     }
   }
