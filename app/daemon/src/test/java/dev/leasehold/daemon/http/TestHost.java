@@ -7,6 +7,7 @@ import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Environment;
 import dev.leasehold.daemon.config.DaemonOption;
@@ -123,7 +124,7 @@ final class TestHost implements AutoCloseable {
             restart,
             null,
             events,
-            Map::of,
+            () -> new Report.Builder("").build(),
             () -> {});
   }
 
