@@ -214,7 +214,7 @@ class CleanRootTest {
     Process guest = daemon;
     try {
       until("ready", out, () -> Files.readString(out).contains("ready as"));
-      assertThat(Files.readString(out)).contains("doors: sanlock, ", ", http");
+      assertThat(Files.readString(out)).contains("services: sanlock, ", ", http");
       ok("sanlock client init -s L:0:/ls:0 -o 5 && sanlock client add_lockspace -s L:1:/ls:0 -o 5");
       ok("sanlock client init -r L:R:/res:0");
       Path guestOut = Tool.TARGET.resolve("clean-root-guest");

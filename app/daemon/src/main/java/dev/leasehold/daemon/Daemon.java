@@ -51,11 +51,11 @@ import java.util.concurrent.TimeoutException;
 
 /**
  * One daemon, from its start to its end, in the original's order (docs/spec/algorithms.md 7.4): run
- * directory and lock, own name, user, memory, engine, doors.
+ * directory and lock, own name, user, memory, engine, services.
  *
  * <p>It ends by SIGTERM, SIGINT or SIGHUP, but not while anybody has leases ({@link OrderlyEnd}),
- * or by a command of a door, which is refused while lockspaces are joined (7.5). However it ends,
- * the next one goes on with the leases that are in use ({@link Restart}).
+ * or by a command of a service, which is refused while lockspaces are joined (7.5). However it
+ * ends, the next one goes on with the leases that are in use ({@link Restart}).
  */
 final class Daemon {
   private static final int REALTIME_PRIORITY = 1;
@@ -87,7 +87,7 @@ final class Daemon {
   private final Deque<Service> open = new ConcurrentLinkedDeque<>();
 
   /**
-   * @param configuration with its doors, in the order in which they are opened
+   * @param configuration with its services, in the order in which they are opened
    * @param handedOver by systemd
    * @param whenReady called once when clients can connect
    */
@@ -331,45 +331,45 @@ final class Daemon {
         !context.restart().isDecided() // the storage hangs: nobody knows yet
             || !context.manager().leases().snapshot().holdersOf(_ -> true).isEmpty();
     for (Service.Maker maker : configuration.settings().makers()) {
-      Service door = maker.make(context);
+      Service made = maker.make(context);
       try {
-        start(door);
+        start(made);
       } catch (IOException e) {
-        if (!needed && door.isNeeded()) {
+        if (!needed && made.isNeeded()) {
           throw e;
         }
-        // Whoever has leases needs renewals, and not this door.
-        String name = door.name();
+        // Whoever has leases needs renewals, and not this service.
+        String name = made.name();
         troubles.begin(
             name,
             ProblemKind.SERVICE_UNAVAILABLE
                 .problem()
                 .with(Field.SERVICE, name)
                 .because(WhyNot.words(e)));
-        context.tasks().start("door " + name, () -> startLater(context, maker, troubles));
+        context.tasks().start("service " + name, () -> startLater(context, maker, troubles));
       }
     }
   }
 
-  private void start(Service door) throws IOException {
-    open.push(door);
+  private void start(Service made) throws IOException {
+    open.push(made);
     try {
-      door.start();
+      made.start();
     } catch (IOException e) {
-      open.remove(door);
-      door.close();
+      open.remove(made);
+      made.close();
       throw e;
     }
-    log.debug("the door " + door.name() + " is open");
+    log.debug("the service " + made.name() + " has started");
   }
 
   private void startLater(DaemonContext context, Service.Maker maker, Troubles troubles) {
     while (!ended.isDone()) {
       context.tasks().sleep(NEXT_TRY);
-      Service door = maker.make(context);
+      Service made = maker.make(context);
       try {
-        start(door);
-        troubles.over(door.name(), "the daemon serves " + door.name() + " again");
+        start(made);
+        troubles.over(made.name(), "the daemon serves " + made.name() + " again");
         return;
       } catch (IOException e) {
         // That is known.
@@ -422,21 +422,22 @@ final class Daemon {
     manager.leases().snapshot().holdersOf(LeaseSnapshot::granted).stream()
         .filter(holder -> holder.label().guest())
         .forEach(holder -> report.addActiveGuest(holder.label().name()));
+    options.watchdogOff().ifPresent(report::watchdogOff);
     troubles.problems().forEach(report::addProblem);
-    open.forEach(door -> door.report(report));
+    open.forEach(each -> each.report(report));
     return report.build();
   }
 
   private void ready(LeaseManager manager) {
-    String doors =
+    String names =
         String.join(", ", List.copyOf(open).reversed().stream().map(Service::name).toList());
     Name name = manager.config().hostName();
-    log.info("ready as " + name + " at " + environment.runDirectory() + ", doors: " + doors);
+    log.info("ready as " + name + " at " + environment.runDirectory() + ", services: " + names);
     // In the original's words, and as urgent: scripts look for them in the log.
     log.warn(
         "sanlock daemon started %s host %s (%s)"
             .formatted(SANLOCK_VERSION, name, HostName.current()));
-    service.ready("serving " + doors);
+    service.ready("serving " + names);
     whenReady.run();
   }
 

@@ -19,7 +19,7 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * What a door finds in the daemon.
+ * What a service finds in the daemon.
  *
  * @param options what the daemon was told
  * @param environment where it runs

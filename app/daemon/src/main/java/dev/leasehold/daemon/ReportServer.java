@@ -106,14 +106,19 @@ final class ReportServer implements AutoCloseable {
 
   private void serve(StreamConnection client) {
     try (client) {
-      String line = JsonWriter.line(ReportJson.encode(reports.get())) + "\n";
-      byte[] bytes = line.getBytes(StandardCharsets.UTF_8);
+      byte[] bytes = encodedReport();
       client.write(bytes, 0, bytes.length, WRITE_LIMIT);
     } catch (IOException e) {
       // The client has gone or does not read. It can tell an incomplete report by its syntax.
     } finally {
       clients.release();
     }
+  }
+
+  /** One report is built at a time, because a large one takes many times its size of the heap. */
+  private synchronized byte[] encodedReport() {
+    String line = JsonWriter.line(ReportJson.encode(reports.get())) + "\n";
+    return line.getBytes(StandardCharsets.UTF_8);
   }
 
   /** Stops listening, and removes the socket's file. */

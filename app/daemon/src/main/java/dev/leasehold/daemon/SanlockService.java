@@ -19,8 +19,6 @@ import dev.leasehold.sanlock.server.DaemonSide;
 import dev.leasehold.sanlock.server.SanlockServer;
 import dev.leasehold.sanlock.server.ServerLimits;
 import java.io.IOException;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -158,11 +156,6 @@ public final class SanlockService implements Service {
       Watchdog watchdog = context.watchdog();
       Map<String, String> words = new LinkedHashMap<>();
       words.put("watchdog_protects", watchdog.protects() ? "1" : "0");
-      context
-          .options()
-          .watchdogOff()
-          .map(setting -> URLEncoder.encode(setting, StandardCharsets.UTF_8))
-          .ifPresent(setting -> words.put("watchdog_off", setting));
       words.put("watchdog_armed", Integer.toString(watchdog.armed()));
       watchdog.resetComing().ifPresent(at -> words.put("watchdog_resets_at", Long.toString(at)));
       context

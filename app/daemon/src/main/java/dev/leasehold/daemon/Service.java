@@ -5,8 +5,8 @@ import dev.leasehold.console.report.Report;
 import java.io.IOException;
 
 /**
- * One protocol that the daemon serves. The daemon starts its doors when the engine runs, in order,
- * and closes them in the reverse order.
+ * One protocol that the daemon serves. The daemon starts its services when the engine runs, in
+ * order, and closes them in the reverse order.
  */
 public interface Service extends AutoCloseable {
 
@@ -17,7 +17,7 @@ public interface Service extends AutoCloseable {
    * Begins to serve; returns when clients can connect. Called once.
    *
    * @throws IOException if it cannot be served, with words for an administrator; the daemon does
-   *     not start then if the door is needed
+   *     not start then if the service is needed
    */
   void start() throws IOException;
 
@@ -27,9 +27,9 @@ public interface Service extends AutoCloseable {
   }
 
   /**
-   * The daemon was asked to end: gives up what this door has taken on its own account, if nobody
-   * uses it. Whatever is left in use keeps the daemon running, and the door serves on. May block on
-   * storage.
+   * The daemon was asked to end: gives up what this service has taken on its own account, if nobody
+   * uses it. Whatever is left in use keeps the daemon running, and the service serves on. May block
+   * on storage.
    */
   default void retire() {}
 
@@ -46,11 +46,11 @@ public interface Service extends AutoCloseable {
   @Override
   void close();
 
-  /** Makes a door of a daemon that is being started. */
+  /** Makes a service of a daemon that is being started. */
   @FunctionalInterface
   interface Maker {
 
-    /** The door, not yet started. */
+    /** The service, not yet started. */
     Service make(DaemonContext context);
   }
 }

@@ -120,11 +120,12 @@ final class LeaseWatch {
   }
 
   /** Who holds what, by disk, as far as it was looked at. */
-  List<TopLook.Held> held(Function<HolderLine, Holding> holdings) {
+  List<TopLook.ShownLease> held(Function<HolderLine, Holding> holdings) {
     return known.values().stream()
         .map(Known::line)
         .sorted(Comparator.comparing(LeaseLine::title))
-        .flatMap(line -> holders(line, holdings).map(one -> new TopLook.Held(line.title(), one)))
+        .flatMap(
+            line -> holders(line, holdings).map(one -> new TopLook.ShownLease(line.title(), one)))
         .toList();
   }
 

@@ -30,7 +30,7 @@ record TopLook(
     String directory,
     List<SeenHost> hosts,
     List<RunRecord> runs,
-    List<Held> held,
+    List<ShownLease> held,
     Counts counts,
     List<Change> changes,
     Optional<Daemon> daemon,
@@ -51,7 +51,7 @@ record TopLook(
    *
    * @param title its disk, or its name where that is not known
    */
-  record Held(String title, Holding holding) {}
+  record ShownLease(String title, Holding holding) {}
 
   /** What became of a lease. */
   enum Kind {

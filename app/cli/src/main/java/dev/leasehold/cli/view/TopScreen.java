@@ -39,7 +39,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
   private static final int STEPS = 8;
 
   /** How a line looks; without colours all look alike. */
-  private enum Look {
+  private enum Style {
     PLAIN(""),
     TITLE("7"),
     STRONG("1"),
@@ -51,12 +51,12 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
 
     private final String sgr;
 
-    Look(String sgr) {
+    Style(String sgr) {
       this.sgr = sgr;
     }
   }
 
-  private record Line(String text, Look look) {}
+  private record Line(String text, Style look) {}
 
   /** A value of the plot; of a bad one something failed. */
   private record Point(double millis, boolean bad) {
@@ -76,13 +76,13 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     String left = " leasehold top  " + look.directory() + " ";
     String right = ClockTime.of(look.at(), look.at()) + hint + " ";
     String space = " ".repeat(Math.max(0, columns - left.length() - right.length()));
-    lines.add(new Line(left + space + right, Look.TITLE));
+    lines.add(new Line(left + space + right, Style.TITLE));
     lines.add(summary(look));
-    look.fault().ifPresent(words -> lines.add(new Line(words, Look.BAD)));
+    look.fault().ifPresent(words -> lines.add(new Line(words, Style.BAD)));
     plot(look, lines);
-    lines.add(new Line("", Look.PLAIN));
+    lines.add(new Line("", Style.PLAIN));
     hosts(look, lines);
-    lines.add(new Line("", Look.PLAIN));
+    lines.add(new Line("", Style.PLAIN));
     held(look, lines, recent);
     changes(look, recent, since, lines);
     return lines.stream().limit(rows).map(this::render).toList();
@@ -116,8 +116,8 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
             + (counts.unread() > 0 ? ", " + counts.unread() + " not read yet" : "")
             + look.daemon().map(one -> "   daemon host id " + one.hostId()).orElse("   no daemon"),
         count(look, State.DEAD) + count(look, State.DAMAGED) + counts.damaged() > 0
-            ? Look.BAD
-            : count(look, State.SILENT) > 0 ? Look.WARNING : Look.PLAIN);
+            ? Style.BAD
+            : count(look, State.SILENT) > 0 ? Style.WARNING : Style.PLAIN);
   }
 
   private static String words(State state) {
@@ -141,8 +141,8 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
             : look.reads().stream().map(one -> new Point(one.toNanos() / 1e6, false)).toList();
     double worst = points.stream().mapToDouble(Point::millis).max().orElse(0);
     String title = look.daemon().isPresent() ? renewals(renewals, worst) : reads(points, worst);
-    lines.add(new Line("", Look.PLAIN));
-    lines.add(new Line(title, Look.STRONG));
+    lines.add(new Line("", Style.PLAIN));
+    lines.add(new Line(title, Style.STRONG));
     double top = Math.max(10, worst);
     String scale = Math.round(top) + " ms ";
     int room = Math.max(1, columns - scale.length());
@@ -156,7 +156,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
             Math.max(1, Math.round(point.millis() / top * height * STEPS)) - (long) row * STEPS;
         line.append(point.bad() && row == 0 ? '!' : BLOCKS.charAt(Math.clamp(level, 0, STEPS)));
       }
-      lines.add(new Line(line.toString(), Look.PLOT));
+      lines.add(new Line(line.toString(), Style.PLOT));
     }
   }
 
@@ -196,7 +196,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     hosts.forEach(host -> row(table, host, look, bar));
     add(lines, table, hosts.stream().map(TopScreen::look).toList(), look.hosts().size());
     if (hosts.isEmpty()) {
-      lines.add(new Line("no host uses this directory", Look.FAINT));
+      lines.add(new Line("no host uses this directory", Style.FAINT));
     }
   }
 
@@ -205,14 +205,14 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     return all <= Math.max(1, room) ? all : Math.max(1, room - 1);
   }
 
-  private static void add(List<Line> lines, Table table, List<Look> looks, int all) {
+  private static void add(List<Line> lines, Table table, List<Style> looks, int all) {
     List<String> text = table.lines();
-    lines.add(new Line(text.getFirst(), Look.STRONG));
+    lines.add(new Line(text.getFirst(), Style.STRONG));
     for (int i = 0; i < looks.size(); i++) {
       lines.add(new Line(text.get(i + 1), looks.get(i)));
     }
     if (looks.size() < all) {
-      lines.add(new Line("and " + (all - looks.size()) + " more", Look.FAINT));
+      lines.add(new Line("and " + (all - looks.size()) + " more", Style.FAINT));
     }
   }
 
@@ -240,12 +240,12 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
                 .orElse(""));
   }
 
-  private static Look look(SeenHost host) {
+  private static Style look(SeenHost host) {
     return switch (host.state()) {
-      case ALIVE -> Look.GOOD;
-      case UNKNOWN, LEFT -> Look.FAINT;
-      case SILENT, DEAD -> host.age().isLost() ? Look.BAD : Look.WARNING;
-      case DAMAGED -> Look.BAD;
+      case ALIVE -> Style.GOOD;
+      case UNKNOWN, LEFT -> Style.FAINT;
+      case SILENT, DEAD -> host.age().isLost() ? Style.BAD : Style.WARNING;
+      case DAMAGED -> Style.BAD;
     };
   }
 
@@ -270,8 +270,8 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
       return;
     }
     Table table = new Table("LEASE", "HOST", "PID", "SINCE", "DISK AND HOLDER");
-    List<TopLook.Held> shown = look.held().subList(0, fitting(look.held().size(), room));
-    for (TopLook.Held one : shown) {
+    List<TopLook.ShownLease> shown = look.held().subList(0, fitting(look.held().size(), room));
+    for (TopLook.ShownLease one : shown) {
       Holding holding = one.holding();
       table.row(
           holding.holder().shared() ? "shared" : "exclusive",
@@ -280,29 +280,29 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
           holding.sinceText(),
           one.title() + "  " + holding.who().orElse(""));
     }
-    List<Look> looks =
+    List<Style> looks =
         shown.stream()
-            .map(one -> one.holding().host().map(TopScreen::look).orElse(Look.PLAIN))
-            .map(of -> of == Look.BAD || of == Look.WARNING ? of : Look.PLAIN)
+            .map(one -> one.holding().host().map(TopScreen::look).orElse(Style.PLAIN))
+            .map(of -> of == Style.BAD || of == Style.WARNING ? of : Style.PLAIN)
             .toList();
     add(lines, table, looks, look.held().size());
-    lines.add(new Line("", Look.PLAIN));
+    lines.add(new Line("", Style.PLAIN));
   }
 
   private static void changes(
       TopLook look, List<TopLook.Change> recent, Instant since, List<Line> lines) {
-    lines.add(new Line("LEASES COMING AND GOING", Look.STRONG));
+    lines.add(new Line("LEASES COMING AND GOING", Style.STRONG));
     if (recent.isEmpty()) {
-      lines.add(new Line("nothing since " + ClockTime.of(since, look.at()), Look.FAINT));
+      lines.add(new Line("nothing since " + ClockTime.of(since, look.at()), Style.FAINT));
     }
     for (TopLook.Change change : recent) {
       String disk = change.disk().orElse(change.lease());
       String what = ClockTime.of(change.at(), look.at()) + "  " + disk + "  ";
       lines.add(
           switch (change.kind()) {
-            case TAKEN -> new Line("+ " + what + change.who().orElse(""), Look.GOOD);
-            case GIVEN_BACK -> new Line("- " + what + "is free", Look.WARNING);
-            case REMOVED -> new Line("x " + what + "its file was removed", Look.FAINT);
+            case TAKEN -> new Line("+ " + what + change.who().orElse(""), Style.GOOD);
+            case GIVEN_BACK -> new Line("- " + what + "is free", Style.WARNING);
+            case REMOVED -> new Line("x " + what + "its file was removed", Style.FAINT);
           });
     }
   }

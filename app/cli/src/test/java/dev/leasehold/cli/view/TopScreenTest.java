@@ -82,7 +82,7 @@ class TopScreenTest {
                 + " no daemon");
   }
 
-  private static TopLook.Held held(int number) {
+  private static TopLook.ShownLease held(int number) {
     HolderNote note =
         new HolderNote(
             false,
@@ -98,14 +98,16 @@ class TopScreenTest {
             "kvm2",
             "");
     HolderLine line = new HolderLine(2, 1, false, 1, Optional.of(note));
-    return new TopLook.Held("/srv/" + number, new Holding(line, Optional.empty(), false, NOW));
+    return new TopLook.ShownLease(
+        "/srv/" + number, new Holding(line, Optional.empty(), false, NOW));
   }
 
   /** All that fit, and how many more there are. */
   @Test
   void whoHoldsWhatIsListed() {
     List<SeenHost> hosts = List.of(host(2, State.ALIVE, 3, true));
-    List<TopLook.Held> held = IntStream.rangeClosed(10, 49).mapToObj(TopScreenTest::held).toList();
+    List<TopLook.ShownLease> held =
+        IntStream.rangeClosed(10, 49).mapToObj(TopScreenTest::held).toList();
     TopLook look =
         new TopLook(
             NOW,

@@ -63,7 +63,7 @@ public final class DaemonReader {
             : Optional.empty();
     return new DaemonReport(
         words.hostName(),
-        words.watchdog(),
+        words.watchdog(report.flatMap(it -> it.host().watchdogOff())),
         words.lockspaces().stream().map(words::space).toList(),
         here.map(words::space),
         here.isPresent() ? hosts(words, name) : Map.of(),

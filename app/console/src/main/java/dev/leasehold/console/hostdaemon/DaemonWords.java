@@ -9,8 +9,6 @@ import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.wire.WireLockspace;
 import dev.leasehold.sanlock.wire.WireState;
-import java.net.URLDecoder;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -43,7 +41,7 @@ public final class DaemonWords {
     return status.stream().filter(record -> record.type() == type).toList();
   }
 
-  /** With which it signs. */
+  /** The name with which the daemon signs its delta leases. */
   String hostName() {
     List<WireState> own = records(WireState.DAEMON);
     return own.isEmpty() ? "" : own.getFirst().name().toString();
@@ -59,12 +57,14 @@ public final class DaemonWords {
     return daemon.containsKey(PROTECTS);
   }
 
-  DaemonWatchdog watchdog() {
+  /**
+   * @param offBy the setting that switches the watchdog off, if the daemon's report names one
+   */
+  DaemonWatchdog watchdog(Optional<String> offBy) {
     boolean configured = flag(daemon, "use_watchdog");
-    String off = daemon.getOrDefault("watchdog_off", "use_watchdog+%3D+0");
     long resetAt = number(daemon, "watchdog_resets_at", 0);
     return new DaemonWatchdog(
-        configured ? Optional.empty() : Optional.of(decoded(off)),
+        configured ? Optional.empty() : Optional.of(offBy.orElse("use_watchdog = 0")),
         // sanlock's joins nothing unless wdmd takes part.
         isLeasehold() ? flag(daemon, PROTECTS) : configured,
         isLeasehold() ? Optional.of(number(daemon, "watchdog_armed", 0)) : Optional.empty(),
@@ -82,10 +82,6 @@ public final class DaemonWords {
     return "restarted at %s, %s s after a renewal; all leases went on"
         .formatted(
             ClockTime.withDate(Instant.ofEpochSecond(at)), number(daemon, "resumed_after", 0));
-  }
-
-  private static String decoded(String word) {
-    return URLDecoder.decode(word, StandardCharsets.UTF_8);
   }
 
   DaemonSpace space(WireState space) {

@@ -30,8 +30,13 @@ public record Report(
    *
    * @param obstacle what keeps the host from starting guests that need the primary store
    * @param joinedBy when the primary store will be joined at the latest, while it is being joined
+   * @param watchdogOff the setting that switches the watchdog off, as the user has written it
    */
-  public record ThisHost(String name, Optional<Obstacle> obstacle, Optional<Instant> joinedBy) {}
+  public record ThisHost(
+      String name,
+      Optional<Obstacle> obstacle,
+      Optional<Instant> joinedBy,
+      Optional<String> watchdogOff) {}
 
   /**
    * A host of the cluster, as it describes itself.
@@ -92,6 +97,7 @@ public record Report(
     private final List<Problem> problems = new ArrayList<>();
     private Optional<Obstacle> obstacle = Optional.empty();
     private Optional<Instant> joinedBy = Optional.empty();
+    private Optional<String> watchdogOff = Optional.empty();
 
     /** Begins the report of the host that has this name. */
     public Builder(String hostName) {
@@ -106,6 +112,11 @@ public record Report(
     /** Sets {@link ThisHost#joinedBy}. */
     public void joinedBy(Instant latest) {
       joinedBy = Optional.of(latest);
+    }
+
+    /** Sets {@link ThisHost#watchdogOff}. */
+    public void watchdogOff(String setting) {
+      watchdogOff = Optional.of(setting);
     }
 
     /** Adds a host of the cluster. */
@@ -134,7 +145,7 @@ public record Report(
     /** Returns the report, with the guests sorted by name and the worst problems first. */
     public Report build() {
       return new Report(
-          new ThisHost(hostName, obstacle, joinedBy),
+          new ThisHost(hostName, obstacle, joinedBy, watchdogOff),
           hosts,
           stores,
           guests.stream().distinct().sorted(Comparator.comparing(Guest::name)).toList(),

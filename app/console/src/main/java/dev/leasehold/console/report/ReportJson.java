@@ -66,7 +66,8 @@ public final class ReportJson {
             "obstacle",
             host.obstacle()
                 .map(it -> new Json().put("cause", it.words()).put("storage_hangs", it.hangs())))
-        .put("joined_by", host.joinedBy());
+        .put("joined_by", host.joinedBy())
+        .put("watchdog_off", host.watchdogOff());
   }
 
   private static Report.ThisHost parseThisHost(Json json) {
@@ -77,7 +78,8 @@ public final class ReportJson {
                 it ->
                     new Obstacle(
                         it.get("cause", String.class), it.get("storage_hangs", Boolean.class))),
-        json.find("joined_by", String.class).map(Instant::parse));
+        json.find("joined_by", String.class).map(Instant::parse),
+        json.find("watchdog_off", String.class));
   }
 
   private static Json encodeHost(Report.Host host) {

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** What STATUS of either daemon means. The clock says 1000 s, 1300 s with suspended time. */
@@ -83,33 +84,34 @@ class DaemonWordsTest {
   @Test
   void aWatchdogIsSoundIfItIsArmedForAllThatCanBeLost() {
     WireState[] two = {space("spaces", 999), space("spaces", 959), space("add", 0)};
-    DaemonWatchdog armed = words(leasehold(1, 2), two).watchdog();
+    DaemonWatchdog armed = words(leasehold(1, 2), two).watchdog(Optional.empty());
     assertThat(armed.isSound()).isTrue();
     assertThat(armed.words())
         .isEqualTo("armed and protects: a reset at most 30 s after leases are lost");
-    DaemonWatchdog partly = words(leasehold(1, 1), two).watchdog();
+    DaemonWatchdog partly = words(leasehold(1, 1), two).watchdog(Optional.empty());
     assertThat(partly.isSound()).isFalse();
     assertThat(partly.words()).startsWith("ARMED FOR ONLY 1 OF 2 LOCKSPACES");
-    assertThat(words(leasehold(1, 0), two).watchdog().words())
+    assertThat(words(leasehold(1, 0), two).watchdog(Optional.empty()).words())
         .startsWith("CONFIGURED BUT NOT ARMED");
-    assertThat(words(leasehold(0, 2), two).watchdog().words())
+    assertThat(words(leasehold(0, 2), two).watchdog(Optional.empty()).words())
         .startsWith("ARMED BUT DOES NOT PROTECT");
-    DaemonWatchdog none = words(leasehold(0, 0), two).watchdog();
+    DaemonWatchdog none = words(leasehold(0, 0), two).watchdog(Optional.empty());
     assertThat(none.isSound()).isFalse();
     assertThat(none.words()).startsWith("NONE (no wdmd, and no watchdog device)");
     Map<String, String> unwanted = new HashMap<>(leasehold(0, 0));
     unwanted.put("use_watchdog", "0");
-    assertThat(words(unwanted, two).watchdog().words()).startsWith("NONE (use_watchdog = 0)");
+    assertThat(words(unwanted, two).watchdog(Optional.empty()).words())
+        .startsWith("NONE (use_watchdog = 0)");
   }
 
   @Test
   void sanlocksDoesNotTellButJoinsNothingWithoutWdmd() {
-    DaemonWatchdog armed = words(SANLOCK, space("spaces", 999)).watchdog();
+    DaemonWatchdog armed = words(SANLOCK, space("spaces", 999)).watchdog(Optional.empty());
     assertThat(armed.isSound()).isTrue();
     assertThat(armed.armed()).isEmpty();
     assertThat(armed.fireTimeout()).isEqualTo(60);
     assertThat(armed.words()).contains("by sanlock (wdmd)");
-    assertThat(words(Map.of("use_watchdog", "0")).watchdog().isSound()).isFalse();
+    assertThat(words(Map.of("use_watchdog", "0")).watchdog(Optional.empty()).isSound()).isFalse();
   }
 
   @Test
