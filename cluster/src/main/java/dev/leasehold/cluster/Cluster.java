@@ -30,7 +30,10 @@ public final class Cluster implements AutoCloseable {
   private final StoreSet stores;
   private final LeaseLocator locator;
 
-  /** Is asked before a free lease moves to another store, where it has forgotten its past. */
+  /**
+   * Is asked before a free lease moves to another store. The moved lease no longer records its last
+   * holder.
+   */
   @FunctionalInterface
   public interface Consent {
     /** Leaves every lease where it is. */
@@ -120,7 +123,10 @@ public final class Cluster implements AutoCloseable {
     return find(lease, disk, toMove);
   }
 
-  /** Like {@link #locate}, but in a cluster with one store it does not wait for the join. */
+  /**
+   * Like {@link #locate}, but in a cluster with one store it does not wait for the join, and it
+   * does not refuse a disk that contains a store.
+   */
   public StoreAddress find(String lease, String disk, Consent toMove) throws LeaseFailure {
     return stores.hasOnlyPrimary()
         ? primary()

@@ -5,7 +5,10 @@ import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Obstacle;
 
-/** Something that is wrong with the cluster as this host sees it, apart from its primary store. */
+/**
+ * A fault of the cluster as this host sees it. {@link Cluster#obstacle} says why the primary store
+ * cannot be joined.
+ */
 public sealed interface ClusterFault {
 
   /**

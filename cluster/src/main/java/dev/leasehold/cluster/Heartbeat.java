@@ -17,7 +17,7 @@ import java.util.Optional;
  * @param mark what the host's delta lease says by itself
  * @param silence for how long the delta lease has not changed, at least
  * @param wasSeen whether the delta lease was ever seen to change
- * @param timing the times that this host obeys
+ * @param timing the timeouts that the watched host obeys
  */
 public record Heartbeat(Mark mark, Duration silence, boolean wasSeen, Timing timing) {
 

@@ -45,12 +45,16 @@ final class HostRegistry implements FireTimeouts {
   /** The host ids that the engine has asked about, though it may not list them. */
   private final Set<Long> asked = new ConcurrentSkipListSet<>();
 
-  private volatile Reading last = new Reading(Long.MIN_VALUE, Map.of());
+  private volatile Reading last = new Reading(Long.MIN_VALUE, Map.of(), Set.of());
   private volatile Optional<Published> own = Optional.empty();
   private volatile Optional<String> fault = Optional.empty();
 
-  /** The records by host id, from reads that began at a time of the boot-time clock. */
-  private record Reading(long begun, Map<Long, Optional<HostRecord>> records) {}
+  /**
+   * The records by host id, from reads that began at a time of the boot-time clock.
+   *
+   * @param members the host ids that were in use; a record outlives its host's membership
+   */
+  private record Reading(long begun, Map<Long, Optional<HostRecord>> records, Set<Long> members) {}
 
   private record Published(HostRecord record, long at) {}
 
@@ -89,9 +93,13 @@ final class HostRegistry implements FireTimeouts {
     return reading.records().containsKey(hostId) && reading.begun() >= bootNanos;
   }
 
-  /** The records that were read last, by rising host id. */
+  /** The records of the hosts that have not left, as they were read last, by rising host id. */
   List<HostRecord> hosts() {
-    return last.records().values().stream().flatMap(Optional::stream).toList();
+    Reading reading = last;
+    return reading.records().values().stream()
+        .flatMap(Optional::stream)
+        .filter(record -> reading.members().contains(record.member().hostId()))
+        .toList();
   }
 
   /** Why the records could not be read or written the last time, if they could not. */
@@ -118,19 +126,21 @@ final class HostRegistry implements FireTimeouts {
   }
 
   private void read() throws LeaseFailure {
-    Set<Long> hostIds = new TreeSet<>(asked);
+    Set<Long> members = new TreeSet<>();
     for (HostView host :
         services.manager().lockspaces().hostsIfKnown(Name.of(store.address().lockspace()))) {
       if (host.state() != HostState.FREE) {
-        hostIds.add(host.hostId());
+        members.add(host.hostId());
       }
     }
+    Set<Long> hostIds = new TreeSet<>(asked);
+    hostIds.addAll(members);
     long begun = services.clock().bootNanos();
     Map<Long, Optional<HostRecord>> records = new TreeMap<>();
     for (long hostId : hostIds) {
       records.put(hostId, reads.get("the records in " + store.path(), () -> read(hostId)));
     }
-    last = new Reading(begun, records);
+    last = new Reading(begun, records, members);
   }
 
   private Optional<HostRecord> read(long hostId) throws LeaseFailure {
@@ -147,9 +157,9 @@ final class HostRegistry implements FireTimeouts {
   // ---- this host ----
 
   /**
-   * Checks that other hosts will wait long enough for this one, before it is granted a lease. They
-   * do so anyway if its watchdog takes no longer than is usual, so a full disk refuses nothing
-   * then. The record is written in any case, because another host may have a shorter fire timeout.
+   * Checks that other hosts will wait long enough for this one, before it is granted a lease. If
+   * this host's fire timeout exceeds neither the default nor the cluster's, a failed write of its
+   * record refuses no lease, unless the storage hangs.
    */
   void requirePublished(LockspaceView member) throws LeaseFailure {
     int usual = Timing.DEFAULT.watchdogFire();

@@ -26,8 +26,8 @@ import java.util.function.Predicate;
 
 /**
  * The change of this host to another primary store, after {@code disk_lease_dir} was edited. Hosts
- * with different primary stores start each other's guests, also if one store is a copy of the
- * other. So a host changes over only when no other host lives in the old store, and it leaves a
+ * with different primary stores could start the same guest twice, also if one store is a copy of
+ * the other. So a host changes over only when no other host lives in the old store, and it leaves a
  * record there for hosts that were off meanwhile.
  *
  * <p>All methods block on storage.

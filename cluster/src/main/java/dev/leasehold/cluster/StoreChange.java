@@ -66,7 +66,7 @@ public record StoreChange(
     FORWARD,
     /** Opens the store, and lists it as in use. */
     OPEN,
-    /** Gives hosts the time to say that a store which is said to be gone is not. */
+    /** Gives hosts that still renew in the store the time to veto {@code remove --gone}. */
     CONFIRM_GONE,
     /** Lists the store as closing, and closes it. Hosts then grant nothing more there. */
     CLOSE,
@@ -456,7 +456,10 @@ public record StoreChange(
       }
     }
 
-    /** A host sees the closing at its next renewal, and leaves in its next round. It gets two. */
+    /**
+     * A host sees the closing at its next renewal, and leaves in its next round. The command waits
+     * twice that long before it concludes that the host stays.
+     */
     private static boolean stays(Sighting host, long begun) {
       Heartbeat heartbeat = host.heartbeat();
       Duration patience =
@@ -493,7 +496,9 @@ public record StoreChange(
       }
     }
 
-    /** The lock keeps two from doing this at once: one could remove a lease that took the name. */
+    /**
+     * Without the lock, a second remover could delete a new lease that has taken the record's name.
+     */
     private void unlinkIfForwarded(String lease, StoreAddress to) throws LeaseException {
       try (BlockStore area = primary.open(lease, TIMEOUT)) {
         if (ForwardingRecord.of(primary.address(), area, lease, TIMEOUT)

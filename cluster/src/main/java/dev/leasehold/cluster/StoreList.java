@@ -44,7 +44,10 @@ public record StoreList(List<Entry> entries) {
     IN_USE,
     /** A command removes the store. If the command has ended, a daemon puts the store back. */
     CLOSING,
-    /** The store is gone. It stays listed, so that a host that was off can tell it from a loss. */
+    /**
+     * The store is gone. It stays listed, so that a host that was off can tell a removed store from
+     * a lost entry.
+     */
     REMOVED
   }
 

@@ -56,7 +56,10 @@ final class StoreMembership implements AutoCloseable {
   enum Phase {
     /** The host is joining, and nothing has stood in its way yet. */
     JOINING,
-    /** The last attempt has failed before the lockspace was asked for a host id. */
+    /**
+     * The last attempt has failed before the lockspace was asked for a host id, or the storage has
+     * not answered in time.
+     */
     BLOCKED,
     /** The lockspace has refused the last attempt, and will probably refuse the next one. */
     REFUSED,
@@ -245,7 +248,7 @@ final class StoreMembership implements AutoCloseable {
     store.requireAnswer();
     Consumer<LockspaceView> whenJoined = admission.admit();
     findStorage();
-    // What kept the host out is over. But a lockspace that has refused it will do so again.
+    // The admission has succeeded, so these phases end. REFUSED stays until a join succeeds.
     enterFrom(Phase.BLOCKED, Phase.JOINING);
     enterFrom(Phase.STORE_CLOSED, Phase.JOINING);
     try {

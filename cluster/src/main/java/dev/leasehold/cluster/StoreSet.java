@@ -48,10 +48,13 @@ final class StoreSet implements AutoCloseable {
   /** The memberships of removed stores that this host has not left yet. */
   private final List<StoreMembership> leaving = new CopyOnWriteArrayList<>();
 
-  /** The removed stores that this daemon has seen closed. Only the cluster's task uses it. */
+  /** The removed stores that this daemon has seen closed. Only {@link #closeReturned} uses it. */
   private final Set<StoreAddress> closedStores = new HashSet<>();
 
-  /** Each has a limit of one hanging read. Only the cluster's task uses it. */
+  /**
+   * The stores are kept, because each allows only one hanging read. Only {@link #closeReturned}
+   * uses them.
+   */
   private final Map<StoreAddress, LeaseStore> removedStores = new HashMap<>();
 
   private volatile Picture picture =

@@ -48,7 +48,7 @@ public final class SettingsCommand implements Command {
         .described(
             "The settings io_timeout, watchdog_fire_timeout, lease_identity and restart_guests must"
                 + " be the same on all hosts. They are kept once, in the primary lease store, and"
-                + " count before each host's leasehold.conf. Without operands, the command shows"
+                + " override each host's leasehold.conf. Without operands, the command shows"
                 + " them, and the values that each host has in effect.",
             "With KEY and VALUE it changes one; run that as root on one host. The value \"unset\""
                 + " leaves the key to each host's file. A host takes new settings when its daemon"

@@ -17,8 +17,9 @@ import java.util.Map;
  *       through {@code Troubles} if it belongs to no service.
  * </ol>
  *
- * <p>The terminal, {@code --monitor}, {@code --json}, the status page and the metrics then show the
- * problem without further changes.
+ * <p>The terminal, {@code --monitor}, {@code --json}, and the status page then show the problem
+ * without further changes. A critical or unknown problem also sets the metric {@code
+ * leasehold_protected} to 0.
  */
 public enum ProblemKind {
   /** A guest runs on this host, and has never asked for its leases. */
