@@ -9,7 +9,9 @@ import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -25,6 +27,7 @@ import java.util.Optional;
  */
 public record HostRecord(
     Member member, String name, HostFacts facts, int fireTimeout, ClusterSettings settings) {
+  private static final String PREFIX = "host-";
   private static final RecordKind KIND = new RecordKind("host", 1);
   private static final int LONGEST_FIRE_TIMEOUT = 3600;
 
@@ -41,6 +44,18 @@ public record HostRecord(
     } catch (DamagedRecordException e) {
       return Optional.empty();
     }
+  }
+
+  /** The sound records of all hosts that have ever been in a store. */
+  static List<HostRecord> readAll(Records records) throws IOException {
+    List<HostRecord> all = new ArrayList<>();
+    for (String name : records.names(PREFIX)) {
+      String hostId = name.substring(PREFIX.length());
+      if (hostId.matches("[0-9]{1,4}")) {
+        read(records, Long.parseLong(hostId)).ifPresent(all::add);
+      }
+    }
+    return all;
   }
 
   private static HostRecord of(long hostId, Fields fields) throws DamagedRecordException {
@@ -73,7 +88,7 @@ public record HostRecord(
   }
 
   private static String nameOf(long hostId) {
-    return "host-" + hostId;
+    return PREFIX + hostId;
   }
 
   /** This record without the one value that changes all the time. */

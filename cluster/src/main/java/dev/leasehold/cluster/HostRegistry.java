@@ -33,6 +33,9 @@ final class HostRegistry implements FireTimeouts {
   /** A change of the free memory alone is published no more often than this. */
   private static final Duration ROOM = Duration.ofMinutes(1);
 
+  /** The fire timeout of a host that has published none, in seconds. */
+  private static final int USUAL = Timing.DEFAULT.watchdogFire();
+
   private final ClusterServices services;
   private final LeaseStore store;
   private final Supplier<HostFacts> facts;
@@ -45,16 +48,24 @@ final class HostRegistry implements FireTimeouts {
   /** The host ids that the engine has asked about, though it may not list them. */
   private final Set<Long> asked = new ConcurrentSkipListSet<>();
 
-  private volatile Reading last = new Reading(Long.MIN_VALUE, Map.of(), Set.of());
+  private volatile Reading last = new Reading(Long.MIN_VALUE, Map.of(), Map.of());
   private volatile Optional<Published> own = Optional.empty();
   private volatile Optional<String> fault = Optional.empty();
 
   /**
-   * The records by host id, from reads that began at a time of the boot-time clock.
+   * The records by host id, from reads that began at a time of the boot-time clock. A host id whose
+   * record could not be read is missing.
    *
-   * @param members the host ids that were in use; a record outlives its host's membership
+   * @param members the generation of each host id that was in use; a record outlives its host
    */
-  private record Reading(long begun, Map<Long, Optional<HostRecord>> records, Set<Long> members) {}
+  private record Reading(
+      long begun, Map<Long, Optional<HostRecord>> records, Map<Long, Long> members) {
+    /** Whether a record may be that of the host which has its host id now. */
+    boolean isCurrent(HostRecord record) {
+      Member member = record.member();
+      return members.getOrDefault(member.hostId(), member.generation()) == member.generation();
+    }
+  }
 
   private record Published(HostRecord record, long at) {}
 
@@ -78,12 +89,13 @@ final class HostRegistry implements FireTimeouts {
 
   @Override
   public int lastKnown(long hostId) {
-    int published =
-        last.records()
-            .getOrDefault(hostId, Optional.empty())
-            .map(HostRecord::fireTimeout)
-            .orElse(0);
-    return Math.max(published, clusterFireTimeout.get().orElse(0));
+    Reading reading = last;
+    Optional<HostRecord> record = reading.records().getOrDefault(hostId, Optional.empty());
+    OptionalInt cluster = clusterFireTimeout.get();
+    int longest = Math.max(record.map(HostRecord::fireTimeout).orElse(0), cluster.orElse(0));
+    // A host without a record, such as one with sanlock, may not know the cluster's settings.
+    boolean mayBeUnaware = cluster.isPresent() && record.filter(reading::isCurrent).isEmpty();
+    return mayBeUnaware ? Math.max(longest, USUAL) : longest;
   }
 
   @Override
@@ -98,7 +110,7 @@ final class HostRegistry implements FireTimeouts {
     Reading reading = last;
     return reading.records().values().stream()
         .flatMap(Optional::stream)
-        .filter(record -> reading.members().contains(record.member().hostId()))
+        .filter(record -> reading.members().containsKey(record.member().hostId()))
         .toList();
   }
 
@@ -114,33 +126,47 @@ final class HostRegistry implements FireTimeouts {
    */
   void refresh(Optional<LockspaceView> member) {
     try {
-      read();
+      Optional<String> unreadable = read();
       if (member.isPresent()) {
         publish(member.get());
       }
-      fault = Optional.empty();
+      fault = unreadable;
     } catch (LeaseFailure e) {
       // Storage that hangs is reported by the renewals.
       fault = Optional.of(e.words()).filter(_ -> e.kind() != LeaseFailure.Kind.HANGS);
     }
   }
 
-  private void read() throws LeaseFailure {
-    Set<Long> members = new TreeSet<>();
+  /**
+   * Returns why a record could not be read, if one could not. That holds up only its own host.
+   *
+   * @throws LeaseFailure if the storage hangs
+   */
+  private Optional<String> read() throws LeaseFailure {
+    Map<Long, Long> members = new TreeMap<>();
     for (HostView host :
         services.manager().lockspaces().hostsIfKnown(Name.of(store.address().lockspace()))) {
       if (host.state() != HostState.FREE) {
-        members.add(host.hostId());
+        members.put(host.hostId(), host.generation());
       }
     }
     Set<Long> hostIds = new TreeSet<>(asked);
-    hostIds.addAll(members);
+    hostIds.addAll(members.keySet());
     long begun = services.clock().bootNanos();
     Map<Long, Optional<HostRecord>> records = new TreeMap<>();
+    Optional<String> unreadable = Optional.empty();
     for (long hostId : hostIds) {
-      records.put(hostId, reads.get("the records in " + store.path(), () -> read(hostId)));
+      try {
+        records.put(hostId, reads.get("the records in " + store.path(), () -> read(hostId)));
+      } catch (LeaseFailure e) {
+        if (e.kind() == LeaseFailure.Kind.HANGS) {
+          throw e;
+        }
+        unreadable = Optional.of(e.words());
+      }
     }
     last = new Reading(begun, records, members);
+    return unreadable;
   }
 
   private Optional<HostRecord> read(long hostId) throws LeaseFailure {
@@ -148,7 +174,7 @@ final class HostRegistry implements FireTimeouts {
       return HostRecord.read(store.records(), hostId);
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
-          ("the record of host id %s in %s cannot be read: %s. Until it can, the leases of a dead"
+          ("the record of host id %s in %s cannot be read: %s. Until it can, the leases of that"
                   + " host are not taken over")
               .formatted(hostId, store.path(), Reason.of(e)));
     }
@@ -162,13 +188,13 @@ final class HostRegistry implements FireTimeouts {
    * record refuses no lease, unless the storage hangs.
    */
   void requirePublished(LockspaceView member) throws LeaseFailure {
-    int usual = Timing.DEFAULT.watchdogFire();
-    int assumed = Math.min(usual, clusterFireTimeout.get().orElse(usual));
     try {
       if (!hasPublished(member, services.fireTimeout())) {
         publish(member);
       }
     } catch (LeaseFailure e) {
+      // Other hosts also go by the record that an earlier generation of this host id has left.
+      int assumed = Math.max(USUAL, own.map(it -> it.record().fireTimeout()).orElse(0));
       if (services.fireTimeout() > assumed || e.kind() == LeaseFailure.Kind.HANGS) {
         throw e;
       }

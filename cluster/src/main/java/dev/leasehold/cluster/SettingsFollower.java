@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.storage.Reason;
@@ -61,6 +62,7 @@ final class SettingsFollower {
     ClusterSettings copy = following.copy();
     ClusterSettings wanted = following.wanted();
     try {
+      restoreIfLost(stores, copy);
       ClusterSettings read = ClusterSettings.read(primary.records());
       if (!read.equals(wanted)) {
         Geometry _ = stores.primary().requireMounted(); // an empty mount point has no settings
@@ -77,6 +79,24 @@ final class SettingsFollower {
           "the cluster's settings (%s) cannot be read, or cannot be kept on this host: %s; \"leasehold settings\" says more"
               .formatted(primary.records().describe(ClusterSettings.RECORD), Reason.of(e));
       following = new Following(wanted, copy, Optional.of(words));
+    }
+  }
+
+  /**
+   * A store that was made anew, or restored from an old backup, has no settings. Without this the
+   * hosts would silently go back to their files, and so switch failover off.
+   */
+  private void restoreIfLost(StoreSet stores, ClusterSettings copy)
+      throws IOException, LeaseFailure {
+    Records records = stores.primary().store().records();
+    if (!copy.equals(ClusterSettings.NONE) && records.read(ClusterSettings.RECORD).isEmpty()) {
+      Geometry _ = stores.primary().requireMounted();
+      copy.write(records);
+      services
+          .log()
+          .warn(
+              records.describe(ClusterSettings.RECORD)
+                  + " was missing, and has been restored from this host's copy");
     }
   }
 

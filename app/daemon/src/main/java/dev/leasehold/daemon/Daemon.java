@@ -8,6 +8,7 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.Notifier;
+import dev.leasehold.daemon.journal.ArmedTimeout;
 import dev.leasehold.daemon.journal.EventBook;
 import dev.leasehold.daemon.journal.LostJournal;
 import dev.leasehold.daemon.journal.Restart;
@@ -188,6 +189,13 @@ final class Daemon {
       Path journal = environment.runDirectory().resolve(Restart.JOURNAL);
       Optional<String> lost = restore(journal, ports);
       Restart restart = new Restart(journal, ports, events, log::error);
+      options.put(
+          DaemonOption.WATCHDOG_FIRE_TIMEOUT,
+          ArmedTimeout.choose(
+              environment.runDirectory(),
+              options.watchdogFireTimeout(),
+              restart.hostName().isPresent(),
+              log::warn));
       Watchdogs watchdogs = new Watchdogs(options, kept, ports.clock(), log, events);
       Watchdog watchdog =
           restart.gate(watchdogs.chosen(), watchdogs, options.watchdogFireTimeout());
@@ -225,7 +233,7 @@ final class Daemon {
                         "run directory", ProblemKind.FOREIGN_FILES.problem().because(words)));
         lost.ifPresent(
             words -> known.begin("journal", ProblemKind.JOURNAL_LOST.problem().because(words)));
-        openDoors(context, known);
+        startServices(context, known);
         kept.closeRest();
         OrderlyEnd end = new OrderlyEnd(context, directory, known, this::retireDoors);
         configuration
@@ -326,7 +334,7 @@ final class Daemon {
         .withZone(ZoneId.systemDefault());
   }
 
-  private void openDoors(DaemonContext context, Troubles troubles) throws IOException {
+  private void startServices(DaemonContext context, Troubles troubles) throws IOException {
     boolean needed =
         !context.restart().isDecided() // the storage hangs: nobody knows yet
             || !context.manager().leases().snapshot().holdersOf(_ -> true).isEmpty();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
+import dev.leasehold.cluster.FireTimeoutSnapshot;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Faults;
 import dev.leasehold.console.HostPorts;
@@ -57,6 +58,11 @@ final class EngineLeases implements RunLeases {
 
   @Override
   public void take(ProcessId command) throws Failure, InterruptedException {
+    FireTimeoutSnapshot.apply(
+        manager,
+        HostPorts.system(),
+        run.options().directory().store().address(),
+        Duration.ofSeconds(run.options().ioTimeout()));
     LockspaceView view = new Joiner(run, manager, records).join();
     run.entry().change(record -> record.in(Phase.ACQUIRING));
     run.losses().renewed(LOCKSPACE, 0);

@@ -134,6 +134,11 @@ public final class ConfigFiles {
     return List.copyOf(remarks);
   }
 
+  /** Whether the cluster's settings have a value for a key. */
+  public boolean isSetByCluster(Key key) {
+    return place(key).equals(Optional.of(ClusterSettings.SOURCE));
+  }
+
   /** {@code FILE:LINE} where a key was set; empty: nowhere, the default holds. */
   public Optional<String> place(Key key) {
     return Optional.ofNullable(found.get(key)).map(Found::place);

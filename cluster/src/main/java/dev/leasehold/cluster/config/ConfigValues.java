@@ -138,8 +138,8 @@ final class ConfigValues {
   private int gracePeriod(int fire) throws ConfException {
     int seconds = number(Key.GRACE_PERIOD).orElse(Math.min(40, fire));
     ConfigFiles.Found timeout = found.get(Key.WATCHDOG_FIRE_TIMEOUT);
-    if (timeout != null && timeout.place().equals(ClusterSettings.SOURCE)) {
-      return Math.min(seconds, fire); // a change of the cluster must not make this file wrong
+    if (timeout == null || timeout.place().equals(ClusterSettings.SOURCE)) {
+      return Math.min(seconds, fire); // the cluster's settings must not make this file wrong
     }
     if (seconds > fire) {
       throw fault(

@@ -72,7 +72,7 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
 
   @Override
   public Records records(String directory) {
-    return RecordDirectory.readableByAll(Path.of(directory));
+    return new SharedRecords(RecordDirectory.readableByAll(Path.of(directory)));
   }
 
   @Override

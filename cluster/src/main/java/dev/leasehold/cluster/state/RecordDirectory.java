@@ -35,6 +35,7 @@ import java.util.stream.Stream;
  */
 public record RecordDirectory(Path directory, String permissions, int mostBytes, boolean isRuntime)
     implements Records {
+  private static final int STICKY = 01000;
 
   /** A directory whose records survive a power cut. */
   public RecordDirectory(Path directory, String permissions, int mostBytes) {
@@ -104,7 +105,10 @@ public record RecordDirectory(Path directory, String permissions, int mostBytes,
       return; // another writer was faster
     }
     Set<PosixFilePermission> mode = new HashSet<>(above.permissions());
-    mode.remove(PosixFilePermission.OTHERS_WRITE);
+    // Below a directory that all may write, such as /tmp, the sticky bit is what protects files.
+    if (((int) Files.getAttribute(directory.resolveSibling("."), "unix:mode") & STICKY) != 0) {
+      mode.remove(PosixFilePermission.OTHERS_WRITE);
+    }
     PosixFileAttributeView made = attributes(directory);
     made.setPermissions(mode);
     try {

@@ -198,7 +198,8 @@ class ConfigFilesTest {
         "user = 5 | user = 5: expected a string",
         "lease_identity = \"inode\" | lease_identity = \"inode\": expected \"path\", \"canonical\","
             + " \"device\"",
-        "grace_period = 61 | grace_period = 61 is longer than watchdog_fire_timeout, 60: the host"
+        "watchdog_fire_timeout = 60; grace_period = 61"
+            + " | grace_period = 61 is longer than watchdog_fire_timeout, 60: the host"
             + " would be reset first",
         "min_hosts = 0 | min_hosts = 0: expected a number from 1 to 2000",
         "min_hosts = 2001 | min_hosts = 2001: expected a number from 1 to 2000",

@@ -3,6 +3,7 @@ package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Finding.Level;
 import dev.leasehold.cluster.fault.Finding.Topic;
@@ -103,7 +104,10 @@ public final class CheckCommand implements Command {
             directory,
             place -> LocalHost.ask(leases.at(place)).storage() == DaemonInquiry.Answering.SOON);
     List<Finding> findings = endangered(leases, found);
-    soon(WatchdogFire.of(files)).ifPresent(findings::add);
+    // If the cluster sets the timeout, each host is waited for by its own.
+    if (!files.isSetByCluster(Key.WATCHDOG_FIRE_TIMEOUT)) {
+      soon(WatchdogFire.of(files)).ifPresent(findings::add);
+    }
     findings.addAll(found);
     FailoverCheck.of(files.config(), StateDirectory.path(), HostPorts.clock().wallTime()).stream()
         .forEach(findings::add);
@@ -171,7 +175,7 @@ public final class CheckCommand implements Command {
                 ("watchdog_fire_timeout = %s: watchdogs usually fire after %s s, and this host"
                         + " takes the disks of other hosts before")
                     .formatted(fireTimeout, DaemonWatchdog.USUAL),
-                "set it to %s; if it is the same on all hosts, say --accept watchdog"
+                "set it to %s, or for all hosts with \"leasehold settings\"; if it is the same on all hosts, say --accept watchdog"
                     .formatted(DaemonWatchdog.USUAL)));
   }
 

@@ -87,7 +87,7 @@ public final class SettingsCommand implements Command {
       Records records = primary.records();
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
-          "%s is damaged: %s\nRemove it (%s), and set the keys again. Until then the hosts keep the settings that they have."
+          "%s is damaged: %s\nRemove it (%s). A daemon then restores it from its host's copy."
               .formatted(
                   records.describe(ClusterSettings.RECORD),
                   Printable.line(String.valueOf(e.getMessage())),
@@ -96,7 +96,7 @@ public final class SettingsCommand implements Command {
     } catch (IOException e) {
       throw new Failure(
           ExitCode.IO_ERROR,
-          "the settings in %s: %s\nRun this as root, and look at that storage."
+          "the settings in %s: %s\nRun this as root, or as the user of uname if the server squashes root, and look at that storage."
               .formatted(Printable.line(primary.path()), Reason.of(e)),
           e);
     }
@@ -149,9 +149,11 @@ public final class SettingsCommand implements Command {
     terminal.print(
         "The cluster's %s is %s now.\nEach host takes that at the next restart of its daemon, during which guests keep running: systemctl restart leasehold\n"
             .formatted(key.text(), value));
-    if (key == Key.IO_TIMEOUT) {
-      terminal.print(
-          "A host with running guests keeps its io timeout until it has had none at a restart.\n");
+    if (key == Key.IO_TIMEOUT || key == Key.WATCHDOG_FIRE_TIMEOUT) {
+      terminal.print("A timeout changes only at a restart during which the host has no guests.\n");
+    }
+    if (key == Key.LEASE_IDENTITY) {
+      terminal.print("Until all hosts have it, one disk under two paths may go unnoticed.\n");
     }
   }
 

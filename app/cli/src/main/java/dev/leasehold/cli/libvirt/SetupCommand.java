@@ -13,6 +13,7 @@ import dev.leasehold.cluster.fault.Finding.Level;
 import dev.leasehold.cluster.fault.Finding.Topic;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -337,8 +338,11 @@ public final class SetupCommand implements Command {
   /** So that a new host has the cluster's settings from the first start of its daemon on. */
   private static void takeSettings(LeaseDirectory primary) throws Failure {
     try {
-      ClusterSettings.read(primary.store().records())
-          .remember(HostPorts.system().memory(ClusterSettings.MEMORY), primary.path());
+      Records records = primary.store().records();
+      if (records.read(ClusterSettings.RECORD).isPresent()) { // else the daemon restores them
+        ClusterSettings.read(records)
+            .remember(HostPorts.system().memory(ClusterSettings.MEMORY), primary.path());
+      }
     } catch (IOException e) {
       throw wrong(
           "the cluster's settings in %s cannot be taken: %s\n\"leasehold settings\" says more."

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cluster.FireTimeoutSnapshot;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.EngineClaim;
@@ -27,6 +28,7 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.run.WatchdogFire;
 import dev.leasehold.sanlock.client.SanlockClient;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalInt;
 
@@ -95,6 +97,8 @@ final class StoreClaims implements AutoCloseable {
         "no daemon has joined " + directory.shown() + ": joining it, " + 2 * ioTimeout + " s");
     LeaseManager manager = HostPorts.engine(engine(ioTimeout, WatchdogFire.of(files)));
     engine = Optional.of(manager);
+    FireTimeoutSnapshot.apply(
+        manager, HostPorts.system(), directory.store().address(), Duration.ofSeconds(ioTimeout));
     OptionalInt own = files.config().hostId();
     JoinOptions options = JoinOptions.DEFAULT.withIoTimeout(ioTimeout);
     String path = directory.lockspacePath();

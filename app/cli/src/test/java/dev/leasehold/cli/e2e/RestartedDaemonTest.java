@@ -72,6 +72,35 @@ class RestartedDaemonTest {
     }
   }
 
+  /** The watchdog is armed with the old timeout, so other hosts must go on waiting by that. */
+  @Test
+  void aNewFireTimeoutTakesEffectOnlyWhenTheHostHasNoGuests() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      GuestHost host = host(box, "watchdog_fire_timeout = 90");
+      Cli daemon = host.daemon();
+      Process guest = host.process();
+      assertThat(host.start("web1", guest, box.disk("a.img"))).isEmpty();
+      Path file = host.configuration();
+      Files.writeString(file, Files.readString(file).replace("timeout = 90", "timeout = 30"));
+
+      daemon = killedAndStarted(host, daemon);
+      assertThat(daemon.err()).contains("watchdog_fire_timeout stays 90 s");
+      assertThat(fireTimeoutOf(box)).isEqualTo("90");
+
+      guest.destroyForcibly().waitFor();
+      daemon.signal("TERM");
+      daemon.code();
+      host.daemon();
+      assertThat(fireTimeoutOf(box)).isEqualTo("30");
+    }
+  }
+
+  private static String fireTimeoutOf(Sandbox box) throws Exception {
+    Cli status = box.start("sanlock", "client", "status", "-D");
+    status.expect(0);
+    return status.out().replaceFirst("(?s).*watchdog_fire_timeout=([0-9]+).*", "$1");
+  }
+
   @Test
   void aMistakeInTheConfigurationStopsNoDaemonThatHasGuests() throws Exception {
     try (Sandbox box = Sandbox.create()) {

@@ -103,7 +103,8 @@ public final class ProblemText {
       case STORAGE_UNSUITABLE -> cause + "; " + problem.get(Field.REMEDY);
       case SETTINGS_PENDING ->
           ("the cluster's %s has changed; restart the daemon to take that, while guests keep"
-                  + " running: systemctl restart leasehold")
+               + " running: systemctl restart leasehold (a timeout changes only if this host has no"
+               + " guests then)")
               .formatted(problem.get(Field.SETTINGS).replace(" ", " and "));
       case LIBVIRT_SOCKET_LOST -> "no guest can be started: " + cause;
       case SERVICE_UNAVAILABLE ->

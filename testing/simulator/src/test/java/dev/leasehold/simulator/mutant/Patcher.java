@@ -41,7 +41,7 @@ final class Patcher {
     Map<Path, String> sources = new LinkedHashMap<>();
     for (Mutant.Patch patch : mutant.patches()) {
       Path file =
-          root.resolve(patch.module().equals("cluster") ? "cluster" : "core/" + patch.module())
+          root.resolve(directoryOf(patch.module()))
               .resolve("src/main/java")
               .resolve(patch.type().replace('.', '/') + ".java");
       String source = sources.containsKey(file) ? sources.get(file) : Files.readString(file);
@@ -58,6 +58,14 @@ final class Patcher {
       }
     }
     throw new IllegalStateException(entry + " is not among the services");
+  }
+
+  private static String directoryOf(String module) {
+    return switch (module) {
+      case "cluster" -> module;
+      case "simulator" -> "testing/" + module;
+      default -> "core/" + module;
+    };
   }
 
   private static String apply(Mutant mutant, Mutant.Patch patch, String source) {

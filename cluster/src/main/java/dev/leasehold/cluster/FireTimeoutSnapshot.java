@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.lease.FireTimeouts;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.Name;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.OptionalInt;
+
+/**
+ * The longest fire timeout that any host of a store may obey, as it was read once. A command with
+ * an engine of its own waits by it, because the files of its machine need not know the cluster's
+ * settings (docs/decisions/0082). Immutable.
+ *
+ * @param seconds 0 if neither the cluster nor any host has published a fire timeout
+ */
+public record FireTimeoutSnapshot(int seconds) implements FireTimeouts {
+  /**
+   * Reads the records of a store, and makes an engine wait by them. Call it before the engine joins
+   * the store. If the records cannot be read, the engine goes by its own configuration.
+   *
+   * @param limit for how long to wait for the storage
+   */
+  public static void apply(
+      LeaseManager manager, HostSystem host, StoreAddress store, Duration limit) {
+    Records records = LeaseStore.at(host, store).records();
+    try {
+      FireTimeoutSnapshot snapshot = host.calls(limit, 1).get(store.path(), () -> read(records));
+      manager.lockspaces().waitBy(Name.of(store.lockspace()), store.lockspacePath(), snapshot);
+    } catch (LeaseFailure e) {
+      // The join says what is wrong with the storage.
+    }
+  }
+
+  static FireTimeoutSnapshot read(Records records) throws LeaseFailure {
+    try {
+      OptionalInt cluster = ClusterSettings.read(records).fireTimeout();
+      // A host without a record, such as one with sanlock, does not know the cluster's settings.
+      int longest =
+          cluster.isEmpty() ? 0 : Math.max(cluster.getAsInt(), Timing.DEFAULT.watchdogFire());
+      for (HostRecord host : HostRecord.readAll(records)) {
+        longest = Math.max(longest, host.fireTimeout());
+      }
+      return new FireTimeoutSnapshot(longest);
+    } catch (IOException e) {
+      throw LeaseFailure.unavailable(String.valueOf(e.getMessage()));
+    }
+  }
+
+  @Override
+  public int lastKnown(long hostId) {
+    return seconds;
+  }
+
+  @Override
+  public boolean isReadSince(long hostId, long bootNanos) {
+    return true;
+  }
+}
