@@ -243,7 +243,7 @@ class SanlockDaemonTest {
       long guard = Long.parseLong(Files.readString(dir.resolve("run/leasehold.guard")).strip());
       TestDaemon.until("the guard's end", () -> ProcessHandle.of(guard).isEmpty());
     }
-    try (TestDaemon last = TestDaemon.start(dir)) {
+    try (TestDaemon _ = TestDaemon.start(dir)) {
       Report report = ReportSocket.read(dir.resolve("run/report.sock"), Duration.ofSeconds(30));
       assertThat(report.problemsOf(ProblemKind.JOURNAL_LOST))
           .map(ProblemText::sentence)

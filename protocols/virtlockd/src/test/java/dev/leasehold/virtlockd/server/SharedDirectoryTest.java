@@ -98,9 +98,10 @@ class SharedDirectoryTest {
     }
   }
 
+  /** Like {@code ls}, this leaves out the hidden directory of the records. */
   private static List<Path> files(Path directory) {
     try (Stream<Path> files = Files.list(directory)) {
-      return files.toList();
+      return files.filter(file -> !file.endsWith(".leasehold")).toList();
     } catch (IOException e) {
       return List.of();
     }
@@ -108,9 +109,7 @@ class SharedDirectoryTest {
 
   private static void removeAllIn(Path directory) throws IOException {
     for (Path file : files(directory)) {
-      if (Files.isRegularFile(file)) { // The directory of the hosts' records stays.
-        Files.delete(file);
-      }
+      Files.delete(file);
     }
   }
 

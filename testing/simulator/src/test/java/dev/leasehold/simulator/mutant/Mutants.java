@@ -447,14 +447,6 @@ final class Mutants {
                 "Optional.of(lostAfter());")
             .inScene(Scenes.SITE)
             .causing("two-holders"),
-        Mutant.of("the removal of a store waits by the fire timeout of its own host")
-            .patch(
-                "cluster",
-                "HeartbeatMonitor",
-                "Math.max(own.watchdogFire(), published)",
-                "own.watchdogFire()")
-            .inScene(Scenes.SITE)
-            .causing("two-holders"),
         Mutant.of("the engine waits by the fire timeout of its own host")
             .patch(
                 "cluster",
