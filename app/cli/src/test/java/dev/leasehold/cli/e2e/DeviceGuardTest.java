@@ -29,7 +29,8 @@ class DeviceGuardTest {
   @Test
   void whyNamesWhoKeepsTheGuardForAsLongAsAStartWaitsForHim() throws Exception {
     try (Sandbox box = Sandbox.create()) {
-      Path device = Files.write(box.newFile("device.img"), new byte[8 * DeviceLayout.AREA]);
+      Path device =
+          Files.write(box.directory().resolve("device.img"), new byte[8 * DeviceLayout.AREA]);
       ConfFile slow = ConfFile.parse("ours", "io_timeout = 255".getBytes(StandardCharsets.UTF_8));
       new LeaseDirectory(device.toString(), false)
           .store()

@@ -245,7 +245,7 @@ class RestartedDaemonTest {
       Process guest = host.process();
       assertThat(host.start("web1", guest, box.disk("a.img"))).isEmpty();
       try (Stream<Path> files = Files.list(box.leases())) {
-        for (Path file : files.toList()) {
+        for (Path file : files.filter(Files::isRegularFile).toList()) {
           Files.delete(file);
         }
       }
@@ -256,7 +256,7 @@ class RestartedDaemonTest {
       assertThat(box.run("--disk", "" + box.disk("b.img"), "--", "true").expect(78).err())
           .contains("is not the one that this host has used")
           .contains("there is none now");
-      assertThat(box.leases()).isEmptyDirectory();
+      assertThat(box.leases()).isDirectoryNotContaining(Files::isRegularFile);
       assertThat(guest.isAlive()).isTrue();
     }
   }

@@ -102,6 +102,7 @@ class ViewTest {
               "daemon",
               "hosts",
               "leases",
+              "report",
               "loss",
               "fault");
       assertThat(list(seen.get("hosts")))

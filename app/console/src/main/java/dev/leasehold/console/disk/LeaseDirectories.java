@@ -187,11 +187,11 @@ public final class LeaseDirectories {
 
   private static String missing(LeaseDirectory directory, StorageException e) {
     LeaseStore store = directory.store();
-    if (!store.supports(LeaseStore.Use.WITHOUT_DAEMON)) {
-      return Printable.line(store.absence().orElse(String.valueOf(e.getMessage())));
-    }
     if (e.errno() == ENOTDIR) {
       return "lease directory " + directory.shown() + " is no directory\nCheck the path.";
+    }
+    if (!store.supports(LeaseStore.Use.WITHOUT_DAEMON)) {
+      return Printable.line(store.absence().orElse(String.valueOf(e.getMessage())));
     }
     String remedy =
         directory.origin() == LeaseDirectory.Origin.DAEMON

@@ -99,7 +99,7 @@ class LeaseNamesLabTest {
       lab.start("a", "slash").failed();
       expected.put(LeaseName.ofPath(slash), slash);
       try (var files = Files.list(lab.leases())) {
-        assertThat(files.map(file -> file.getFileName().toString()))
+        assertThat(files.filter(Files::isRegularFile).map(file -> file.getFileName().toString()))
             .filteredOn(name -> !name.equals(LeaseholdConfig.LOCKSPACE))
             .containsExactlyInAnyOrderElementsOf(expected.keySet());
       }

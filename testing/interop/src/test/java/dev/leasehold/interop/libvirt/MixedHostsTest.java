@@ -45,7 +45,8 @@ class MixedHostsTest {
       lab.destroy("b", "ours");
       races(lab, 6);
       try (var files = Files.list(lab.leases())) {
-        assertThat(files).allMatch(file -> file.toFile().length() == 1 << 20);
+        assertThat(files.filter(Files::isRegularFile))
+            .allMatch(file -> file.toFile().length() == 1 << 20);
       }
     }
   }

@@ -451,7 +451,7 @@ final class Mutants {
             .patch(
                 "cluster",
                 "HostRegistry",
-                "return Math.max(published, clusterFireTimeout.get().orElse(0));",
+                "return mayBeUnaware ? Math.max(longest, USUAL) : longest;",
                 "return 0;")
             .inScene(Scenes.SITE)
             .causing("two-holders"));
