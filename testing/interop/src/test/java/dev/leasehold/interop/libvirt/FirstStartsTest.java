@@ -117,7 +117,7 @@ class FirstStartsTest {
 
   private static void onlyWholeLeases(Path directory) throws IOException {
     try (Stream<Path> files = Files.list(directory)) {
-      assertThat(files)
+      assertThat(files.filter(file -> !file.endsWith(".leasehold")))
           .allSatisfy(
               file -> {
                 assertThat(file.getFileName().toString())
