@@ -39,8 +39,13 @@ final class Guard {
    */
   Guard(String mark, RunOptions options, KeptConnection kept, Runnable onLoss) throws Failure {
     // With bash a wait costs no process; any other shell will do.
-    String shell = ProgramSearch.find("bash").map(Object::toString).orElse("/bin/sh");
-    List<String> line = new ArrayList<>(List.of(shell, "-c", Scripts.text("guard.sh")));
+    // Without --norc, bash runs ~/.bashrc when its input is a socket, and that may take any time.
+    List<String> line =
+        new ArrayList<>(
+            ProgramSearch.find("bash")
+                .map(bash -> List.of(bash.toString(), "--norc"))
+                .orElse(List.of("/bin/sh")));
+    line.addAll(List.of("-c", Scripts.text("guard.sh")));
     // A session of its own: the terminal's signals are not for the guard.
     ProgramSearch.find("setsid").ifPresent(setsid -> line.addFirst(setsid.toString()));
     line.add("leasehold-guard");
@@ -50,6 +55,7 @@ final class Guard {
     Map<String, String> environment = new HashMap<>(System.getenv());
     // The mark of a run in which this one is nested: its guard must not kill this guard.
     environment.remove(RunProcesses.VARIABLE);
+    environment.remove("BASH_ENV"); // names another file that bash would run first
     // Its command line is everybody's to read.
     environment.put(RunProcesses.GUARDED, RunProcesses.line(mark));
     environment.remove("BASH_ENV");

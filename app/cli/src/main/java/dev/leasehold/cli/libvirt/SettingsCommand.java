@@ -150,7 +150,9 @@ public final class SettingsCommand implements Command {
         "The cluster's %s is %s now.\nEach host takes that at the next restart of its daemon, during which guests keep running: systemctl restart leasehold\n"
             .formatted(key.text(), value));
     if (key == Key.IO_TIMEOUT || key == Key.WATCHDOG_FIRE_TIMEOUT) {
-      terminal.print("A timeout changes only at a restart during which the host has no guests.\n");
+      terminal.print(
+          "A host that has guests at that restart keeps its old timeout, until a restart without"
+              + " guests.\n");
     }
     if (key == Key.LEASE_IDENTITY) {
       terminal.print("Until all hosts have it, one disk under two paths may go unnoticed.\n");

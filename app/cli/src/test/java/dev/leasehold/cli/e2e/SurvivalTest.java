@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -52,6 +53,22 @@ class SurvivalTest {
           () -> Lockspace.held(box.lockspace()).isEmpty());
       box.otherMachine("two").run("--disk", disk.toString(), "--", "true").expect(0);
       assertThat(run.err()).contains("the command was killed too");
+    }
+  }
+
+  @Test
+  void theGuardRunsNoStartupFileOfItsShell() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      Path home = Files.createDirectory(box.newFile("home"));
+      Path startup = Files.writeString(home.resolve(".bashrc"), "touch " + home + "/ran");
+      Cli run =
+          box.start(
+              List.of("env", "SHLVL=0", "HOME=" + home, "BASH_ENV=" + startup),
+              List.of("run", "--disk", box.disk("a.img").toString(), "--", "sh", "-c", SCRIPT));
+      long command = commandOf(run.awaitOut("\n"));
+      run.signal("KILL");
+      awaitEnd(command); // Only the guard can have ended it, so the guard has started by now.
+      assertThat(home.resolve("ran")).doesNotExist();
     }
   }
 
