@@ -34,9 +34,11 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * This host's membership of one store. It joins the store's lockspace, and joins it again whenever
@@ -97,6 +99,7 @@ final class StoreMembership implements AutoCloseable {
   private final Name name;
   private final KnownStore known;
   private final HostRegistry registry;
+  private final Supplier<OptionalLong> firstHostId;
   private final BoundedCalls calls;
   private final AtomicReference<State> state;
   private final Tasks.Signal changed;
@@ -115,7 +118,15 @@ final class StoreMembership implements AutoCloseable {
   private record Remembered(
       LockspaceIdentity identity, List<String> hosts, Optional<String> fault) {}
 
-  StoreMembership(ClusterServices services, LeaseStore store, HostRegistry registry) {
+  /**
+   * @param firstHostId the host id to prefer if this host has never joined the store
+   */
+  StoreMembership(
+      ClusterServices services,
+      LeaseStore store,
+      HostRegistry registry,
+      Supplier<OptionalLong> firstHostId) {
+    this.firstHostId = firstHostId;
     this.services = services;
     this.lockspaces = services.manager().lockspaces();
     this.store = store;
@@ -269,7 +280,8 @@ final class StoreMembership implements AutoCloseable {
       return lockspaces.addLockspace(
           new LockspaceSpec(name, config.hostId().getAsInt(), lockspacePath(), 0), options);
     }
-    AutoHostId choice = AutoHostId.ANY.preferring(known.hostId());
+    OptionalLong last = known.hostId();
+    AutoHostId choice = AutoHostId.ANY.preferring(last.isPresent() ? last : firstHostId.get());
     return lockspaces.addLockspace(name, lockspacePath(), 0, choice, options);
   }
 

@@ -20,10 +20,12 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -76,14 +78,25 @@ final class StoreSet implements AutoCloseable {
   StoreSet(ClusterServices services, Function<LeaseStore, HostRegistry> registries) {
     this.services = services;
     this.registries = registries;
-    this.primary = membershipOf(services.config().primary());
+    this.primary = membershipOf(services.config().primary(), OptionalLong::empty);
     this.lists = services.host().calls(ClusterServices.CALL, 1);
     this.creations = services.host().calls(CREATION, ClusterServices.MOST_CALLS);
   }
 
-  private StoreMembership membershipOf(StoreAddress address) {
+  private StoreMembership membershipOf(StoreAddress address, Supplier<OptionalLong> firstHostId) {
     LeaseStore store = LeaseStore.at(services.host(), address);
-    return new StoreMembership(services, store, registries.apply(store));
+    return new StoreMembership(services, store, registries.apply(store), firstHostId);
+  }
+
+  /**
+   * All hosts join a new store in the same seconds. If each took the first free host id, the late
+   * write of one could end the guests of another. So each takes the id that it has in the primary
+   * store, unless that is higher than every lease has room for.
+   */
+  private OptionalLong hostIdForNewStore() {
+    return primary.known().hostId().stream()
+        .filter(id -> id <= services.config().minHosts())
+        .findFirst();
   }
 
   /** Begins to join. Stores that this host remembers are joined also while the primary is away. */
@@ -279,7 +292,7 @@ final class StoreSet implements AutoCloseable {
     }
     for (StoreAddress store : stores) {
       if (kept.stream().noneMatch(member -> member.store().address().equals(store))) {
-        StoreMembership member = membershipOf(store);
+        StoreMembership member = membershipOf(store, this::hostIdForNewStore);
         member.start(() -> admitToAdditional(member));
         kept.add(member);
       }
