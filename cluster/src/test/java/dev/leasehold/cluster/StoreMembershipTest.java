@@ -36,6 +36,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -140,7 +141,10 @@ class StoreMembershipTest {
     LeaseStore store = LeaseStore.at(host(), config.primary());
     HostFacts facts = new HostFacts("test", false, 0);
     return new StoreMembership(
-        services, store, new HostRegistry(services, store, () -> facts, OptionalInt::empty));
+        services,
+        store,
+        new HostRegistry(services, store, () -> facts, OptionalInt::empty),
+        OptionalLong::empty);
   }
 
   /** When this host will have joined at the latest, in seconds from now. */
