@@ -31,6 +31,9 @@ public record HostRecord(
   private static final RecordKind KIND = new RecordKind("host", 1);
   private static final int LONGEST_FIRE_TIMEOUT = 3600;
 
+  /** The longest value is the name of a host. Each value is copied into every report. */
+  private static final int MOST_VALUE = 255;
+
   /**
    * Reads the record of a host id.
    *
@@ -59,6 +62,11 @@ public record HostRecord(
   }
 
   private static HostRecord of(long hostId, Fields fields) throws DamagedRecordException {
+    for (String key : fields.keys()) {
+      if (fields.text(key).length() > MOST_VALUE) {
+        throw new DamagedRecordException("one of its values is too long");
+      }
+    }
     Map<Key, String> settings = new HashMap<>();
     for (Key key : ClusterSettings.KEYS) {
       fields.find(key.text()).ifPresent(value -> settings.put(key, value));

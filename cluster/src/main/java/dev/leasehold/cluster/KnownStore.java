@@ -172,6 +172,11 @@ public final class KnownStore {
     return identified().map(Identified::identity);
   }
 
+  /** The id of the cluster whose primary store this is; empty if this host has never joined it. */
+  public Optional<UUID> clusterId() {
+    return identity().map(LockspaceIdentity::id);
+  }
+
   /** The type of storage that the store was on when this host was a member. */
   Optional<String> storageType() {
     return identified().map(Identified::storageType).filter(type -> !type.isEmpty());

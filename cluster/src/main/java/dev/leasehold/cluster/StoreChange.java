@@ -100,7 +100,8 @@ public record StoreChange(
       throw LeaseFailure.unavailable(LeaseholdConfig.NO_RESTARTS);
     }
     if (!StoreList.isPath(path)) {
-      throw LeaseFailure.unavailable("a store has an absolute path without control characters");
+      throw LeaseFailure.unavailable(
+          "a store has an absolute path of less than 990 bytes, without control characters");
     }
     try (Session session = new Session(LOCK_TRIES)) {
       LeaseStore store = session.created(path);
@@ -524,6 +525,15 @@ public record StoreChange(
       LeaseStore unnamed = LeaseStore.at(host, StoreAddress.primary(path));
       Optional<LockspaceSnapshot> found = unnamed.lockspace();
       requireNoRival(path, found.map(LockspaceSnapshot::address));
+      if (found.map(LockspaceSnapshot::address).filter(this::isListed).isEmpty()
+          && (list.used().size() >= StoreList.MOST_USED
+              || list.entries().size() >= StoreList.MOST_ENTRIES)) {
+        throw LeaseFailure.unavailable(
+            ("%s was not added: a cluster has at most %d additional stores at a time, and %d with"
+                 + " the removed ones. Disks on a storage without a store get their leases in the"
+                 + " primary store")
+                .formatted(path, StoreList.MOST_USED, StoreList.MOST_ENTRIES));
+      }
       if (found.isEmpty()) {
         // A store that was removed and wiped must not come back under its old name.
         UUID id = unnamed.newIdentity(cluster + " " + list.in(Stage.REMOVED).size());

@@ -14,6 +14,7 @@ import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -32,6 +33,15 @@ import java.util.stream.Stream;
 public record StoreList(List<Entry> entries) {
   /** The list of a cluster that has only its primary store. */
   public static final StoreList EMPTY = new StoreList(List.of());
+
+  /** A daemon joins each store in use, which costs it threads and memory. */
+  static final int MOST_USED = 32;
+
+  /** Removed stores stay in the list. */
+  static final int MOST_ENTRIES = 256;
+
+  /** The engine takes no longer path of a lease, and a lease's name has 32 characters. */
+  private static final int MOST_PATH = 990;
 
   private static final String PREFIX = "store-";
   private static final RecordKind ENTRY = new RecordKind("store", 1);
@@ -79,7 +89,11 @@ public record StoreList(List<Entry> entries) {
   public static StoreList read(LeaseStore primary) throws IOException {
     Records records = primary.records();
     List<Entry> entries = new ArrayList<>();
-    for (String name : records.names(PREFIX)) {
+    List<String> names = records.names(PREFIX);
+    if (names.size() > MOST_ENTRIES) {
+      throw tooMany(records, names.size());
+    }
+    for (String name : names) {
       String lockspace = name.substring(PREFIX.length());
       try {
         Optional<Fields> fields =
@@ -94,12 +108,23 @@ public record StoreList(List<Entry> entries) {
             e);
       }
     }
-    return new StoreList(entries);
+    StoreList list = new StoreList(entries);
+    if (list.used().size() > MOST_USED) {
+      throw tooMany(records, list.used().size());
+    }
+    return list;
+  }
+
+  private static IOException tooMany(Records records, int count) {
+    return new IOException(
+        ("it names %d stores, and a cluster has at most %d additional ones. Somebody else has"
+                + " written those records; remove them: %s*")
+            .formatted(count, MOST_USED, records.describe(PREFIX)));
   }
 
   private static Entry entry(String lockspace, Fields fields) throws DamagedRecordException {
     if (!isPath(fields.text("path"))) {
-      throw new DamagedRecordException("its path is not absolute");
+      throw new DamagedRecordException("its path is not absolute, or is too long");
     }
     return new Entry(
         new StoreAddress(fields.text("path"), lockspace),
@@ -109,7 +134,9 @@ public record StoreList(List<Entry> entries) {
 
   /** Whether a text can be the path of a store. */
   static boolean isPath(String path) {
-    return path.startsWith("/") && path.chars().noneMatch(Character::isISOControl);
+    return path.startsWith("/")
+        && path.getBytes(StandardCharsets.UTF_8).length <= MOST_PATH
+        && path.chars().noneMatch(Character::isISOControl);
   }
 
   /** The name of the record that asks whether a store is gone; a host that uses it removes it. */
@@ -201,6 +228,9 @@ public record StoreList(List<Entry> entries) {
           if (words.length == 2 && StoreAddress.isAdditional(words[0])) {
             stores.add(new StoreAddress(words[1], words[0]));
           }
+        }
+        if (stores.size() > MOST_USED) {
+          throw new DamagedRecordException("it names too many stores");
         }
         return new Copy(fields.find("primary").orElse(""), stores);
       } catch (IOException e) {

@@ -347,7 +347,10 @@ final class StoreSet implements AutoCloseable {
    * reach the primary store, would else use the old leases there.
    */
   void closeReturned() {
-    for (StoreAddress address : listed(Stage.REMOVED)) {
+    List<StoreAddress> removed = listed(Stage.REMOVED);
+    closedStores.retainAll(removed);
+    removedStores.keySet().retainAll(removed);
+    for (StoreAddress address : removed) {
       try {
         if (!closedStores.contains(address)) {
           LeaseStore store =

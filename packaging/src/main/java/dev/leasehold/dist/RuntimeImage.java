@@ -46,14 +46,13 @@ final class RuntimeImage {
       """;
 
   /**
-   * The product speaks no TLS, makes no certificates and encrypts nothing: neither those classes,
-   * nor the lists of authorities and domains, nor the tool. Then the providers must not be named
-   * either. One class of each package stays, or jlink refuses.
+   * The product speaks no TLS and makes no certificates, so it needs neither those classes, nor the
+   * lists of authorities and domains, nor the tool. Then the provider must not be named either. One
+   * class of each package stays, or jlink refuses.
    */
   private static final List<String> NO_TLS =
       List.of(
           "/java.base/sun/security/ssl/[A-TV-Z]*",
-          "/java.base/com/sun/crypto/provider/[A-RT-Z]*",
           "/java.base/sun/security/tools/keytool/Main*",
           "/java.base/sun/security/tools/keytool/resources/keytool_*");
 
@@ -64,7 +63,7 @@ final class RuntimeImage {
           "/java.base/sun/launcher/resources/launcher_*",
           "/java.base/sun/security/util/resources/*_*");
 
-  private static final Set<String> LEFT_OUT_PROVIDERS = Set.of("SunJSSE", "SunJCE");
+  private static final Set<String> LEFT_OUT_PROVIDERS = Set.of("SunJSSE");
   private static final String PROVIDER_KEY = "security.provider.";
 
   private RuntimeImage() {}

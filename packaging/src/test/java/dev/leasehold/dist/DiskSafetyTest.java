@@ -166,7 +166,7 @@ class DiskSafetyTest {
     kvm1.ok(
         "virsh snapshot-create-as external first --diskspec vda,snapshot=external"
             + " --memspec file=%s/external.memory".formatted(HostPair.IMAGES));
-    kvm2.until("grep -rqa external.first /mnt/share/leases"); // The new image is recorded.
+    kvm2.until("leasehold guests external --xml | grep -q external.first");
     String base = kvm1.ok("md5sum " + guest.image());
 
     kvm1.ok("virsh snapshot-revert external first");

@@ -69,6 +69,7 @@ record HostPair(Path directory, DebianHost kvm1, DebianHost kvm2) implements Aut
     for (DebianHost host : List.of(kvm1, kvm2)) {
       host.ok(SETUP);
     }
+    kvm2.ok("echo '%s' | leasehold key import".formatted(kvm1.ok("leasehold key export").strip()));
   }
 
   /** Sets a key of {@code leasehold.conf} on both hosts, and restarts the daemons if it is new. */

@@ -128,7 +128,7 @@ final class ConfigurationFiles {
           throw new IOException(e.getMessage(), e);
         }
         // The copy is no record, because the same parsers read it as read the file.
-        AtomicFile.replaceWithoutFlush(copy, Files.readAllBytes(file), "rw-------").close();
+        AtomicFile.replaceWithoutFlush(copy, Files.readAllBytes(file), 0600).close();
       } else {
         Files.deleteIfExists(copy);
       }

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.host;
 
+import dev.leasehold.cluster.host.HostSystem.FileType;
 import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.ConfiguredMounts;
+import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Target;
 import dev.leasehold.linux.io.LeaseFile;
 import dev.leasehold.storage.BlockStore;
@@ -45,6 +47,9 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
   private static final int GROUP_READS_AND_WRITES = 0060;
   private static final int UNCHANGED = -1;
 
+  /** As on a device. The daemon keeps the records of up to 2,000 hosts in its memory. */
+  private static final int MOST_RECORD_BYTES = 4096;
+
   /** The host that this program runs on. */
   public LinuxHost(Storage storage, Clock clock, Path state) {
     this(storage, clock, state, Path.of("/"));
@@ -72,7 +77,7 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
 
   @Override
   public Records records(String directory) {
-    return new SharedRecords(RecordDirectory.readableByAll(Path.of(directory)));
+    return RecordDirectory.onStorage(Path.of(directory), MOST_RECORD_BYTES);
   }
 
   @Override
@@ -91,10 +96,11 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
 
   @Override
   public void removeIfEmpty(String directory) {
-    try {
-      Files.deleteIfExists(Path.of(directory));
+    Path path = Path.of(directory);
+    try (OpenDirectory parent = OpenDirectory.onStorage(path.resolveSibling(".")).asOwner()) {
+      parent.removeIfEmpty(String.valueOf(path.getFileName()));
     } catch (IOException e) {
-      // It is not empty, and does no harm.
+      // The directory does no harm.
     }
   }
 
@@ -165,11 +171,14 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
 
   @Override
   public int ioUnitIn(String directory) throws IOException, StorageException {
-    Path probe = Files.createTempFile(Path.of(directory), PROBE, "");
-    try (BlockStore store = storage.openReadOnly(probe.toString(), TIMEOUT)) {
-      return store.ioUnit();
-    } finally {
-      Files.deleteIfExists(probe);
+    String probe = PROBE + randomId();
+    try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
+      leases.create(probe, 0600).close();
+      try (BlockStore store = storage.openReadOnly(directory + "/" + probe, TIMEOUT)) {
+        return store.ioUnit();
+      } finally {
+        leases.remove(probe);
+      }
     }
   }
 

@@ -1,20 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.state;
 
+import dev.leasehold.linux.OpenDirectory;
 import java.io.IOException;
-import java.nio.ByteBuffer;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.SecureDirectoryStream;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFileAttributeView;
-import java.nio.file.attribute.PosixFilePermission;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
@@ -28,10 +25,17 @@ import java.util.concurrent.ThreadLocalRandom;
 public final class AtomicFile {
   private static final String TEMPORARY = ".new-";
 
+  /** Writes the content of a file, which may be too large to be held in memory. */
+  @FunctionalInterface
+  public interface FileContent {
+    /** Writes all bytes, and leaves the stream open. */
+    void writeTo(OutputStream out) throws IOException;
+  }
+
   /** Creates the temporary file with its final attributes, and opens it for writing. */
   @FunctionalInterface
   private interface Creator {
-    FileChannel create(SecureDirectoryStream<Path> directory, Path temporary) throws IOException;
+    FileChannel create(String temporary) throws IOException;
   }
 
   private AtomicFile() {}
@@ -40,46 +44,49 @@ public final class AtomicFile {
    * Creates or replaces a file, and returns when it is on stable storage. A symbolic link in its
    * place is replaced, not followed.
    *
-   * @param permissions such as {@code rw-r--r--}, whatever the umask is
+   * @param permissions such as 0644, whatever the umask is
    * @throws IOException if that has failed; the file may be replaced all the same
    */
-  public static void replace(Path file, byte[] content, String permissions) throws IOException {
-    try (SecureDirectoryStream<Path> directory = directoryOf(file)) {
-      replace(directory, file.toAbsolutePath(), content, permissions);
+  public static void replace(Path file, byte[] content, int permissions) throws IOException {
+    try (OpenDirectory directory = directoryOf(file)) {
+      replace(directory, nameOf(file), out -> out.write(content), permissions);
     }
   }
 
-  /** Like {@link #replace(Path, byte[], String)}, for a file in a directory that is open. */
-  static void replace(
-      SecureDirectoryStream<Path> directory, Path file, byte[] content, String permissions)
+  /** Like {@link #replace(Path, byte[], int)}, for a file in a directory that is open. */
+  public static void replace(
+      OpenDirectory directory, String name, FileContent content, int permissions)
       throws IOException {
-    write(directory, file, content, withPermissions(permissions), true).close();
-    flush(directory);
+    write(directory, name, content, it -> directory.create(it, permissions), true).close();
+    directory.flush();
   }
 
   /**
-   * Like {@link #replace(Path, byte[], String)}, but does not wait for the disk. After a power cut
-   * the file may be empty.
+   * Like {@link #replace(Path, byte[], int)}, but does not wait for the disk. After a power cut the
+   * file may be empty.
    *
    * @return the new file, open for writing at its end; the caller closes it
    * @throws IOException if that has failed; the old file is still in place then
    */
-  public static FileChannel replaceWithoutFlush(Path file, byte[] content, String permissions)
+  public static FileChannel replaceWithoutFlush(Path file, byte[] content, int permissions)
       throws IOException {
-    try (SecureDirectoryStream<Path> directory = directoryOf(file)) {
-      return write(directory, file.toAbsolutePath(), content, withPermissions(permissions), false);
+    try (OpenDirectory directory = directoryOf(file)) {
+      Creator creator = temporary -> directory.create(temporary, permissions);
+      return write(directory, nameOf(file), out -> out.write(content), creator, false);
     }
   }
 
   /**
-   * Replaces the content of a file that belongs to a person or to another program, and returns when
-   * it is on stable storage. The file keeps its owner, its mode and its extended attributes, such
-   * as an SELinux label. A symbolic link is followed. A missing file is created under the umask.
+   * Replaces the content of a configuration file, in a directory that only root can write, and
+   * returns when it is on stable storage. The file keeps its owner, its mode and its extended
+   * attributes, such as an SELinux label. A symbolic link is followed. A missing file is created
+   * under the umask.
    */
   public static void replaceKeepingAttributes(Path file, byte[] content) throws IOException {
     Path real = Files.exists(file) ? file.toRealPath() : file.toAbsolutePath();
     Creator copy =
-        (_, temporary) -> {
+        name -> {
+          Path temporary = real.resolveSibling(name);
           if (Files.exists(real)) {
             Files.copy(real, temporary, StandardCopyOption.COPY_ATTRIBUTES);
           }
@@ -90,35 +97,24 @@ public final class AtomicFile {
               StandardOpenOption.WRITE,
               LinkOption.NOFOLLOW_LINKS);
         };
-    try (SecureDirectoryStream<Path> directory = directoryOf(real)) {
-      write(directory, real, content, copy, true).close();
-      flush(directory);
+    try (OpenDirectory directory = directoryOf(real)) {
+      write(directory, nameOf(real), out -> out.write(content), copy, true).close();
+      directory.flush();
     }
   }
 
-  /**
-   * @param file an absolute path, or a name in the directory
-   */
   private static FileChannel write(
-      SecureDirectoryStream<Path> directory,
-      Path file,
-      byte[] content,
-      Creator creator,
-      boolean flushes)
+      OpenDirectory directory, String name, FileContent content, Creator creator, boolean flushes)
       throws IOException {
-    Path temporary =
-        file.resolveSibling(TEMPORARY + Long.toHexString(ThreadLocalRandom.current().nextLong()));
+    String temporary = TEMPORARY + Long.toHexString(ThreadLocalRandom.current().nextLong());
     try {
-      FileChannel channel = creator.create(directory, temporary);
+      FileChannel channel = creator.create(temporary);
       try {
-        ByteBuffer bytes = ByteBuffer.wrap(content);
-        while (bytes.hasRemaining()) {
-          channel.write(bytes);
-        }
+        content.writeTo(Channels.newOutputStream(channel));
         if (flushes) {
           channel.force(true);
         }
-        directory.move(temporary, directory, file);
+        directory.rename(temporary, name);
         return channel;
       } catch (IOException e) {
         channel.close();
@@ -126,48 +122,19 @@ public final class AtomicFile {
       }
     } catch (IOException e) {
       try {
-        directory.deleteFile(temporary);
+        directory.remove(temporary);
       } catch (IOException notRemoved) {
-        e.addSuppressed(notRemoved); // usually it was never created
+        e.addSuppressed(notRemoved);
       }
       throw e;
     }
   }
 
-  private static Creator withPermissions(String permissions) {
-    Set<PosixFilePermission> mode = PosixFilePermissions.fromString(permissions);
-    return (directory, temporary) -> {
-      FileChannel channel =
-          (FileChannel)
-              directory.newByteChannel(
-                  temporary,
-                  Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-                  PosixFilePermissions.asFileAttribute(mode));
-      try {
-        directory
-            .getFileAttributeView(
-                temporary, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
-            .setPermissions(mode); // the umask may have removed some
-        return channel;
-      } catch (IOException e) {
-        channel.close();
-        throw e;
-      }
-    };
+  private static OpenDirectory directoryOf(Path file) throws IOException {
+    return OpenDirectory.open(Objects.requireNonNullElse(file.getParent(), Path.of(".")));
   }
 
-  /** A rename is on stable storage only when its directory is. */
-  private static void flush(SecureDirectoryStream<Path> directory) throws IOException {
-    try (FileChannel names =
-        (FileChannel) directory.newByteChannel(Path.of("."), Set.of(StandardOpenOption.READ))) {
-      names.force(true);
-    }
-  }
-
-  /** Opens the directory that contains a file. On Linux every directory stream is a secure one. */
-  @SuppressWarnings("StreamResourceLeak") // the caller closes it
-  static SecureDirectoryStream<Path> directoryOf(Path file) throws IOException {
-    Path parent = Objects.requireNonNullElse(file.getParent(), Path.of("."));
-    return (SecureDirectoryStream<Path>) Files.newDirectoryStream(parent);
+  private static String nameOf(Path file) {
+    return String.valueOf(file.getFileName());
   }
 }

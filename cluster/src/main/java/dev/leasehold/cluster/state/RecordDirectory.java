@@ -1,147 +1,157 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.state;
 
+import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.UncheckedIOException;
-import java.nio.file.FileAlreadyExistsException;
-import java.nio.file.FileSystemException;
-import java.nio.file.Files;
-import java.nio.file.LinkOption;
+import java.nio.channels.Channels;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
-import java.nio.file.attribute.PosixFileAttributeView;
-import java.nio.file.attribute.PosixFileAttributes;
-import java.nio.file.attribute.PosixFilePermission;
-import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
-import java.util.stream.Stream;
 
 /**
- * Records as the files of one directory, each replaced through {@link AtomicFile}. Symbolic links
- * in the place of records are not followed. Thread-safe.
- *
- * @param directory is made at the first write, with the owner and the mode of the one above it
- * @param permissions of the files, such as {@code rw-r--r--}, whatever the umask is
- * @param mostBytes a longer file counts as damaged, and is not read
- * @param isRuntime whether the records matter only until the next boot, as in {@code /run}. Then
- *     writes are not flushed, and the directory must exist already
+ * Records as the files of one directory, each replaced through {@link AtomicFile}. Other users may
+ * write to that directory and to its parent, so all work goes through an {@link OpenDirectory}.
+ * Thread-safe.
  */
-public record RecordDirectory(Path directory, String permissions, int mostBytes, boolean isRuntime)
-    implements Records {
-  private static final int STICKY = 01000;
+public final class RecordDirectory implements Records {
+  /** A directory with more files is not listed. */
+  private static final int MOST_FILES = 20_000;
 
-  /** A directory whose records survive a power cut. */
-  public RecordDirectory(Path directory, String permissions, int mostBytes) {
-    this(directory, permissions, mostBytes, false);
+  /** Where the directory is. */
+  private enum Location {
+    /** It exists, and its records need not survive a power cut, so writes are not flushed. */
+    RUNTIME,
+    /** It is on this host's own disk, and is created with its parents at the first write. */
+    LOCAL,
+    /** It is in a lease directory, and is created there at the first write. */
+    SHARED
   }
 
-  /** An existing run-time directory, whose records only their owner may read. */
+  /** Reads as much of a record as it needs. */
+  @FunctionalInterface
+  public interface PartReader<T> {
+    /** Returns what the bytes mean, and leaves the stream open. */
+    T read(InputStream in) throws IOException;
+  }
+
+  private final Path directory;
+  private final Location location;
+  private final int mostBytes;
+
+  private RecordDirectory(Path directory, Location location, int mostBytes) {
+    this.directory = directory;
+    this.location = location;
+    this.mostBytes = mostBytes;
+  }
+
+  /**
+   * An existing directory of this host, whose records only their owner may read. A power cut may
+   * damage them.
+   *
+   * @param mostBytes a longer file counts as damaged, and is not read
+   */
   public static RecordDirectory runtime(Path directory, int mostBytes) {
-    return new RecordDirectory(directory, "rw-------", mostBytes, true);
+    return new RecordDirectory(directory, Location.RUNTIME, mostBytes);
   }
 
-  /** A directory whose records every user may read, and that are at most 64 KiB long. */
+  /** A directory of this host, whose records every user may read, and have at most 64 KiB. */
   public static RecordDirectory readableByAll(Path directory) {
-    return new RecordDirectory(directory, "rw-r--r--", 64 << 10);
+    return new RecordDirectory(directory, Location.LOCAL, 64 << 10);
+  }
+
+  /**
+   * A directory in a lease directory. Whoever may enter it may read its records.
+   *
+   * @param mostBytes a longer file counts as damaged, and is not read
+   */
+  public static RecordDirectory onStorage(Path directory, int mostBytes) {
+    return new RecordDirectory(directory, Location.SHARED, mostBytes);
   }
 
   @Override
   public Optional<byte[]> read(String name) throws IOException {
-    Path file = directory.resolve(name);
-    try {
-      // To open a FIFO or a device could block, or have effects.
-      if (!Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS)
-          .isRegularFile()) {
-        throw new DamagedRecordException("it is no regular file");
-      }
-      try (InputStream in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
-        return Optional.of(readAtMost(in, mostBytes));
-      }
-    } catch (NoSuchFileException e) {
-      return Optional.empty();
-    }
+    return readPart(
+        name,
+        in -> {
+          byte[] content = in.readNBytes(mostBytes + 1);
+          if (content.length > mostBytes) {
+            throw new DamagedRecordException("it has more than " + mostBytes + " bytes");
+          }
+          return content;
+        });
   }
 
-  static byte[] readAtMost(InputStream in, int mostBytes) throws IOException {
-    byte[] content = in.readNBytes(mostBytes + 1);
-    if (content.length > mostBytes) {
-      throw new DamagedRecordException("it has more than " + mostBytes + " bytes");
+  /**
+   * Lets a reader read a record; empty if there is no such record.
+   *
+   * @param reader must limit how much it reads
+   */
+  public <T> Optional<T> readPart(String name, PartReader<T> reader) throws IOException {
+    try (OpenDirectory records = open(false);
+        InputStream in = Channels.newInputStream(records.read(name))) {
+      return Optional.of(reader.read(in));
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    } catch (OpenDirectory.NotRegularFileException e) {
+      throw new DamagedRecordException("it is no regular file");
     }
-    return content;
   }
 
   @Override
   public void replace(String name, byte[] content) throws IOException {
-    if (isRuntime) {
-      AtomicFile.replaceWithoutFlush(directory.resolve(name), content, permissions).close();
-    } else {
-      makeDirectory();
-      AtomicFile.replace(directory.resolve(name), content, permissions);
-    }
-  }
-
-  /** The daemons of several hosts may run as different users, and share the directory above. */
-  private void makeDirectory() throws IOException {
-    if (Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)) {
+    if (location == Location.RUNTIME) {
+      AtomicFile.replaceWithoutFlush(directory.resolve(name), content, 0600).close();
       return;
     }
-    PosixFileAttributes above =
-        Files.readAttributes(
-            Files.createDirectories(directory.resolveSibling(".").normalize()),
-            PosixFileAttributes.class);
-    try {
-      Files.createDirectory(directory);
-    } catch (FileAlreadyExistsException e) {
-      if (!Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)) {
-        throw new NotDirectoryException(directory.toString());
-      }
-      return; // another writer was faster
+    try (OpenDirectory records = open(true)) {
+      AtomicFile.replace(records, name, out -> out.write(content), 0644);
     }
-    Set<PosixFilePermission> mode = new HashSet<>(above.permissions());
-    // Below a directory that all may write, such as /tmp, the sticky bit is what protects files.
-    if (((int) Files.getAttribute(directory.resolveSibling("."), "unix:mode") & STICKY) != 0) {
-      mode.remove(PosixFilePermission.OTHERS_WRITE);
-    }
-    PosixFileAttributeView made = attributes(directory);
-    made.setPermissions(mode);
-    try {
-      made.setGroup(above.group());
-      made.setOwner(above.owner());
-    } catch (FileSystemException e) {
-      // Only root may give a directory away. It stays this user's.
-    }
-  }
-
-  private static PosixFileAttributeView attributes(Path file) {
-    return Files.getFileAttributeView(
-        file, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
   }
 
   @Override
   public void remove(String name) throws IOException {
-    Files.deleteIfExists(directory.resolve(name));
+    try (OpenDirectory records = open(false)) {
+      records.remove(name);
+    } catch (NoSuchFileException e) {
+      // There is nothing to remove.
+    }
   }
 
   @Override
   public List<String> names(String prefix) throws IOException {
-    try (Stream<Path> files = Files.list(directory)) {
-      return files
-          .map(file -> String.valueOf(file.getFileName()))
-          .filter(name -> name.startsWith(prefix) && !name.startsWith("."))
-          .sorted()
-          .toList();
+    try (OpenDirectory records = open(false)) {
+      return records.names(
+          name -> name.startsWith(prefix) && NAME.matcher(name).matches(), MOST_FILES);
     } catch (NoSuchFileException e) {
       return List.of();
-    } catch (UncheckedIOException e) {
-      throw new IOException(Reason.of(e), e);
     }
+  }
+
+  private OpenDirectory open(boolean creates) throws IOException {
+    if (location == Location.RUNTIME) {
+      return OpenDirectory.open(directory);
+    }
+    String name = String.valueOf(directory.getFileName());
+    try (OpenDirectory parent = openParent(creates).asOwner()) {
+      try {
+        return (creates ? parent.createChild(name) : parent.child(name)).asOwner();
+      } catch (NotDirectoryException e) {
+        throw new IOException(directory + " is a link, or no directory; remove it", e);
+      }
+    }
+  }
+
+  private OpenDirectory openParent(boolean creates) throws IOException {
+    Path parent = Objects.requireNonNullElse(directory.getParent(), Path.of("."));
+    if (location == Location.SHARED) {
+      return OpenDirectory.onStorage(parent);
+    }
+    return creates ? OpenDirectory.createWithParents(parent) : OpenDirectory.open(parent);
   }
 
   @Override

@@ -4,6 +4,7 @@ package dev.leasehold.cluster.state;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /**
  * Small records by name, each replaced as a whole: a reader sees the old content or the new one,
@@ -13,6 +14,8 @@ import java.util.Optional;
  * block for as long as their storage does.
  */
 public interface Records {
+  /** The shape of a name. */
+  Pattern NAME = Pattern.compile("[A-Za-z0-9_-]{1,128}");
 
   /**
    * The bytes of a record; empty if there is no such record.

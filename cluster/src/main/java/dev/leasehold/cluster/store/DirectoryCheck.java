@@ -7,6 +7,9 @@ import dev.leasehold.cluster.fault.Finding.Topic;
 import dev.leasehold.cluster.fault.Findings;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.linux.OpenDirectory.DirectoryEntry;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Outcome;
@@ -15,15 +18,17 @@ import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
-import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Stream;
 
@@ -34,31 +39,36 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
 
   private static final int PROBE_SIZE = 4096;
   private static final long MOST_SKEW_SECONDS = 5;
+  private static final int OTHERS_WRITE = 0002;
+  private static final int GROUP_WRITE = 0020;
+  private static final int STICKY = 01000;
 
   /** Returns whether the lockspace can be checked next. */
   boolean look() {
-    Path path = Path.of(directory);
-    if (!Files.isDirectory(path)) {
+    try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
+      found.ok(Topic.DIRECTORY, "the lease directory " + directory + " is there");
+      fileSystem(directory).forEach(found::add);
+      permissions(leases);
+      probe(leases);
+      return true;
+    } catch (IOException e) {
       found.warning(
           Topic.DIRECTORY,
           "the lease directory %s%s: no guest can be started"
               .formatted(
                   directory,
-                  Files.exists(path) ? " is no directory" : " does not exist or is not visible"),
+                  e instanceof NotDirectoryException
+                      ? " is no directory"
+                      : " does not exist or is not visible"),
           "mount the storage that all hosts share there, or set disk_lease_dir");
       return false;
     }
-    found.ok(Topic.DIRECTORY, "the lease directory " + directory + " is there");
-    fileSystem(directory).forEach(found::add);
-    permissions(path);
-    probe();
-    return true;
   }
 
   /** Whether other hosts see the file system of a directory, and whether it has room. */
   static List<Finding> fileSystem(String directory) {
-    try {
-      Finding sharing = sharing(directory, Files.getFileStore(Path.of(directory)).type());
+    try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
+      Finding sharing = sharing(directory, leases.fileStore().type());
       return Stream.concat(Stream.of(sharing), full(directory).stream()).toList();
     } catch (IOException e) {
       return List.of(
@@ -71,9 +81,8 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
 
   /** A warning if there is no room for another lease. */
   static Optional<Finding> full(String directory) {
-    try {
-      return LeaseStore.full(
-          directory, Files.getFileStore(Path.of(directory)).getUsableSpace() < ONE_LEASE);
+    try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
+      return LeaseStore.full(directory, leases.fileStore().getUsableSpace() < ONE_LEASE);
     } catch (IOException e) {
       return Optional.empty(); // whoever reads the directory says what is wrong with it
     }
@@ -98,10 +107,10 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
     };
   }
 
-  private void permissions(Path path) {
+  private void permissions(OpenDirectory leases) {
     try {
-      Set<PosixFilePermission> permissions = Files.getPosixFilePermissions(path);
-      if (permissions.contains(PosixFilePermission.OTHERS_WRITE)) {
+      DirectoryEntry self = leases.self();
+      if ((self.mode() & OTHERS_WRITE) != 0) {
         found.unsafe(
             Topic.PERMISSIONS,
             "every user of this host may write to " + directory + ", and remove leases",
@@ -109,8 +118,9 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
       } else {
         found.ok(Topic.PERMISSIONS, "only its owner and group may write to it");
       }
-      int group = ((Number) Files.getAttribute(path, "unix:gid")).intValue();
-      boolean groupWrites = permissions.contains(PosixFilePermission.GROUP_WRITE);
+      replaceableFromAbove(leases.path(), self).forEach(found::add);
+      int group = self.gid();
+      boolean groupWrites = (self.mode() & GROUP_WRITE) != 0;
       // Whoever has root's group is root, and needs no rights of a group.
       if (config.gid().orElse(0) != 0 && (group != config.gid().getAsInt() || !groupWrites)) {
         found.warning(
@@ -119,7 +129,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
                 .formatted(config.gid().getAsInt(), directory),
             "chgrp " + config.gid().getAsInt() + " and chmod g+rwx " + directory);
       }
-    } catch (IOException | UnsupportedOperationException e) {
+    } catch (IOException e) {
       found.warning(
           Topic.PERMISSIONS,
           "the permissions of " + directory + " cannot be told: " + Reason.of(e),
@@ -127,20 +137,73 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
     }
   }
 
+  /**
+   * Warns of each directory above the leases in which somebody can rename things who may not write
+   * the lease directory itself. That user can put another directory in its place.
+   */
+  static List<Finding> replaceableFromAbove(Path leases, DirectoryEntry self) throws IOException {
+    Set<Path> above = new TreeSet<>();
+    for (Path named = leases.getParent(); named != null; named = named.getParent()) {
+      // A link on the way has directories of its own above its target.
+      for (Path real = named.toRealPath(); real != null; real = real.getParent()) {
+        above.add(real);
+      }
+    }
+    for (Path real = leases.toRealPath().getParent(); real != null; real = real.getParent()) {
+      above.add(real);
+    }
+    List<Finding> findings = new ArrayList<>();
+    for (Path path : above) {
+      try (OpenDirectory directory = OpenDirectory.onStorage(path)) {
+        strangerIn(path, directory.self(), self).ifPresent(findings::add);
+      }
+    }
+    return findings;
+  }
+
+  private static Optional<Finding> strangerIn(
+      Path path, DirectoryEntry above, DirectoryEntry leases) {
+    String shown = ShellWord.of(path.toString());
+    // With the sticky bit, only the owners of the directory and of a name can rename that name.
+    int writers = (above.mode() & STICKY) == 0 ? above.mode() : 0;
+    boolean groupHasLeases = above.gid() == leases.gid() && (leases.mode() & GROUP_WRITE) != 0;
+    if ((writers & OTHERS_WRITE) != 0) {
+      return replaceableBy("every user", path, "chmod o-w " + shown + ", or chmod +t " + shown);
+    }
+    if ((writers & GROUP_WRITE) != 0 && above.gid() != 0 && !groupHasLeases) {
+      return replaceableBy(
+          "group " + above.gid(), path, "chmod g-w " + shown + ", or chmod +t " + shown);
+    }
+    if (above.uid() != 0 && above.uid() != leases.uid()) {
+      return replaceableBy("user " + above.uid(), path, "chown root " + shown);
+    }
+    return Optional.empty();
+  }
+
+  private static Optional<Finding> replaceableBy(String who, Path above, String remedy) {
+    return Optional.of(
+        Finding.warning(
+            Topic.PERMISSIONS,
+            "%s may write to %s, and so can put another directory in the place of the leases"
+                .formatted(who, above),
+            remedy));
+  }
+
   /** Makes a file as leases are made, writes, reads it back, and removes it. */
-  private void probe() {
+  private void probe(OpenDirectory leases) {
     byte[] random = new byte[16];
     ThreadLocalRandom.current().nextBytes(random);
-    String path = directory + "/" + LinuxHost.PROBE + HexFormat.of().formatHex(random);
+    String name = LinuxHost.PROBE + HexFormat.of().formatHex(random);
+    String path = directory + "/" + name;
     Duration timeout = Duration.ofSeconds(config.ioTimeout());
     NewFile file = NewFile.zeros(PROBE_SIZE);
     switch (storage.publish(path, file, timeout)) {
       case Publication.Created(BlockStore store) -> {
         try (store) {
           transfer(store, timeout);
-          clock(Path.of(path));
+          clock(leases, name);
         } finally {
-          remove(path);
+          remove(leases, name);
         }
       }
       case Publication.Failed(StorageException e) ->
@@ -188,12 +251,10 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
   /**
    * The storage's clock against ours: of no account for safety, but ages of files are told by it.
    */
-  private void clock(Path probe) {
+  private void clock(OpenDirectory leases, String probe) {
     try {
-      long skew =
-          Duration.between(Files.getLastModifiedTime(probe).toInstant(), Instant.now())
-              .abs()
-              .toSeconds();
+      DirectoryEntry file = leases.find(probe).orElseThrow(() -> new NoSuchFileException(probe));
+      long skew = Duration.between(file.modified(), Instant.now()).abs().toSeconds();
       if (skew > MOST_SKEW_SECONDS) {
         found.warning(
             Topic.CLOCK,
@@ -207,9 +268,9 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
     }
   }
 
-  private static void remove(String path) {
+  private static void remove(OpenDirectory leases, String name) {
     try {
-      Files.deleteIfExists(Path.of(path));
+      leases.remove(name);
     } catch (IOException e) {
       // Cleanup removes such files.
     }

@@ -10,12 +10,16 @@ import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.HostSystem.FileType;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.StoreEntry.Content;
 import dev.leasehold.lease.LeaseDisk;
 import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.lease.LeaseRemoval;
 import dev.leasehold.linux.ConfiguredMounts;
+import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.linux.OpenDirectory.DirectoryEntry;
 import dev.leasehold.ondisk.AreaImage;
 import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.Geometry;
@@ -28,13 +32,9 @@ import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
 import dev.leasehold.storage.TemporaryName;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -147,7 +147,7 @@ final class DirectoryStore extends LeaseStore {
       throws LeaseFailure {
     try {
       if (absence().isPresent()) {
-        Files.createDirectories(Path.of(path()));
+        OpenDirectory.createWithParents(Path.of(path())).close();
       }
     } catch (IOException e) {
       throw LeaseFailure.unavailable(path() + " cannot be made: " + withRemedy(Reason.of(e)));
@@ -205,7 +205,9 @@ final class DirectoryStore extends LeaseStore {
       case "Read-only file system" -> reason + "; mount it read-write";
       case "No space left on device", "Disk quota exceeded" -> reason + "; free some space there";
       default ->
-          reason + "; give the daemon's user the right to write there (on NFS: no_root_squash)";
+          reason
+              + "; give the daemon's user the right to write there. If an NFS server squashes root,"
+              + " that user is nobody";
     };
   }
 
@@ -221,12 +223,23 @@ final class DirectoryStore extends LeaseStore {
     }
     Records records = records();
     for (String record : records.names("")) {
-      records.remove(record);
+      // Whoever may write the store can move any directory to the name of ours.
+      if (isOwnRecord(records, record)) {
+        records.remove(record);
+      }
     }
     try (BlockStore file = storage.openReadOnly(address.lockspacePath(), TIMEOUT)) {
       boolean _ = storage.unlink(address.lockspacePath(), file, TIMEOUT);
     }
     host.removeIfEmpty(address.leasePath(RECORDS));
+  }
+
+  private static boolean isOwnRecord(Records records, String name) throws IOException {
+    try {
+      return records.read(name).filter(RecordKind::isRecord).isPresent();
+    } catch (DamagedRecordException e) {
+      return false;
+    }
   }
 
   private boolean isOwnLease(BlockStore file, String lease) {
@@ -267,21 +280,30 @@ final class DirectoryStore extends LeaseStore {
     if (!isTemporary && !LeaseName.is(name)) {
       return Optional.empty();
     }
-    Path file = Path.of(address.leasePath(name));
-    try {
-      BasicFileAttributes status =
-          Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
-      if (!status.isRegularFile()) {
+    try (OpenDirectory leases = openDirectory()) {
+      Optional<DirectoryEntry> file = leases.find(name).filter(DirectoryEntry::isRegularFile);
+      if (file.isEmpty()) {
         return Optional.empty();
       }
       LeasePeek peek =
-          isTemporary ? new LeasePeek(Content.TEMPORARY, false, "", "") : LeasePeek.at(file);
-      Instant written = status.lastModifiedTime().toInstant();
+          isTemporary
+              ? new LeasePeek(Content.TEMPORARY, false, "", "")
+              : LeasePeek.at(leases, name);
       return Optional.of(
-          new StoreEntry(name, contentOf(peek), peek.owned(), peek.disk(), status.size(), written));
+          new StoreEntry(
+              name,
+              contentOf(peek),
+              peek.owned(),
+              peek.disk(),
+              file.get().size(),
+              file.get().modified()));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }
+  }
+
+  private OpenDirectory openDirectory() throws IOException {
+    return OpenDirectory.onStorage(Path.of(path()));
   }
 
   private Content contentOf(LeasePeek peek) {
@@ -300,7 +322,9 @@ final class DirectoryStore extends LeaseStore {
   public boolean removeLeftover(StoreEntry entry) throws IOException, StorageException {
     String path = address.leasePath(entry.name());
     if (entry.content() == Content.TEMPORARY) {
-      return Files.deleteIfExists(Path.of(path));
+      try (OpenDirectory leases = openDirectory()) {
+        return leases.remove(entry.name());
+      }
     }
     try (BlockStore file = storage.open(path, TIMEOUT)) {
       return inspect(entry.name()).equals(Optional.of(entry))
@@ -390,9 +414,14 @@ final class DirectoryStore extends LeaseStore {
 
   Optional<Finding> withoutSharingBit(String fileSystemType) {
     String lockspace = address.lockspacePath();
-    try {
-      if (!fileSystemType.startsWith("nfs")
-          || ((int) Files.getAttribute(Path.of(lockspace), "unix:mode") & SET_GROUP_ID) != 0) {
+    if (!fileSystemType.startsWith("nfs")) {
+      return Optional.empty();
+    }
+    try (OpenDirectory leases = openDirectory()) {
+      if (leases
+          .find(LeaseholdConfig.LOCKSPACE)
+          .filter(file -> file.isRegularFile() && (file.mode() & SET_GROUP_ID) == 0)
+          .isEmpty()) {
         return Optional.empty();
       }
     } catch (IOException e) {

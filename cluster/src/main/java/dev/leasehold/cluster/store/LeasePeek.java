@@ -2,6 +2,7 @@
 package dev.leasehold.cluster.store;
 
 import dev.leasehold.cluster.store.StoreEntry.Content;
+import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -10,11 +11,6 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
-import java.nio.file.LinkOption;
-import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Arrays;
 import java.util.Set;
 
@@ -35,14 +31,8 @@ record LeasePeek(Content content, boolean owned, String lockspace, String disk) 
   private static final Set<Long> LEASE_SIZES = Set.of(1L << 20, 2L << 20, 4L << 20, 8L << 20);
 
   /** Looks at a file. */
-  static LeasePeek at(Path file) throws IOException {
-    // Looked at first: merely opening a device can have effects, such as arming a watchdog.
-    if (!Files.readAttributes(file, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS)
-        .isRegularFile()) {
-      return new LeasePeek(Content.OTHER, false, "", "");
-    }
-    try (FileChannel channel =
-        FileChannel.open(file, StandardOpenOption.READ, LinkOption.NOFOLLOW_LINKS)) {
+  static LeasePeek at(OpenDirectory directory, String name) throws IOException {
+    try (FileChannel channel = directory.read(name)) {
       byte[] head = read(channel, 0, SECTOR);
       if (head.length == SECTOR) {
         LeaderRecord leader = LeaderRecord.decode(MemorySegment.ofArray(head), 0);
@@ -60,6 +50,8 @@ record LeasePeek(Content content, boolean owned, String lockspace, String disk) 
       }
       return new LeasePeek(
           isUnfinished(channel) ? Content.UNFINISHED : Content.OTHER, false, "", "");
+    } catch (OpenDirectory.NotRegularFileException e) {
+      return new LeasePeek(Content.OTHER, false, "", "");
     }
   }
 

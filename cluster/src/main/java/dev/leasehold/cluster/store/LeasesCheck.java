@@ -4,28 +4,28 @@ package dev.leasehold.cluster.store;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Finding.Topic;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
 
 /** The leases: how many there are, and whether some block their disks. */
 final class LeasesCheck {
   private static final int MOST_NAMES = 5;
+  private static final int MOST_FILES = 200_000;
 
   private LeasesCheck() {}
 
   static Finding of(String directory) {
     List<String> leases;
     List<String> unusable = new ArrayList<>();
-    try (Stream<Path> files = Files.list(Path.of(directory))) {
-      leases = files.map(file -> file.toFile().getName()).filter(LeaseName::is).sorted().toList();
+    try (OpenDirectory files = OpenDirectory.onStorage(Path.of(directory))) {
+      leases = files.names(LeaseName::is, MOST_FILES);
       for (String lease : leases) {
-        if (!isSound(Path.of(directory, lease))) {
+        if (!isSound(files, lease)) {
           unusable.add(lease);
         }
       }
@@ -49,9 +49,9 @@ final class LeasesCheck {
                 + " the others with \"leasehold dump\"");
   }
 
-  private static boolean isSound(Path file) throws IOException {
+  private static boolean isSound(OpenDirectory directory, String name) throws IOException {
     try {
-      return LeasePeek.at(file).content() == StoreEntry.Content.LEASE;
+      return LeasePeek.at(directory, name).content() == StoreEntry.Content.LEASE;
     } catch (NoSuchFileException e) {
       return true; // removed in this moment
     }

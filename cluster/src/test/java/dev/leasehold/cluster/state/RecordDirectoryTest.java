@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.linux.OpenDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -56,22 +57,6 @@ class RecordDirectoryTest {
   }
 
   @Test
-  void aPrivateDirectoryThatIsSwappedAfterItsCheckIsStillTheOneInUse() throws IOException {
-    Path path = directory.resolve("private");
-    PrivateDirectory.create(path);
-    try (PrivateDirectory records = PrivateDirectory.open(path)) {
-      Path moved = Files.move(path, directory.resolve("moved"));
-      Files.writeString(Files.createDirectory(path).resolve("forged"), "forged");
-      records.replace("one", "true".getBytes(UTF_8));
-
-      assertThat(records.read("forged")).isEmpty();
-      assertThat(records.names("")).containsExactly("one");
-      assertThat(moved.resolve("one")).hasContent("true");
-      assertThat(path.toFile().list()).containsExactly("forged");
-    }
-  }
-
-  @Test
   void everyChangedByteAndEveryCutIsNoticed() {
     byte[] record = KIND.encode(new Fields().put("name", "kvm1"));
     for (int at = 0; at < record.length; at++) {
@@ -88,7 +73,7 @@ class RecordDirectoryTest {
   @Test
   void aRecordIsReplacedWithItsPermissionsAndNothingIsLeftBehind() throws IOException {
     Path own = directory.resolve("made/later");
-    Records records = new RecordDirectory(own, "rw-r-----", 100);
+    Records records = RecordDirectory.readableByAll(own);
     assertThat(records.names("")).isEmpty();
     records.replace("one", "old".getBytes(UTF_8));
     records.replace("one", "new".getBytes(UTF_8));
@@ -96,14 +81,38 @@ class RecordDirectoryTest {
     assertThat(own.toFile().list()).containsExactly("one");
     assertThat(own.resolve("one")).hasContent("new");
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(own.resolve("one"))))
-        .isEqualTo("rw-r-----");
+        .isEqualTo("rw-r--r--");
     records.remove("one");
     assertThat(records.read("one")).isEmpty();
   }
 
   @Test
+  void aTemporaryFileThatIsSwappedForALinkChangesNoOtherFile() throws IOException {
+    Path victim = Files.writeString(directory.resolve("shadow"), "root's own");
+    Files.setAttribute(victim, "unix:mode", 0600);
+    Path records = Files.createDirectory(directory.resolve("records"));
+
+    try (OpenDirectory open = OpenDirectory.open(records)) {
+      AtomicFile.replace(
+          open,
+          "one",
+          out -> {
+            Path temporary = records.resolve(open.names(_ -> true, 1).getFirst());
+            Files.delete(temporary);
+            Files.createSymbolicLink(temporary, victim);
+            out.write(1);
+          },
+          0644);
+    }
+
+    assertThat(victim).hasContent("root's own");
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(victim)))
+        .isEqualTo("rw-------");
+  }
+
+  @Test
   void neitherALinkNorAHugeFileIsRead() throws IOException {
-    Records records = new RecordDirectory(directory, "rw-------", 100);
+    Records records = RecordDirectory.onStorage(directory, 100);
     Path secret = Files.writeString(directory.resolve("secret"), "root's own");
     Files.createSymbolicLink(directory.resolve("link"), secret);
     Files.write(directory.resolve("huge"), new byte[101]);

@@ -10,9 +10,11 @@ import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.linux.LinuxClock;
+import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.io.LinuxStorage;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -32,6 +34,21 @@ class DirectoryCheckTest {
     assertThat(store.withoutSharingBit("gfs2")).isEmpty();
     Files.setAttribute(lockspace, "unix:mode", 02600);
     assertThat(store.withoutSharingBit("nfs4")).isEmpty();
+  }
+
+  @Test
+  void warnsOfWhoeverCanReplaceTheLeasesFromAbove(@TempDir Path top) throws Exception {
+    Path share = Files.createDirectories(top.resolve("share"));
+    Path leases = Files.createDirectories(share.resolve("cluster/leases"));
+    Path link = Files.createSymbolicLink(top.resolve("link"), leases);
+    for (int mode : List.of(0755, 01777, 0777)) {
+      Files.setAttribute(share, "unix:mode", mode);
+      try (OpenDirectory open = OpenDirectory.open(link)) {
+        assertThat(DirectoryCheck.replaceableFromAbove(link, open.self()))
+            .filteredOn(found -> found.words().startsWith("every user may write to " + share + ","))
+            .hasSize(mode == 0777 ? 1 : 0);
+      }
+    }
   }
 
   @ParameterizedTest

@@ -86,15 +86,31 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
    * @param refused the result if this process may not act as that user: nothing is called then
    */
   public static <T> T reach(Supplier<T> call, T refused) {
-    Optional<FileRights> rights = current().or(() -> usual);
-    if (rights.isEmpty()) {
-      return call.get();
-    }
+    Optional<FileRights> rights = ofStorage();
+    return rights.isEmpty() ? call.get() : rights.get().get(call, refused);
+  }
+
+  /** The rights with which the storage reaches files for this work; empty: the process's own. */
+  static Optional<FileRights> ofStorage() {
+    return current().or(() -> usual);
+  }
+
+  /** Like {@link #reach}, with these rights. Returns false if this process may not take them. */
+  boolean run(Runnable call) {
+    return get(
+        () -> {
+          call.run();
+          return true;
+        },
+        false);
+  }
+
+  private <T> T get(Supplier<T> call, T refused) {
     FileRights own = Own.RIGHTS;
     if (own.uid != 0) {
       return refused;
     }
-    boolean may = rights.get().take();
+    boolean may = take();
     try {
       return may ? call.get() : refused;
     } finally {

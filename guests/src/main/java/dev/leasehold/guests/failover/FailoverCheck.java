@@ -5,6 +5,8 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.failover.GuestStore.Offer;
 import dev.leasehold.ondisk.ShellWord;
@@ -45,16 +47,26 @@ public final class FailoverCheck {
    *
    * @param state the state directory
    */
-  public static List<Finding> of(LeaseholdConfig config, Path state, Instant now) {
+  public static List<Finding> of(LeaseholdConfig config, HostSystem host, Path state, Instant now) {
     if (!config.restarts().isOn()) {
       return List.of();
     }
     try {
-      GuestStore store = new GuestStore(config.diskLeaseDir());
+      GuestStore store = GuestStore.of(host, state, config.diskLeaseDir());
+      List<String> foreignKeys = store.foreignKeys();
+      List<Finding> findings = new ArrayList<>();
+      if (!foreignKeys.isEmpty()) {
+        findings.add(Finding.warning(Topic.RESTARTS, store.mismatch(foreignKeys), ""));
+      }
       ThisMachine machine = ThisMachine.of(state, config);
       List<String> names = LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS);
-      return new FailoverCheck(config, store, machine, now)
-          .play(names.stream().flatMap(name -> GuestFiles.of(name).stream()).toList());
+      findings.addAll(
+          new FailoverCheck(config, store, machine, now)
+              .play(names.stream().flatMap(name -> GuestFiles.of(name).stream()).toList()));
+      return findings;
+    } catch (ClusterKeyException e) {
+      return List.of(
+          Finding.warning(Topic.RESTARTS, "failover does not work: " + Reason.of(e), ""));
     } catch (IOException e) {
       return List.of(
           Finding.warning(

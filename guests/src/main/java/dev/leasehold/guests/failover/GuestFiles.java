@@ -13,7 +13,10 @@ import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.linux.ProcFile;
+import dev.leasehold.storage.Reason;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -21,10 +24,10 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.UUID;
 import java.util.stream.Stream;
 
@@ -35,15 +38,6 @@ import java.util.stream.Stream;
  * @param name of its files
  */
 public record GuestFiles(String name, DomainStatus status) {
-
-  /** The part of a definition that the guest ran with. */
-  public static final String RUNNING = "running.xml";
-
-  /** The part that libvirt keeps for the next start; a transient guest has none. */
-  public static final String DEFINED = "defined.xml";
-
-  /** The part with its UEFI variables, if it has some. */
-  public static final String NVRAM = "nvram";
 
   /** Where libvirt keeps definitions. */
   public static final Path DEFINITIONS = ConfigFiles.LIBVIRT.resolve("qemu");
@@ -77,7 +71,7 @@ public record GuestFiles(String name, DomainStatus status) {
     return status.domain();
   }
 
-  /** Parses a part of a {@link #definition}; empty if it is no definition of a guest. */
+  /** Parses a definition from a {@link GuestArchive}; empty if it is no definition of a guest. */
   public static Optional<Domain> parse(byte[] xml) {
     return Domain.parse(new String(xml, StandardCharsets.UTF_8), DEFINITIONS);
   }
@@ -225,27 +219,52 @@ public record GuestFiles(String name, DomainStatus status) {
     return domain.nvram().filter(path -> VARIABLES.equals(path.getParent()));
   }
 
-  private Map<String, Path> files() {
-    Map<String, Path> files = new TreeMap<>(Map.of(DEFINED, defined(name)));
-    variables(domain()).ifPresent(file -> files.put(NVRAM, file));
-    return files;
-  }
-
-  /** Another one whenever {@link #definition} may be another one; reads no file. */
+  /** Changes whenever {@link #pack} may give another archive; reads no file. */
   public List<Object> version() {
-    return List.of(this, autostart(), files().values().stream().map(GuestFiles::changed).toList());
+    return List.of(
+        this,
+        autostart(),
+        changed(defined(name)),
+        variables(domain()).flatMap(GuestFiles::changed));
   }
 
-  /** What another host needs to start it, by the names of the parts. */
-  public Map<String, byte[]> definition() throws IOException {
-    Map<String, byte[]> parts = new TreeMap<>();
-    parts.put(RUNNING, status.domainXml().getBytes(StandardCharsets.UTF_8));
-    for (Map.Entry<String, Path> part : files().entrySet()) {
-      try {
-        parts.put(part.getKey(), Files.readAllBytes(part.getValue()));
+  /**
+   * What another host needs to start a guest.
+   *
+   * @param fault why the archive lacks the UEFI variables that the guest has, if it does
+   */
+  public record Packed(GuestArchive archive, Optional<String> fault) {}
+
+  /** Packs the definitions and the UEFI variables. Takes some 100 ms for large variables. */
+  public Packed pack() throws IOException {
+    Optional<Path> file = variables(domain());
+    Optional<String> fault = Optional.empty();
+    if (file.isPresent()) {
+      try (InputStream variables = new UefiVariables(file.get()).open()) {
+        Map<String, InputStream> parts = definitions();
+        parts.put(GuestArchive.VARIABLES, variables);
+        return new Packed(GuestArchive.of(parts), fault);
       } catch (NoSuchFileException e) {
-        // It has none.
+        // libvirt has not created the file yet.
+      } catch (IOException e) {
+        fault =
+            Optional.of(
+                "UEFI variables that cannot be copied (%s: %s)"
+                    .formatted(file.get(), Reason.of(e)));
       }
+    }
+    return new Packed(GuestArchive.of(definitions()), fault);
+  }
+
+  private Map<String, InputStream> definitions() throws IOException {
+    Map<String, InputStream> parts = new HashMap<>();
+    byte[] running = status.domainXml().getBytes(StandardCharsets.UTF_8);
+    parts.put(GuestArchive.RUNNING, new ByteArrayInputStream(running));
+    try (InputStream in = Files.newInputStream(defined(name))) {
+      byte[] xml = in.readNBytes(GuestArchive.MOST_XML_BYTES + 1);
+      parts.put(GuestArchive.DEFINED, new ByteArrayInputStream(xml));
+    } catch (NoSuchFileException e) {
+      // The guest is transient.
     }
     return parts;
   }

@@ -1,63 +1,63 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
+import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
-import dev.leasehold.cluster.state.PrivateDirectory;
+import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
-import dev.leasehold.cluster.state.UntrustedDirectoryException;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.lease.Member;
-import java.io.ByteArrayOutputStream;
-import java.io.EOFException;
+import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
-import java.util.function.Consumer;
-import java.util.stream.Stream;
-import java.util.zip.CRC32C;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipException;
-import java.util.zip.ZipInputStream;
-import java.util.zip.ZipOutputStream;
+import java.util.function.BiConsumer;
+import java.util.function.Supplier;
 
 /**
- * The directory {@code guests} beside the leases (docs/restarts.md, "What is kept"). Who may write
- * there decides what libvirt runs as root, so it is used only while it is root's alone.
+ * The records in the directory {@code guests} beside the leases (docs/restarts.md, "What is kept").
+ * libvirt runs as root what they say, so each is one of the {@link SealedFiles}. The file of a
+ * guest has its record as the head and its {@link GuestArchive} as the body.
  *
- * <p>Offers and pauses are plain records. The file of a guest is a zip archive whose first entry is
- * the record, followed by the definitions and the UEFI variables. So all of them are replaced
- * together, and a poll reads the record without the megabytes behind it.
- *
- * <p>A damaged file counts as missing. Every method blocks for as long as the storage does, and
- * throws an {@link UntrustedDirectoryException} if the directory is not root's alone. Thread-safe.
+ * <p>A file is refused if its seal is wrong, or if this host has seen a newer record of the guest.
+ * A refused file counts as missing. Every method blocks for as long as the storage does, and throws
+ * a {@link ClusterKeyException} if it needs the key and this host has none. Thread-safe.
  */
 public final class GuestStore {
   private static final RecordKind GUEST_KIND = new RecordKind("guest", 1);
   private static final RecordKind OFFER_KIND = new RecordKind("offer", 1);
   private static final RecordKind PAUSE_KIND = new RecordKind("pause", 1);
 
-  /** The name of the record in the archive of a guest. */
-  private static final String HEAD = "record";
-
   private static final String GUEST = "guest-";
   private static final String HOST = "host-";
   private static final String PAUSE = "pause-";
-  private static final int MOST_BYTES = 128 << 20; // UEFI variables have 64 MiB on ARM
+
+  /** Of the files that are refused, only so many are named. */
+  private static final int MOST_REFUSED = 20;
 
   private final Path leases;
-  private final Path guests;
+  private final RecordDirectory directory;
+  private final Path keyFile;
+  private final SerialMemory serials;
+  private final Supplier<Optional<UUID>> cluster;
 
   /**
    * What a host with failover publishes about once a minute, for the {@link FailoverCheck} of other
@@ -67,6 +67,7 @@ public final class GuestStore {
    * @param room the memory that the host has for further guests, in MiB
    * @param networks as {@link GuestFiles#networks} names them
    * @param guests that are defined there, as {@link ThisMachine#guests} names them
+   * @param keys the ids of the cluster keys that the host has, the newest first
    */
   public record Offer(
       String machine,
@@ -75,52 +76,105 @@ public final class GuestStore {
       Instant at,
       long room,
       List<String> networks,
-      List<String> guests) {}
+      List<String> guests,
+      List<String> keys) {}
 
-  /** A record with the parts of its definition. */
-  public record Kept(GuestRecord record, Map<String, byte[]> definition) {}
+  /** A record with the definitions and the UEFI variables of its guest. */
+  public record Kept(GuestRecord record, GuestArchive archive) {}
 
-  /** Creates the store of a lease directory. Reads nothing yet. */
-  public GuestStore(String leaseDirectory) {
+  /**
+   * The file of a guest that this host does not believe.
+   *
+   * @param cause what is wrong with it, in words for people
+   */
+  public record RefusedFile(String path, String cause) {}
+
+  /**
+   * Creates the store of a lease directory. Reads nothing yet.
+   *
+   * @param keyFile is read for each operation, so that a new key needs no restart
+   * @param state the state directory of this host
+   * @param cluster gives the identity of the lockspace that this host has joined in the directory
+   */
+  public GuestStore(
+      String leaseDirectory, Path keyFile, Path state, Supplier<Optional<UUID>> cluster) {
     this.leases = Path.of(leaseDirectory);
-    this.guests = leases.resolve("guests");
+    this.directory = RecordDirectory.onStorage(directory(), SealedFiles.MOST_BYTES);
+    this.keyFile = keyFile;
+    this.serials = new SerialMemory(state.resolve("failover").resolve("serials"));
+    this.cluster = cluster;
+  }
+
+  /** The store of a lease directory for a command, which goes by what this host remembers. */
+  public static GuestStore of(HostSystem host, Path state, String leaseDirectory) {
+    KnownStore known = KnownStore.at(host, StoreAddress.primary(leaseDirectory));
+    return new GuestStore(leaseDirectory, ClusterKey.FILE, state, known::clusterId);
+  }
+
+  /** The directory that has the records. */
+  public Path directory() {
+    return leases.resolve("guests");
   }
 
   // ---- guests ----
 
   /** The records of all guests. */
   public List<GuestRecord> records() throws IOException {
-    return all(GUEST, GuestStore::readRecord, _ -> {});
+    return all(GUEST, this::readRecord, (_, _) -> {});
   }
 
-  /** The files of guests that are damaged, or of a version that this one does not know. */
-  public List<String> damaged() throws IOException {
-    List<String> damaged = new ArrayList<>();
-    var _ = all(GUEST, GuestStore::readRecord, damaged::add);
-    return damaged;
+  /**
+   * The first files of guests that are refused. Files that are sealed with a key that this host
+   * lacks are left out; {@link #foreignKeys} tells of them.
+   */
+  public List<RefusedFile> refused() throws IOException {
+    List<RefusedFile> refused = new ArrayList<>();
+    List<String> own = keyIds();
+    var _ =
+        all(
+            GUEST,
+            this::readRecord,
+            (name, cause) -> {
+              if (refused.size() < MOST_REFUSED && foreignKeyOf(name, own).isEmpty()) {
+                refused.add(new RefusedFile(directory.describe(name), cause));
+              }
+            });
+    return refused;
   }
 
-  /** The record of one guest, without its definition. */
+  /** Whether a guest has a file, whatever is in it. Needs no key. */
+  public boolean hasFile(UUID guest) throws IOException {
+    try {
+      return directory.readPart(GUEST + guest, _ -> true).isPresent();
+    } catch (DamagedRecordException e) {
+      return true;
+    }
+  }
+
+  /** The record of one guest, without its archive. */
   public Optional<GuestRecord> record(UUID guest) throws IOException {
-    return one(GUEST + guest, GuestStore::readRecord);
+    return one(GUEST + guest, this::readRecord);
   }
 
-  /** The record of one guest, with its definition. */
+  /** The record of one guest, with its archive. */
   public Optional<Kept> kept(UUID guest) throws IOException {
-    return one(GUEST + guest, (directory, name) -> readArchive(directory, name, true))
-        .filter(kept -> kept.record().guest().digest() == digest(kept.definition()));
-  }
-
-  /** The checksum by which a record refers to its definition. */
-  public static long digest(Map<String, byte[]> definition) {
-    CRC32C sum = new CRC32C();
-    Stream.of(GuestFiles.RUNNING, GuestFiles.DEFINED, GuestFiles.NVRAM)
-        .forEach(part -> sum.update(definition.getOrDefault(part, new byte[0])));
-    return sum.getValue();
+    return one(GUEST + guest, this::readKept);
   }
 
   /** Replaces what is kept of a guest. */
-  public void keep(GuestRecord record, Map<String, byte[]> definition) throws IOException {
+  public void keep(GuestRecord record, GuestArchive archive) throws IOException {
+    SealedFiles files = files();
+    String name = GUEST + record.uuid();
+    // The clock makes the number higher than that of a record which this host has never seen.
+    long serial =
+        Math.max(
+            serials.highest(files.cluster(), name) + 1,
+            ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()));
+    write(files, name, GUEST_KIND.encode(fields(record).put("serial", serial)), archive.bytes());
+    serials.remember(files.cluster(), name, serial);
+  }
+
+  private static Fields fields(GuestRecord record) {
     Traits guest = record.guest();
     Run run = record.run();
     Fields head =
@@ -150,16 +204,7 @@ public final class GuestStore {
             .putAll("restarts", record.restarts())
             .put("tried", record.tried());
     record.starter().ifPresent(starter -> head.put("starter", text(starter)));
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (ZipOutputStream zip = new ZipOutputStream(bytes)) {
-      zip.putNextEntry(new ZipEntry(HEAD));
-      zip.write(GUEST_KIND.encode(head));
-      for (Map.Entry<String, byte[]> part : definition.entrySet()) {
-        zip.putNextEntry(new ZipEntry(part.getKey()));
-        zip.write(part.getValue());
-      }
-    }
-    write(GUEST + guest.uuid(), bytes.toByteArray());
+    return head;
   }
 
   private static Fields fields(RecordedLease lease) {
@@ -169,28 +214,43 @@ public final class GuestStore {
         .put("lver", lease.lver());
   }
 
-  private static GuestRecord readRecord(PrivateDirectory directory, String name)
-      throws IOException {
-    return readArchive(directory, name, false).record();
+  private Optional<GuestRecord> readRecord(SealedFiles files, String name) throws IOException {
+    long seen = serials.highest(files.cluster(), name);
+    Optional<byte[]> head = files.head(name);
+    return head.isEmpty() ? Optional.empty() : Optional.of(accept(files, name, head.get(), seen));
   }
 
-  private static Kept readArchive(PrivateDirectory directory, String name, boolean withDefinition)
-      throws IOException {
-    try (ZipInputStream zip = new ZipInputStream(directory.newInputStream(name))) {
-      if (zip.getNextEntry() == null) {
-        throw new DamagedRecordException("it is no archive");
-      }
-      GuestRecord record = parse(GUEST_KIND.decode(zip.readNBytes(MOST_BYTES)));
-      Map<String, byte[]> definition = new TreeMap<>();
-      if (withDefinition) {
-        for (ZipEntry part = zip.getNextEntry(); part != null; part = zip.getNextEntry()) {
-          definition.put(part.getName(), zip.readNBytes(MOST_BYTES));
-        }
-      }
-      return new Kept(record, definition);
-    } catch (ZipException | EOFException | IllegalArgumentException e) {
-      throw new DamagedRecordException("its archive is damaged");
+  private Optional<Kept> readKept(SealedFiles files, String name) throws IOException {
+    long seen = serials.highest(files.cluster(), name);
+    Optional<SealedFiles.Unsealed> file = files.read(name);
+    if (file.isEmpty()) {
+      return Optional.empty();
     }
+    GuestRecord record = accept(files, name, file.get().head(), seen);
+    return Optional.of(new Kept(record, new GuestArchive(file.get().body())));
+  }
+
+  /**
+   * Parses the record of a guest, unless it is an old one.
+   *
+   * @param seen the highest serial number from before the file was opened. Another thread may have
+   *     written or read a newer record since, which does not make this one suspicious
+   */
+  private GuestRecord accept(SealedFiles files, String name, byte[] head, long seen)
+      throws DamagedRecordException {
+    Fields fields = GUEST_KIND.decode(head);
+    GuestRecord record = parse(fields);
+    long serial = fields.get("serial", Long::parseLong);
+    if (serial < seen) {
+      throw new DamagedRecordException(
+          ("this host has seen a newer record of guest %s, so an old one was put back (to accept"
+                  + " it, after a restore from a backup: %s)")
+              .formatted(record.guest().name(), serials.forgetCommand(name)));
+    }
+    if (serial > seen) {
+      serials.remember(files.cluster(), name, serial);
+    }
+    return record;
   }
 
   private static GuestRecord parse(Fields head) throws DamagedRecordException {
@@ -242,24 +302,24 @@ public final class GuestStore {
     return new Member(Long.parseLong(numbers[0]), Long.parseLong(numbers[1]));
   }
 
-  /** Removes what is kept of a guest. */
+  /** Removes what is kept of a guest. Needs no key. */
   public void remove(UUID guest) throws IOException {
-    try (PrivateDirectory directory = PrivateDirectory.open(guests)) {
-      directory.remove(GUEST + guest);
-    } catch (NoSuchFileException e) {
-      // Nothing was kept.
-    }
+    directory.remove(GUEST + guest);
   }
 
   // ---- hosts, and maintenance ----
 
   /** The offers of all hosts that have ever made one. */
   public List<Offer> offers() throws IOException {
-    return all(HOST, GuestStore::readOffer, _ -> {});
+    return all(HOST, GuestStore::readOffer, (_, _) -> {});
   }
 
-  private static Offer readOffer(PrivateDirectory directory, String name) throws IOException {
-    Fields offer = readFields(directory, name, OFFER_KIND);
+  private static Optional<Offer> readOffer(SealedFiles files, String name) throws IOException {
+    Optional<byte[]> head = files.head(name);
+    return head.isEmpty() ? Optional.empty() : Optional.of(offerOf(OFFER_KIND.decode(head.get())));
+  }
+
+  private static Offer offerOf(Fields offer) throws DamagedRecordException {
     return new Offer(
         offer.text("machine"),
         offer.text("host"),
@@ -267,7 +327,8 @@ public final class GuestStore {
         offer.get("at", Instant::parse),
         offer.get("room", Long::parseLong),
         offer.all("networks"),
-        offer.all("guests"));
+        offer.all("guests"),
+        offer.all("keys"));
   }
 
   /** Replaces the offer of a host. */
@@ -280,8 +341,9 @@ public final class GuestStore {
             .put("at", offer.at())
             .put("room", offer.room())
             .putAll("networks", offer.networks())
-            .putAll("guests", offer.guests());
-    write(HOST + offer.machine(), OFFER_KIND.encode(fields));
+            .putAll("guests", offer.guests())
+            .putAll("keys", offer.keys());
+    write(files(), HOST + offer.machine(), OFFER_KIND.encode(fields), new byte[0]);
   }
 
   /**
@@ -290,7 +352,7 @@ public final class GuestStore {
    * @param what a machine, or the UUID of a guest
    */
   public void pause(String what, Instant until) throws IOException {
-    write(PAUSE + what, PAUSE_KIND.encode(new Fields().put("until", until)));
+    write(files(), PAUSE + what, PAUSE_KIND.encode(new Fields().put("until", until)), new byte[0]);
   }
 
   /** The end of the last of these pauses that is not over. */
@@ -302,69 +364,136 @@ public final class GuestStore {
     return ends.stream().filter(now::isBefore).max(Instant::compareTo);
   }
 
-  private static Instant readPause(PrivateDirectory directory, String name) throws IOException {
-    return readFields(directory, name, PAUSE_KIND).get("until", Instant::parse);
+  private static Optional<Instant> readPause(SealedFiles files, String name) throws IOException {
+    Optional<byte[]> head = files.head(name);
+    return head.isEmpty()
+        ? Optional.empty()
+        : Optional.of(PAUSE_KIND.decode(head.get()).get("until", Instant::parse));
+  }
+
+  // ---- keys ----
+
+  /** The ids of the cluster keys that this host has now, the newest first. */
+  public List<String> keyIds() throws ClusterKeyException {
+    return ClusterKey.read(keyFile).ids();
+  }
+
+  /** Whether any host has written a record. Needs no key. */
+  public boolean hasRecords() throws IOException {
+    return !directory.names("").isEmpty();
+  }
+
+  /** The ids of a few keys with which files claim to be sealed that this host cannot open. */
+  public List<String> foreignKeys() throws IOException {
+    List<String> own = keyIds();
+    Set<String> foreign = new TreeSet<>();
+    for (String name : directory.names("")) {
+      foreignKeyOf(name, own).ifPresent(foreign::add);
+    }
+    return foreign.stream().limit(3).toList();
+  }
+
+  private Optional<String> foreignKeyOf(String name, List<String> own) {
+    try {
+      List<String> ids = SealedFiles.keyIds(directory, name);
+      return Collections.disjoint(ids, own) ? ids.stream().findFirst() : Optional.empty();
+    } catch (IOException e) {
+      return Optional.empty(); // whoever reads the file says what is wrong with it
+    }
+  }
+
+  /** Says what {@link #foreignKeys} mean, and what to do. */
+  public String mismatch(List<String> foreignKeys) throws ClusterKeyException {
+    return ("%s has records that are sealed with the key %s, and this host has the key %s. No guest"
+            + " fails over between hosts with different keys. On the host with the wrong key: %s")
+        .formatted(
+            directory(), String.join(" or ", foreignKeys), keyIds().getFirst(), ClusterKey.FETCH);
+  }
+
+  /**
+   * Seals all files that this host can open with other keys. Their serial numbers stay, so a host
+   * whose newer record is overwritten by this notices it, and writes that record again.
+   */
+  public void sealAllWith(ClusterKey next) throws IOException {
+    for (String name : directory.names("")) {
+      SealedFiles files = files();
+      try {
+        if (!SealedFiles.keyIds(directory, name).equals(next.ids())) {
+          Optional<SealedFiles.Unsealed> file = files.read(name);
+          if (file.isPresent()) {
+            SealedFiles renewed = new SealedFiles(directory, next, files.cluster());
+            write(renewed, name, file.get().head(), file.get().body());
+          }
+        }
+      } catch (DamagedRecordException e) {
+        // What is not believed now must not be believed afterwards.
+      }
+    }
   }
 
   // ---- files ----
+
+  private SealedFiles files() throws ClusterKeyException {
+    ClusterKey key = ClusterKey.read(keyFile);
+    Optional<UUID> id = cluster.get();
+    if (id.isEmpty()) {
+      throw new ClusterKeyException(
+          "this host has not joined the cluster in %s yet; \"leasehold status\" says why"
+              .formatted(leases));
+    }
+    return new SealedFiles(directory, key, id.get());
+  }
 
   /** Reads one kind of file. */
   @FunctionalInterface
   private interface Decoder<T> {
     /**
-     * Returns the content of a file.
+     * Returns the content of a file; empty if it is missing.
      *
-     * @throws NoSuchFileException if the file is missing
-     * @throws DamagedRecordException if the file is damaged
+     * @throws DamagedRecordException if the file is refused
      */
-    T read(PrivateDirectory directory, String name) throws IOException;
+    Optional<T> read(SealedFiles files, String name) throws IOException;
   }
 
-  private static Fields readFields(PrivateDirectory directory, String name, RecordKind kind)
-      throws IOException {
-    return directory.read(name, kind).orElseThrow(() -> new NoSuchFileException(name));
-  }
-
-  /** The content of a file; empty if the file is missing or damaged. */
+  /** The content of a file; empty if the file is missing or refused. */
   private <T> Optional<T> one(String name, Decoder<T> decoder) throws IOException {
-    try (PrivateDirectory directory = PrivateDirectory.open(guests)) {
-      return Optional.of(decoder.read(directory, name));
-    } catch (NoSuchFileException | DamagedRecordException e) {
+    try {
+      return decoder.read(files(), name);
+    } catch (DamagedRecordException e) {
       return Optional.empty();
     }
   }
 
   /**
-   * The contents of all sound files whose names begin with a prefix.
+   * The contents of all files whose names begin with a prefix, and that are not refused.
    *
-   * @param damaged takes the path of each file that cannot be decoded
+   * @param refused takes the name of each other file, and what is wrong with it
    */
-  private <T> List<T> all(String prefix, Decoder<T> decoder, Consumer<String> damaged)
+  private <T> List<T> all(String prefix, Decoder<T> decoder, BiConsumer<String, String> refused)
       throws IOException {
     List<T> all = new ArrayList<>();
-    try (PrivateDirectory directory = PrivateDirectory.open(guests)) {
-      for (String name : directory.names(prefix)) {
-        try {
-          all.add(decoder.read(directory, name));
-        } catch (NoSuchFileException | DamagedRecordException e) {
-          damaged.accept(directory.describe(name));
-        }
+    List<String> names = directory.names(prefix);
+    if (names.isEmpty()) {
+      return all;
+    }
+    SealedFiles files = files();
+    for (String name : names) {
+      try {
+        decoder.read(files, name).ifPresent(all::add);
+      } catch (DamagedRecordException | AccessDeniedException e) {
+        refused.accept(name, Reason.of(e));
       }
-    } catch (NoSuchFileException e) {
-      // Nothing was kept yet.
     }
     return all;
   }
 
-  private void write(String name, byte[] content) throws IOException {
+  private void write(SealedFiles files, String name, byte[] head, byte[] body) throws IOException {
     // Without the lockspace this may be a mount point whose mount is gone.
-    Path lockspace = leases.resolve(LeaseholdConfig.LOCKSPACE);
-    if (!Files.exists(lockspace)) {
-      throw new NoSuchFileException(lockspace.toString());
+    try (OpenDirectory store = OpenDirectory.onStorage(leases).asOwner()) {
+      if (store.find(LeaseholdConfig.LOCKSPACE).isEmpty()) {
+        throw new IOException("there is no lockspace in " + leases);
+      }
     }
-    PrivateDirectory.create(guests);
-    try (PrivateDirectory directory = PrivateDirectory.open(guests)) {
-      directory.replace(name, content);
-    }
+    files.write(name, head, body);
   }
 }

@@ -8,20 +8,23 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.state.UntrustedDirectoryException;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.lease.Member;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -29,53 +32,139 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class GuestStoreTest {
-  private static final Map<String, byte[]> DEFINITION =
-      Map.of(GuestFiles.RUNNING, "<domain/>".getBytes(StandardCharsets.UTF_8));
-  private static final GuestRecord WEB =
-      SampleRecords.of("wéb =1\n", 1, "", GuestStore.digest(DEFINITION));
+  private static final String XML = "<domain><graphics passwd='secret'/></domain>";
+  private static final GuestRecord WEB = SampleRecords.of("wéb =1\n", 1, "", 0);
+  private static final UUID CLUSTER = new UUID(1, 1);
 
   @TempDir Path leases;
+  @TempDir Path hosts;
+  private final ClusterKey key = ClusterKey.generate();
   private GuestStore store;
+  private GuestArchive archive;
+  private Path file;
 
   @BeforeEach
   void makeTheLockspace() throws IOException {
     Files.createFile(leases.resolve(LeaseholdConfig.LOCKSPACE));
-    store = new GuestStore(leases.toString());
+    store = host("kvm1", key, CLUSTER);
+    InputStream xml = new ByteArrayInputStream(XML.getBytes(StandardCharsets.UTF_8));
+    archive = GuestArchive.of(Map.of(GuestArchive.RUNNING, xml));
+    file = leases.resolve("guests/guest-" + WEB.uuid());
+  }
+
+  /** The store as a host sees it, which has this key from now on. */
+  private GuestStore host(String name, ClusterKey itsKey, UUID cluster) throws IOException {
+    Path keyFile = hosts.resolve(name + ".key");
+    itsKey.write(keyFile);
+    return new GuestStore("" + leases, keyFile, hosts.resolve(name), () -> Optional.of(cluster));
   }
 
   @Test
   void whatIsCutOffOrDamagedAnywhereIsMissingOrRight() throws IOException {
-    store.keep(WEB, DEFINITION);
+    store.keep(WEB, archive);
     assertThat(store.records()).containsExactly(WEB);
-    Path file = leases.resolve("guests/guest-" + WEB.uuid());
-    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
-        .isEqualTo("rw-------");
+    assertThat(store.kept(WEB.uuid()).orElseThrow().archive().xml(GuestArchive.RUNNING))
+        .contains(XML.getBytes(StandardCharsets.UTF_8));
     byte[] whole = Files.readAllBytes(file);
+    assertThat(new String(whole, StandardCharsets.ISO_8859_1))
+        .doesNotContain("kvm1", "running.xml");
     for (int at = 0; at < whole.length; at++) {
       byte[] damaged = whole.clone();
       damaged[at] ^= 0x10;
       for (byte[] bytes : List.of(damaged, Arrays.copyOf(whole, at))) {
         Files.write(file, bytes);
         assertThat(store.records()).isSubsetOf(List.of(WEB));
-        assertThat(store.damaged()).hasSize(1 - store.records().size());
-        store
-            .kept(WEB.uuid())
-            .ifPresent(kept -> assertThat(kept.definition()).containsAllEntriesOf(DEFINITION));
+        assertThat(store.records().size() + store.refused().size() + store.foreignKeys().size())
+            .isEqualTo(1);
+        assertThat(store.kept(WEB.uuid())).isEmpty();
       }
     }
   }
 
   @Test
-  void aDirectoryThatOthersMayUseIsNotBelieved() throws IOException {
-    store.keep(WEB, DEFINITION);
-    Path guests = leases.resolve("guests");
-    Files.setPosixFilePermissions(guests, PosixFilePermissions.fromString("rwxrwx---"));
-    assertThatThrownBy(store::records).isInstanceOf(UntrustedDirectoryException.class);
-    assertThatThrownBy(() -> store.keep(WEB, DEFINITION))
-        .isInstanceOf(UntrustedDirectoryException.class);
-    Files.setPosixFilePermissions(guests, PosixFilePermissions.fromString("rwx------"));
-    Files.createSymbolicLink(guests, Files.move(guests, leases.resolve("elsewhere")));
-    assertThatThrownBy(store::records).isInstanceOf(UntrustedDirectoryException.class);
+  void aRecordOfSomebodyWithoutTheKeyIsNotBelievedAndCostsNoOtherGuest() throws IOException {
+    GuestRecord db = SampleRecords.of("db");
+    store.keep(db, archive);
+    ClusterKey forgers = ClusterKey.generate();
+    GuestStore forger = host("forger", forgers, CLUSTER);
+    forger.keep(WEB, archive);
+    forger.pause(db.uuid().toString(), THEN.plusSeconds(1));
+
+    assertThat(store.records()).containsExactly(db);
+    assertThat(store.kept(WEB.uuid())).isEmpty();
+    assertThat(store.pausedUntil(THEN, db.uuid().toString())).isEmpty();
+    assertThat(store.mismatch(store.foreignKeys()))
+        .contains(forgers.ids().getFirst(), key.ids().getFirst(), ClusterKey.FETCH);
+  }
+
+  @Test
+  void aRecordIsBelievedOnlyUnderItsNameAndInItsCluster() throws IOException {
+    host("test", key, new UUID(2, 2)).keep(WEB, archive);
+    assertThat(store.records()).isEmpty();
+
+    store.keep(WEB, archive);
+    Path renamed = Files.move(file, file.resolveSibling("guest-" + SampleRecords.uuid("db")));
+    assertThat(store.records()).isEmpty();
+    assertThat(store.refused())
+        .extracting(GuestStore.RefusedFile::path)
+        .containsExactly("" + renamed);
+  }
+
+  @Test
+  void anOlderRecordThatIsPutBackIsRefusedAlsoAfterARestart() throws IOException {
+    store.keep(WEB, archive);
+    byte[] older = Files.readAllBytes(file);
+    store.keep(WEB.forgotten(), archive);
+    byte[] newer = Files.readAllBytes(file);
+    assertThat(host("kvm2", key, CLUSTER).records()).containsExactly(WEB.forgotten());
+
+    Files.write(file, older);
+    for (GuestStore restarted : List.of(host("kvm1", key, CLUSTER), host("kvm2", key, CLUSTER))) {
+      assertThat(restarted.records()).isEmpty();
+      assertThat(restarted.kept(WEB.uuid())).isEmpty();
+      assertThat(restarted.refused().getFirst().cause()).contains("has seen a newer record");
+    }
+
+    // The newer record with the archive of the older one, which has the same length.
+    int body = archive.bytes().length + 37;
+    System.arraycopy(older, older.length - body, newer, newer.length - body, body);
+    Files.write(file, newer);
+    assertThat(store.records()).containsExactly(WEB.forgotten());
+    assertThat(store.kept(WEB.uuid())).isEmpty();
+
+    host("kvm3", key, CLUSTER).keep(WEB, archive);
+    assertThat(store.records()).as("the record of a host that has seen none").containsExactly(WEB);
+  }
+
+  @Test
+  void everyHostReadsEveryRecordThroughAChangeOfTheKey() throws IOException {
+    store.keep(WEB, archive);
+    GuestStore other = host("kvm2", key, CLUSTER);
+    ClusterKey both = key.withNewKey();
+
+    host("kvm1", both, CLUSTER).sealAllWith(both);
+    assertThat(other.kept(WEB.uuid())).isPresent();
+    GuestRecord db = SampleRecords.of("db");
+    other.keep(db, archive);
+    host("kvm2", both, CLUSTER);
+    store.sealAllWith(both.withoutOldKey());
+    host("kvm1", both.withoutOldKey(), CLUSTER);
+
+    assertThat(store.records()).containsExactlyInAnyOrder(WEB, db);
+    assertThat(other.kept(db.uuid())).isPresent();
+    assertThat(host("thief", key, CLUSTER).records()).isEmpty();
+  }
+
+  @Test
+  void withoutAKeyNothingIsWrittenButARecordCanBeWithdrawn() throws IOException {
+    store.keep(WEB, archive);
+    Files.delete(hosts.resolve("kvm1.key"));
+
+    assertThatThrownBy(store::records).isInstanceOf(ClusterKeyException.class);
+    assertThatThrownBy(() -> store.keep(WEB, archive)).isInstanceOf(ClusterKeyException.class);
+    assertThat(store.hasFile(WEB.uuid())).isTrue();
+    store.remove(WEB.uuid());
+    assertThat(store.hasFile(WEB.uuid())).isFalse();
   }
 
   @Test
@@ -114,7 +203,7 @@ class GuestStoreTest {
             List.of(),
             false,
             Optional.empty()),
-        Map.of());
+        GuestArchive.EMPTY);
     GuestRecord moved = store.record(WEB.uuid()).orElseThrow();
     assertThat(moved.refusal("web", domain(rbd))).isEmpty();
     assertThat(moved.refusal("web", domain(rbd, "file='/web'"))).isEmpty();
@@ -134,7 +223,7 @@ class GuestStoreTest {
   @Test
   void nothingIsMadeBelowALostMount() throws IOException {
     Files.delete(leases.resolve(LeaseholdConfig.LOCKSPACE));
-    assertThatThrownBy(() -> store.keep(WEB, DEFINITION)).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> store.keep(WEB, archive)).isInstanceOf(IOException.class);
     assertThat(leases).isEmptyDirectory();
   }
 
@@ -146,7 +235,8 @@ class GuestStoreTest {
     for (String name : List.of("a", "b", "net", "tpm", "twin")) {
       GuestFiles guest = running(name, name.equals("net") ? "backup" : "default");
       guests.add(guest);
-      store.keep(SampleRecords.of(name, 600, name.equals("tpm") ? "a TPM" : "", 0), Map.of());
+      store.keep(
+          SampleRecords.of(name, 600, name.equals("tpm") ? "a TPM" : "", 0), GuestArchive.EMPTY);
     }
     store.offer(
         new GuestStore.Offer(
@@ -156,10 +246,18 @@ class GuestStoreTest {
             THEN,
             1000,
             List.of("network default"),
-            List.of(SampleRecords.uuid("a") + " a", SampleRecords.uuid("x") + " twin")));
+            List.of(SampleRecords.uuid("a") + " a", SampleRecords.uuid("x") + " twin"),
+            key.ids()));
     store.offer(
         new GuestStore.Offer(
-            "m3", "old", new Member(3, 1), THEN.minusSeconds(600), 9999, List.of(), List.of()));
+            "m3",
+            "old",
+            new Member(3, 1),
+            THEN.minusSeconds(600),
+            9999,
+            List.of(),
+            List.of(),
+            key.ids()));
     assertThat(new FailoverCheck(config, store, new ThisMachine("m1", "kvm1"), THEN).play(guests))
         .extracting(Finding::words)
         .containsExactly(

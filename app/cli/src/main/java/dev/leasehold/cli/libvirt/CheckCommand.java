@@ -109,7 +109,9 @@ public final class CheckCommand implements Command {
       soon(WatchdogFire.of(files)).ifPresent(findings::add);
     }
     findings.addAll(found);
-    FailoverCheck.of(files.config(), StateDirectory.path(), HostPorts.clock().wallTime()).stream()
+    FailoverCheck.of(
+            files.config(), HostPorts.system(), StateDirectory.path(), HostPorts.clock().wallTime())
+        .stream()
         .forEach(findings::add);
     findings.replaceAll(one -> accepted.contains(one.topic()) ? one.accepted() : one);
     terminal.endProgress();

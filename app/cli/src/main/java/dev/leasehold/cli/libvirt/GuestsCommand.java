@@ -3,6 +3,7 @@ package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cli.view.Table;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
@@ -17,6 +18,7 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
@@ -28,7 +30,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -90,6 +91,8 @@ public final class GuestsCommand implements Command {
     }
     try {
       carryOut(arguments, config, terminal);
+    } catch (ClusterKeyException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
     } catch (IOException e) {
       throw new Failure(
           ExitCode.IO_ERROR,
@@ -120,7 +123,8 @@ public final class GuestsCommand implements Command {
 
   private static void carryOut(Arguments arguments, LeaseholdConfig config, Terminal terminal)
       throws IOException, Failure {
-    GuestStore store = new GuestStore(config.diskLeaseDir());
+    GuestStore store =
+        GuestStore.of(HostPorts.system(), StateDirectory.path(), config.diskLeaseDir());
     Instant now = HostPorts.clock().wallTime();
     Optional<String> name = arguments.operands().stream().findFirst();
     List<GuestRecord> guests =
@@ -148,16 +152,16 @@ public final class GuestsCommand implements Command {
           until.equals(now) ? "not paused any more" : "paused until " + ClockTime.of(until, now);
       terminal.print("restarts " + whose + " are " + how + "\n");
     } else if (arguments.flag("forget")) {
-      store.keep(one(name, guests).forgotten(), Map.of());
+      store.keep(one(name, guests).forgotten(), GuestArchive.EMPTY);
       terminal.print("guest " + Printable.line(name.orElseThrow()) + " is forgotten\n");
     } else if (arguments.flag("xml")) {
-      Map<String, byte[]> parts =
+      Optional<byte[]> xml =
           store
               .kept(one(name, guests).uuid())
               .orElseThrow(() -> new IOException("its definition is damaged"))
-              .definition();
-      terminal.print(
-          new String(parts.getOrDefault(GuestFiles.RUNNING, new byte[0]), StandardCharsets.UTF_8));
+              .archive()
+              .xml(GuestArchive.RUNNING);
+      terminal.print(new String(xml.orElse(new byte[0]), StandardCharsets.UTF_8));
     } else {
       list(guests, store, config, arguments.flag("json"), terminal);
     }

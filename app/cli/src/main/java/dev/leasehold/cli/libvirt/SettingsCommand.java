@@ -154,6 +154,10 @@ public final class SettingsCommand implements Command {
           "A host that has guests at that restart keeps its old timeout, until a restart without"
               + " guests.\n");
     }
+    if (key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value)) {
+      terminal.print(
+          "Each host also needs the cluster key; \"leasehold key\" says whether it has it.\n");
+    }
     if (key == Key.LEASE_IDENTITY) {
       terminal.print("Until all hosts have it, one disk under two paths may go unnoticed.\n");
     }

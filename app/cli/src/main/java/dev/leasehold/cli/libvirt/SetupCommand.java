@@ -13,6 +13,7 @@ import dev.leasehold.cluster.fault.Finding.Level;
 import dev.leasehold.cluster.fault.Finding.Topic;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.Command;
@@ -142,7 +143,8 @@ public final class SetupCommand implements Command {
               .toList();
       requireNobodyElsewhere(leases);
       requireTogether(config, directory, terminal);
-      terminal.print(hosts(leases));
+      List<String> hosts = hosts(leases);
+      terminal.print(inWords(hosts, leases));
       for (LeaseDirectory place : LeaseDirectories.additional(leases, true)) {
         terminal.print(place.shown() + " is an additional store of that cluster; mount it, too.\n");
       }
@@ -151,6 +153,7 @@ public final class SetupCommand implements Command {
       }
       guests = withoutLeases(leases);
       steps = new ArrayList<>(making);
+      keyStep(hosts, terminal).ifPresent(steps::add);
       steps.addAll(forth(host, config, leases));
     }
     if (!steps.isEmpty() || !guests.isEmpty()) {
@@ -319,7 +322,7 @@ public final class SetupCommand implements Command {
     }
   }
 
-  private static String hosts(LeaseDirectory directory) throws Failure {
+  private static List<String> hosts(LeaseDirectory directory) throws Failure {
     List<String> names = List.of();
     if (directory.store().hasLockspace()) {
       try (LockspaceAreaReader reader = LockspaceAreaReader.open(directory, HostPorts.storage())) {
@@ -328,6 +331,24 @@ public final class SetupCommand implements Command {
                 reader.read().used().stream().map(slot -> slot.record().resourceName()));
       }
     }
+    return names;
+  }
+
+  /** The first host of a cluster creates its key. The others are told how to get it. */
+  private static Optional<Step> keyStep(List<String> hosts, Terminal terminal) {
+    if (ClusterKey.exists(ClusterKey.FILE)) {
+      return Optional.empty();
+    }
+    if (hosts.isEmpty()) {
+      String words = "a cluster key is created, for high availability (" + ClusterKey.FILE + ")";
+      return Optional.of(new Step(words, () -> KeyCommand.write(ClusterKey.generate())));
+    }
+    terminal.print(
+        "Note: for high availability this host needs the cluster key: " + ClusterKey.FETCH + "\n");
+    return Optional.empty();
+  }
+
+  private static String inWords(List<String> names, LeaseDirectory directory) {
     return names.isEmpty()
         ? "No host has leases in "
             + directory.path()

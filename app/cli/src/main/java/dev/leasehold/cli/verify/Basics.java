@@ -2,6 +2,7 @@
 package dev.leasehold.cli.verify;
 
 import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Publication;
@@ -9,9 +10,6 @@ import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.concurrent.Callable;
@@ -23,15 +21,15 @@ import java.util.concurrent.Future;
 /**
  * What one host can find out alone: names, and what direct I/O takes.
  *
- * @param directory an empty one that nobody else uses
+ * @param prefix of the names in that directory that nobody else uses
  */
-record Basics(Path directory, Results results, Storage storage) {
+record Basics(OpenDirectory directory, String prefix, Results results, Storage storage) {
   private static final Duration TIMEOUT = StampFile.TIMEOUT;
   private static final int RIVALS = 8;
 
   /** Ends early if there is no point in going on. */
   void run() throws IOException, StorageException, InterruptedException, Unsound {
-    String type = Files.getFileStore(directory).type();
+    String type = directory.fileStore().type();
     Sharing sharing = Sharing.of(type);
     results.add(
         Check.FILE_SYSTEM,
@@ -43,7 +41,7 @@ record Basics(Path directory, Results results, Storage storage) {
 
   /** Of several that make the same name at once, one succeeds. */
   private void create() throws InterruptedException, Unsound {
-    String path = directory.resolve("rivals").toString();
+    String path = pathOf(prefix + "rivals");
     CyclicBarrier start = new CyclicBarrier(RIVALS);
     Callable<Publication> rival =
         () -> {
@@ -79,21 +77,28 @@ record Basics(Path directory, Results results, Storage storage) {
   }
 
   private void link() throws IOException, StorageException, Unsound {
-    Path one = directory.resolve("rivals");
-    Path two = directory.resolve("linked");
-    Path three = directory.resolve("renamed");
-    try (BlockStore store = storage.open(one.toString(), TIMEOUT)) {
-      Files.createLink(two, one);
+    String one = prefix + "original";
+    String two = prefix + "linked";
+    String three = prefix + "renamed";
+    directory.create(one, 0644).close();
+    try (BlockStore store = storage.openReadOnly(pathOf(one), TIMEOUT)) {
+      directory.link(one, two);
       require(
           Check.HARD_LINKS,
-          storage.leadsTo(two.toString(), store, TIMEOUT)
-              && Integer.valueOf(2).equals(Files.getAttribute(one, "unix:nlink")));
-      Files.move(two, three, StandardCopyOption.ATOMIC_MOVE);
+          storage.leadsTo(pathOf(two), store, TIMEOUT)
+              && directory.find(one).filter(file -> file.links() == 2).isPresent());
+      directory.rename(two, three);
       require(
-          Check.RENAME, storage.leadsTo(three.toString(), store, TIMEOUT) && Files.notExists(two));
+          Check.RENAME,
+          storage.leadsTo(pathOf(three), store, TIMEOUT) && directory.find(two).isEmpty());
       require(
-          Check.REMOVAL, storage.unlink(one.toString(), store, TIMEOUT) && Files.notExists(one));
+          Check.REMOVAL,
+          storage.unlink(pathOf(one), store, TIMEOUT) && directory.find(one).isEmpty());
     }
+  }
+
+  private String pathOf(String name) {
+    return directory.path().resolve(name).toString();
   }
 
   private void require(Check check, boolean holds) throws Unsound {

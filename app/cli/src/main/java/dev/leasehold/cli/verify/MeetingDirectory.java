@@ -4,88 +4,118 @@ package dev.leasehold.cli.verify;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Faults;
-import dev.leasehold.console.FileTree;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.area.LockspaceAreaReader;
 import dev.leasehold.console.area.LockspaceImage.Slot;
-import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceFormat;
+import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Publication;
 import dev.leasehold.storage.Reason;
+import dev.leasehold.storage.TemporaryName;
 import java.io.IOException;
-import java.nio.file.Files;
+import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
+import java.util.Locale;
+import java.util.UUID;
 
 /**
- * The directory in which the hosts meet, below the one that is checked. Everything in it was made
- * by a verification, so everything in it may be removed; nothing outside is ever opened.
+ * The directory in which the hosts meet, below the one that is checked.
+ *
+ * <p>Whoever can write the checked directory can move any directory to this name, and can put links
+ * into it. So each file of a verification has a name that nothing else has, only such names are
+ * removed, and no sector is written before the open file is known to be one of these.
  */
-record MeetingDirectory(Path path) {
-  /** Its name; the same for all hosts, so that they find each other. */
-  private static final String NAME = ".leasehold-verify-storage";
-
+final class MeetingDirectory {
   static final int PLACES = 64;
   static final int SECTIONS = 8192;
-  static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
+
+  /** No other lockspace has this name, so no link can lead the engine to real leases. */
+  static final Name LOCKSPACE = Name.of("__LEASEHOLD__VERIFY_STORAGE__");
+
+  /** The same for all hosts, so that they find each other. */
+  private static final String NAME = ".leasehold-verify-storage";
+
+  private static final String PREFIX = "leasehold-verify-";
   private static final int LARGEST_SECTOR = 4096;
+  private static final int MOST_FILES = 10_000;
   private static final long PARTING_NANOS = 30_000_000_000L;
   private static final int LOOK_MILLIS = 200;
 
-  /** Finds or makes it. */
-  static MeetingDirectory in(Path checked) throws Failure {
-    if (!Files.isDirectory(checked)) {
-      throw new Failure(ExitCode.NO_INPUT, checked + " is no directory");
+  /** The files whose sectors are written directly. */
+  enum SectorFile {
+    /** Each host has a sector here that it writes again and again. */
+    BOARD((long) PLACES * LARGEST_SECTOR),
+    /** The {@link SectionLog}. */
+    JOURNAL(2L * SECTIONS * LARGEST_SECTOR);
+
+    private final long size;
+
+    SectorFile(long size) {
+      this.size = size;
     }
-    Path path = checked.resolve(NAME);
-    if (Files.isSymbolicLink(path)) {
-      throw new Failure(
-          ExitCode.CANNOT_CREATE,
-          path + " is a link, which no verification has made; nothing was written. Remove it.");
+
+    private String fileName() {
+      return PREFIX + name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  private final OpenDirectory checked;
+  private final OpenDirectory directory;
+
+  private MeetingDirectory(OpenDirectory checked, OpenDirectory directory) {
+    this.checked = checked;
+    this.directory = directory;
+  }
+
+  /** Finds or creates the directory. */
+  static MeetingDirectory in(Path path) throws Failure {
+    OpenDirectory checked;
+    try {
+      checked = OpenDirectory.open(path).asOwner();
+    } catch (IOException e) {
+      throw new Failure(ExitCode.NO_INPUT, path + " is no directory", e);
     }
     try {
-      return new MeetingDirectory(Files.createDirectories(path));
+      return new MeetingDirectory(checked, checked.createChild(NAME).asOwner());
     } catch (IOException e) {
-      throw new Failure(ExitCode.CANNOT_CREATE, path + " cannot be made: " + Reason.of(e), e);
+      checked.close();
+      String why =
+          e instanceof NotDirectoryException
+              ? " is a link or a file, which no verification has made; nothing was written. Remove"
+                    + " it."
+              : " cannot be made: " + Reason.of(e);
+      throw new Failure(ExitCode.CANNOT_CREATE, path.resolve(NAME) + why, e);
     }
   }
 
-  /** A directory that only this participant uses. */
-  Path own() throws IOException {
-    return Files.createTempDirectory(path, "own-");
-  }
-
-  /** Where each host has a sector that it writes again and again. */
-  String board() {
-    return path.resolve("board").toString();
-  }
-
-  /** Of the {@link SectionLog}. */
-  String journal() {
-    return path.resolve("journal").toString();
+  /** The tests that one host makes alone, with names that only it uses. */
+  Basics basics(Results results) {
+    return new Basics(directory, PREFIX + UUID.randomUUID() + "-", results, HostPorts.storage());
   }
 
   String lease() {
-    return path.resolve("lease").toString();
+    return pathOf(PREFIX + "lease");
   }
 
   String lockspace() {
-    return leases().lockspacePath();
+    return pathOf(PREFIX + "lockspace");
   }
 
-  private LeaseDirectory leases() {
-    return new LeaseDirectory(path.toString(), LeaseDirectory.Origin.NAMED);
+  private String pathOf(String name) {
+    return directory.path().resolve(name).toString();
   }
 
-  /** Makes the common files; those that another host has made stay. */
+  /** Creates the common files; those that another host has created stay. */
   void make(LeaseManager manager) throws Failure, LeaseException {
-    publish(board(), (long) PLACES * LARGEST_SECTOR);
-    publish(journal(), 2L * SECTIONS * LARGEST_SECTOR);
+    for (SectorFile file : SectorFile.values()) {
+      publish(pathOf(file.fileName()), file.size);
+    }
     manager
         .lockspaces()
         .createLockspace(new LockspaceFormat(LOCKSPACE, lockspace(), 0, Geometry.SECTOR_512, 0));
@@ -103,24 +133,59 @@ record MeetingDirectory(Path path) {
     }
   }
 
-  /** Removes it with all that verifications made, once the other hosts have left. */
-  void remove(Terminal terminal) {
-    long limit = System.nanoTime() + PARTING_NANOS;
+  /** Opens a file, if its path has led to the regular file of that size in this directory. */
+  synchronized StampFile open(SectorFile file, Results results) throws Unsound {
+    String path = pathOf(file.fileName());
+    StampFile opened = StampFile.open(path, results);
     try {
+      if (directory
+          .find(file.fileName())
+          .filter(it -> it.isRegularFile() && it.size() == file.size)
+          .filter(it -> ("." + opened.store().fileId()).endsWith("." + it.inode()))
+          .isPresent()) {
+        return opened;
+      }
+      throw new IOException("no verification has made it; nothing was written to it. Remove it");
+    } catch (IOException e) {
+      opened.close();
+      throw new Unsound(Check.IO, path + ": " + Reason.of(e));
+    }
+  }
+
+  /** Removes the files of verifications and then the directory, once the other hosts have left. */
+  synchronized void remove(Terminal terminal) {
+    long limit = System.nanoTime() + PARTING_NANOS;
+    try (checked;
+        directory) {
       while (isInUse() && System.nanoTime() < limit) {
         terminal.progress("waiting for the other hosts to finish");
         Thread.sleep(LOOK_MILLIS);
       }
-      FileTree.remove(path);
+      removeFiles();
+      if (!checked.removeIfEmpty(NAME)) {
+        terminal.say(directory.path() + " is left, because it has files that are not ours");
+      }
     } catch (IOException | InterruptedException e) {
-      if (Files.exists(path)) { // else another host was faster
-        terminal.say(path + " could not be removed: " + Reason.of(e));
+      terminal.say(directory.path() + " could not be removed: " + Reason.of(e));
+    }
+  }
+
+  private void removeFiles() throws IOException {
+    try {
+      for (String name :
+          directory.names(it -> it.startsWith(PREFIX) || TemporaryName.is(it), MOST_FILES)) {
+        directory.remove(name);
+      }
+    } catch (IOException e) {
+      if (checked.find(NAME).isPresent()) { // else another host was faster
+        throw e;
       }
     }
   }
 
   private boolean isInUse() {
-    try (LockspaceAreaReader reader = LockspaceAreaReader.open(leases(), HostPorts.storage())) {
+    try (LockspaceAreaReader reader =
+        LockspaceAreaReader.open(lockspace(), LOCKSPACE, HostPorts.storage())) {
       return reader.read().used().stream().anyMatch(Slot::isHeld);
     } catch (Failure e) {
       return false; // it was not made, or is gone

@@ -106,8 +106,8 @@ final class Participant implements AutoCloseable {
   /** Writes its sector again and again, and reads those of all through another open file. */
   private void beat() throws Unsound, InterruptedException {
     int place = (int) (hostId % MeetingDirectory.PLACES);
-    try (StampFile writer = StampFile.open(session.board(), results);
-        StampFile reader = StampFile.open(session.board(), results)) {
+    try (StampFile writer = session.open(MeetingDirectory.SectorFile.BOARD, results);
+        StampFile reader = session.open(MeetingDirectory.SectorFile.BOARD, results)) {
       for (long number = 1; !results.isOver(); number++) {
         Stamp stamp = new Stamp(Stamp.ALIVE, number, hostId, sections, System.nanoTime());
         writer.write(place, stamp);
@@ -193,7 +193,7 @@ final class Participant implements AutoCloseable {
 
   /** Takes the lease as often as it can; then reads what all have written under it once more. */
   private void contend() throws Unsound, InterruptedException {
-    try (StampFile file = StampFile.open(session.journal(), results);
+    try (StampFile file = session.open(MeetingDirectory.SectorFile.JOURNAL, results);
         LeaseSession holder = manager.session(HolderLabel.command("verify-storage"))) {
       SectionLog log = new SectionLog(file);
       while (!results.isOver() && !log.isFull()) {

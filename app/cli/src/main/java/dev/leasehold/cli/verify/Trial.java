@@ -3,7 +3,6 @@ package dev.leasehold.cli.verify;
 
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.storage.Reason;
@@ -38,7 +37,7 @@ record Trial(
     MeetingDirectory session = MeetingDirectory.in(directory);
     try {
       terminal.progress("looking at names and files in " + directory);
-      new Basics(session.own(), results, HostPorts.storage()).run();
+      session.basics(results).run();
       contend(session);
     } catch (Unsound e) {
       results.failed(e);

@@ -6,6 +6,7 @@ import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.Briefly;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.area.HolderLine;
@@ -16,6 +17,7 @@ import dev.leasehold.console.disk.DiskArguments;
 import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.guests.GuestDisks;
@@ -202,7 +204,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     }
     try {
       Optional<UUID> uuid = GuestFiles.uuidOf(operand);
-      GuestStore store = new GuestStore(directory.path());
+      GuestStore store = GuestStore.of(HostPorts.system(), StateDirectory.path(), directory.path());
       return uuid.isPresent()
           ? store.record(uuid.get())
           : store.records().stream().filter(record -> record.isCalled(operand)).findFirst();

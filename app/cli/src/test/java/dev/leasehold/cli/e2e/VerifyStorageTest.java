@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.testkit.JsonReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** The verification on storage that does nothing wrong; what lies is in {@code interop}. */
@@ -19,6 +20,28 @@ class VerifyStorageTest {
       assertThat(sandbox.start("verify-storage", "" + sandbox.leases()).expect(73).err())
           .contains("is a link");
       assertThat(elsewhere).isEmptyDirectory();
+    }
+  }
+
+  @Test
+  void aDirectoryThatWasRenamedToTheWorkingNameLosesNothing() throws Exception {
+    try (Sandbox sandbox = Sandbox.create()) {
+      Path images = Files.createDirectory(sandbox.leases().resolve(".leasehold-verify-storage"));
+      List<String> names = List.of("web.qcow2", "journal", "lease", "__LIBVIRT__DISKS__");
+      for (String name : names) {
+        Files.writeString(images.resolve(name), "root's own");
+      }
+      // It has the size of the board, and root follows its own links to leases.
+      byte[] disk = new byte[64 * 4096];
+      Path victim = Files.write(sandbox.newFile("victim"), disk);
+      Files.createSymbolicLink(images.resolve("leasehold-verify-board"), victim);
+
+      Cli cli = sandbox.start("verify-storage", "--io-timeout", "1", "" + sandbox.leases());
+
+      assertThat(cli.expect(80).out()).contains("no verification has made it");
+      assertThat(victim).hasBinaryContent(disk);
+      assertThat(images.toFile().list()).containsExactlyInAnyOrderElementsOf(names);
+      names.forEach(name -> assertThat(images.resolve(name)).hasContent("root's own"));
     }
   }
 

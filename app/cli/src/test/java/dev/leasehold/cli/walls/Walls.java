@@ -165,7 +165,8 @@ final class Walls {
           "InheritedLock", // gives a new file its name once it is locked; lies below "cluster"
           "LostJournal", // sets an unreadable journal aside
           "Reaper", // claims the file of a dead run
-          "RunDirectory"); // sets the files of other users aside
+          "RunDirectory", // sets the files of other users aside
+          "UefiVariables"); // sets the variables aside that a failover replaces
 
   /** Write-then-rename is easy to get wrong, so it is written once (docs/state.md). */
   static final ArchRule ONLY_STATE_RENAMES_FILES =
@@ -183,8 +184,41 @@ final class Walls {
             "java.nio.file.Files.move",
             "java.nio.file.SecureDirectoryStream.move",
             "java.nio.file.spi.FileSystemProvider.move",
-            "java.io.File.renameTo")
+            "java.io.File.renameTo",
+            "dev.leasehold.linux.OpenDirectory.rename")
         .contains(access.getTargetOwner().getName() + "." + access.getName());
+  }
+
+  /** The classes outside the packages below that work in directories of other users. */
+  private static final Set<String> IN_FOREIGN_DIRECTORIES =
+      Set.of("GuestStore", "SealedFiles", "UefiVariables", "OpensByPath");
+
+  /** A path can lead somewhere else at any moment, if another user can write a part of it. */
+  static final ArchRule FOREIGN_DIRECTORIES_ARE_HELD_OPEN =
+      noClasses()
+          .that(
+              resideInAnyPackage(
+                      "dev.leasehold.cluster.state..",
+                      "dev.leasehold.cluster.store..",
+                      "dev.leasehold.cli.verify..")
+                  .or(
+                      named(
+                          "work in directories of other users",
+                          type -> IN_FOREIGN_DIRECTORIES.contains(type.getSimpleName()))))
+          .should()
+          .accessTargetWhere(
+              DescribedPredicate.<JavaAccess<?>>describe("a file by its path", Walls::usesPath))
+          .because("OpenDirectory is the one way to work in a directory that others can write");
+
+  private static boolean usesPath(JavaAccess<?> access) {
+    String owner = access.getTargetOwner().getName();
+    boolean usesPath =
+        owner.equals("java.nio.file.Files")
+            || owner.matches("java\\.io\\.(RandomAccess)?File(\\w+putStream|Reader|Writer)?")
+            || (owner.endsWith("FileChannel") && access.getName().equals("open"))
+            || owner.endsWith(".FileTree");
+    // That one method is for configuration files, whose directories are root's.
+    return usesPath && !access.getOrigin().getName().contains("replaceKeepingAttributes");
   }
 
   static final ArchRule ONDISK_IS_PURE =

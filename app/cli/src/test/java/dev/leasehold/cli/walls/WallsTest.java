@@ -62,6 +62,13 @@ class WallsTest {
   }
 
   @Test
+  void directoriesOfOtherUsersAreHeldOpen() {
+    Walls.FOREIGN_DIRECTORIES_ARE_HELD_OPEN.check(product);
+    assertThat(violates(Walls.FOREIGN_DIRECTORIES_ARE_HELD_OPEN, StorageSamples.OpensByPath.class))
+        .isTrue();
+  }
+
+  @Test
   void ondiskIsPure() {
     Walls.ONDISK_IS_PURE.check(product);
     Walls.ONLY_PORTS_CALLS.check(product);

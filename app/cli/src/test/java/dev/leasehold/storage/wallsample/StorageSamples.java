@@ -21,6 +21,13 @@ public final class StorageSamples {
     }
   }
 
+  /** {@code Walls} counts this sample among the classes that work in foreign directories. */
+  public static final class OpensByPath {
+    byte[] read(Path file) throws IOException {
+      return Files.readAllBytes(file);
+    }
+  }
+
   public static final class UsesTheCommand {
     final Class<?> command = Main.class;
   }

@@ -26,13 +26,17 @@ public record LockspaceAreaReader(AreaReader reader, Geometry geometry, Name nam
    * @throws Failure if it does not exist, is no lockspace of the right name, or cannot be read
    */
   public static LockspaceAreaReader open(LeaseDirectory directory, Storage storage) throws Failure {
-    AreaReader reader = AreaReader.open(storage, directory.lockspacePath(), TIMEOUT);
+    return open(directory.lockspacePath(), Name.of(directory.lockspace()), storage);
+  }
+
+  /** Like {@link #open(LeaseDirectory, Storage)}, for a lockspace with any path and name. */
+  public static LockspaceAreaReader open(String path, Name name, Storage storage) throws Failure {
+    AreaReader reader = AreaReader.open(storage, path, TIMEOUT);
     boolean opened = false;
     try {
       LeaderRecord first =
           LeaderRecord.decode(reader.read(0, PROBE).orElseThrow(() -> truncated(reader)), 0);
       Geometry geometry = first.verifyLockspaceSizes(0);
-      Name name = Name.of(directory.lockspace());
       if (!first.spaceName().sameName(name)) {
         String other = Printable.line(first.spaceName().toString());
         throw new Failure(

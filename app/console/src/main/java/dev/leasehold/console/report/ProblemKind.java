@@ -49,7 +49,7 @@ public enum ProblemKind {
    */
   DEFINITION_NOT_KEPT(Severity.WARNING),
 
-  /** The failover record of a guest is damaged. */
+  /** The failover record of a guest is damaged, forged, or older than one that was seen. */
   GUEST_RECORD_DAMAGED(Severity.WARNING),
 
   /** Failover does not work on this host. */

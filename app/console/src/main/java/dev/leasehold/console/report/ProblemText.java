@@ -86,7 +86,9 @@ public final class ProblemText {
               .formatted(guest, store, cause);
       case GUEST_RECORD_DAMAGED ->
           problem.get(Field.FILE)
-              + " is damaged: no host starts its guest by itself; start it by hand, or remove the"
+              + " is refused: "
+              + cause
+              + ". This host does not start its guest by itself; start it by hand, or remove the"
               + " file";
       case FAILOVER_FAILS -> "restart_guests does not work: " + cause;
       case FAILOVER_WITH_SEVERAL_STORES -> LeaseholdConfig.NO_RESTARTS;

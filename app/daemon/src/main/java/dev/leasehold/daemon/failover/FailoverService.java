@@ -4,8 +4,9 @@ package dev.leasehold.daemon.failover;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.naming.LeaseName;
-import dev.leasehold.cluster.state.UntrustedDirectoryException;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
@@ -20,7 +21,9 @@ import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceOnDisk;
+import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
@@ -75,6 +78,7 @@ public final class FailoverService implements Service {
 
   private volatile Optional<AtWork> work = Optional.empty();
   private volatile ObjLongConsumer<Member> fence = (_, _) -> {};
+  private volatile Optional<UUID> clusterId = Optional.empty();
   private volatile boolean retired;
   private volatile boolean closed;
 
@@ -83,7 +87,22 @@ public final class FailoverService implements Service {
     this.context = context;
     this.manager = context.manager();
     this.config = config;
-    this.store = new GuestStore(config.diskLeaseDir());
+    this.store =
+        new GuestStore(
+            config.diskLeaseDir(),
+            ClusterKey.FILE,
+            context.environment().stateDirectory(),
+            this::clusterId);
+  }
+
+  /** The identity of the lockspace that this host has joined, or was a member of last. */
+  private Optional<UUID> clusterId() {
+    manager
+        .lockspaces()
+        .find(LOCKSPACE)
+        .flatMap(LockspaceView::identity)
+        .ifPresent(identity -> clusterId = Optional.of(identity.id()));
+    return clusterId;
   }
 
   @Override
@@ -170,6 +189,8 @@ public final class FailoverService implements Service {
             try {
               again = step.take();
               faults.remove(name);
+            } catch (ClusterKeyException e) {
+              fault(name, Reason.of(e));
             } catch (IOException | RuntimeException e) {
               fault(name, config.diskLeaseDir() + ": " + Reason.of(e));
             }
@@ -194,7 +215,10 @@ public final class FailoverService implements Service {
     /** When the disks of silent hosts are free, by the boot-time clock. */
     private final Map<Member, Long> freeAt = new ConcurrentHashMap<>();
 
-    private volatile List<String> damaged = List.of();
+    /** What was wrong with the records when this host made its last offer. */
+    private volatile List<Problem> refusals = List.of();
+
+    private volatile List<String> offeredKeys = List.of();
     private volatile Optional<Long> offered = Optional.empty();
 
     AtWork(ThisMachine machine, Path own) {
@@ -218,9 +242,7 @@ public final class FailoverService implements Service {
     void report(Report.Builder report) {
       restarter.downGuests().forEach(guest -> report.addProblem(problemOf(guest)));
       keeper.problems().forEach(report::addProblem);
-      for (String file : damaged) {
-        report.addProblem(ProblemKind.GUEST_RECORD_DAMAGED.problem().with(Field.FILE, file));
-      }
+      refusals.forEach(report::addProblem);
     }
 
     private boolean lookHere() {
@@ -231,8 +253,12 @@ public final class FailoverService implements Service {
     private boolean keepRecords() throws IOException {
       Optional<Member> me = keeper.member();
       if (me.isPresent()) {
+        List<String> keys = store.keyIds();
         keeper.follow();
-        if (offered.filter(at -> nanos() - at < OFFER.toNanos()).isEmpty() && !retired) {
+        boolean isDue =
+            !keys.equals(offeredKeys)
+                || offered.filter(at -> nanos() - at < OFFER.toNanos()).isEmpty();
+        if (isDue && !retired) {
           if (offered.isEmpty()) {
             store.offers().forEach(offer -> lastOffer.putIfAbsent(offer.machine(), offer.at()));
           }
@@ -244,12 +270,30 @@ public final class FailoverService implements Service {
                   now(),
                   room(),
                   ThisMachine.networks(),
-                  ThisMachine.guests()));
-          damaged = store.damaged();
+                  ThisMachine.guests(),
+                  keys));
+          refusals = refusals();
+          offeredKeys = keys;
           offered = Optional.of(nanos());
         }
       }
       return true;
+    }
+
+    private List<Problem> refusals() throws IOException {
+      List<Problem> problems = new ArrayList<>();
+      List<String> foreignKeys = store.foreignKeys();
+      if (!foreignKeys.isEmpty()) {
+        problems.add(ProblemKind.FAILOVER_FAILS.problem().because(store.mismatch(foreignKeys)));
+      }
+      for (GuestStore.RefusedFile file : store.refused()) {
+        problems.add(
+            ProblemKind.GUEST_RECORD_DAMAGED
+                .problem()
+                .with(Field.FILE, file.path())
+                .because(file.cause()));
+      }
+      return problems;
     }
 
     private boolean restart() throws IOException {
@@ -302,15 +346,14 @@ public final class FailoverService implements Service {
       if (hosts.isEmpty()) {
         return Restarter.AtBoot.LATER;
       }
+      if (!store.hasFile(guest)) {
+        return Restarter.AtBoot.STARTS;
+      }
       Optional<GuestRecord> record;
       try {
         record = store.record(guest);
-        if (record.isEmpty()
-            && store.damaged().stream().noneMatch(it -> it.endsWith("-" + guest))) {
-          return Restarter.AtBoot.STARTS;
-        }
-      } catch (UntrustedDirectoryException e) {
-        record = Optional.empty();
+      } catch (ClusterKeyException e) {
+        return Restarter.AtBoot.LATER; // the status says that the key is missing
       }
       Restarter.AtBoot verdict =
           record.isPresent() ? restarter.atBoot(record.get(), hosts.get()) : Restarter.AtBoot.MOVED;
@@ -479,7 +522,9 @@ public final class FailoverService implements Service {
       List<String> now = GuestFiles.definedDisks(name);
       return store
           .kept(guest.uuid())
-          .flatMap(kept -> Optional.ofNullable(kept.definition().get(GuestFiles.DEFINED)))
+          .map(GuestStore.Kept::archive)
+          .orElse(GuestArchive.EMPTY)
+          .xml(GuestArchive.DEFINED)
           .flatMap(GuestFiles::parse)
           .map(GuestFiles::disksIn)
           .filter(then -> !now.equals(then) && !now.equals(guest.guest().disks()))

@@ -3,7 +3,7 @@ package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
-import dev.leasehold.cluster.state.UntrustedDirectoryException;
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
@@ -39,6 +39,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
@@ -66,6 +68,18 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** What the other hosts know of the guests that are here. */
   private final Map<UUID, GuestRecord> written = new ConcurrentHashMap<>();
 
+  /** What the files of each guest came to when they were packed last. */
+  private final Map<UUID, Packing> packings = new ConcurrentHashMap<>();
+
+  /** Each archive takes some MiB of the heap, and many guests may start at once. */
+  private final Semaphore archives = new Semaphore(2, true);
+
+  /**
+   * @param version see {@link GuestFiles#version}
+   * @param fault see {@link GuestFiles.Packed#fault}
+   */
+  private record Packing(List<Object> version, long digest, Optional<String> fault) {}
+
   /** Of {@link #follow} alone. */
   private final Map<UUID, Followed> followed = new HashMap<>();
 
@@ -91,8 +105,8 @@ final class GuestKeeper implements DiskLeases.Witness {
     Optional<GuestRecord> last;
     try {
       last = store.record(guest.uuid());
-    } catch (UntrustedDirectoryException e) {
-      return; // no host believes what is there
+    } catch (ClusterKeyException e) {
+      return; // disk leases need no key, and the status says that it is missing
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
           "what guest %s ran with last cannot be read in %s: %s; look at the storage"
@@ -117,8 +131,6 @@ final class GuestKeeper implements DiskLeases.Witness {
       if (keep(guest).filter(record -> isOf(record, guest.pid())).isPresent()) {
         begun.remove(guest.uuid());
       }
-    } catch (UntrustedDirectoryException e) {
-      fault(guest, e);
     } catch (IOException e) {
       fault(guest, e);
       withdraw(guest, disk, e);
@@ -129,8 +141,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   private void withdraw(Guest guest, String disk, IOException why) throws LeaseFailure {
     try {
       synchronized (lock(guest.uuid())) {
-        Optional<GuestRecord> known = store.record(guest.uuid());
-        if (known.isPresent() && (isOf(known.get(), guest.pid()) || known.get().tried())) {
+        if (mayStartByRecord(guest)) {
           store.remove(guest.uuid());
           written.remove(guest.uuid());
         }
@@ -142,6 +153,19 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
   }
 
+  /** Other hosts may believe a record that this host cannot read. */
+  private boolean mayStartByRecord(Guest guest) throws IOException {
+    Optional<GuestRecord> known;
+    try {
+      known = store.record(guest.uuid());
+    } catch (ClusterKeyException e) {
+      known = Optional.empty();
+    }
+    return known.isPresent()
+        ? isOf(known.get(), guest.pid()) || known.get().tried()
+        : store.hasFile(guest.uuid());
+  }
+
   // ---- later ----
 
   /** Writes the records that have changed. By one thread, about once a second. */
@@ -151,6 +175,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     followed.keySet().retainAll(all);
     faults.keySet().retainAll(all);
     written.keySet().retainAll(all);
+    packings.keySet().retainAll(all);
     List<LeaseSnapshot> leases = leases();
     for (GuestFiles files : guests) {
       if (files.status().isStarting()) {
@@ -172,7 +197,7 @@ final class GuestKeeper implements DiskLeases.Witness {
         if (record.isEmpty() || !record.equals(same.flatMap(Followed::record))) {
           record = keep(guest);
         }
-      } catch (IOException e) {
+      } catch (IOException | RuntimeException e) { // one guest does not hold up the others
         record = Optional.empty();
         fault(guest, e);
       }
@@ -215,11 +240,14 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** Returns the record that the guest has afterwards. */
   private Optional<GuestRecord> keep(Guest guest) throws IOException {
     synchronized (lock(guest.uuid())) {
-      Optional<GuestRecord> before = store.record(guest.uuid());
+      Optional<GuestRecord> stored = store.record(guest.uuid());
+      // If somebody has removed or replaced the record, the history of the guest is still known.
+      Optional<GuestRecord> before =
+          stored.or(() -> Optional.ofNullable(written.get(guest.uuid())));
       Optional<GuestFiles> found = files(guest);
       Optional<Member> me = member();
       if (found.isEmpty() || me.isEmpty()) {
-        return before;
+        return stored;
       }
       GuestFiles files = found.get();
       List<RecordedLease> leases = held(leases(), guest.pid());
@@ -230,44 +258,78 @@ final class GuestKeeper implements DiskLeases.Witness {
       Optional<GuestRecord> sameDisks = own.filter(it -> it.guest().disks().equals(files.disks()));
       // Without its leases a guest may be somebody else's. But a paused one can get a snapshot.
       if (!hasAll && (own.isEmpty() || sameDisks.isPresent() || files.status().migrates())) {
-        return before;
+        return stored;
       }
-      Map<String, byte[]> definition = files.definition();
       Instant now = context.clock().wallTime();
-      GuestRecord record =
-          new GuestRecord(
-              traits(files, before, definition),
-              new Run(
-                  machine.id(),
-                  machine.name(),
-                  hasAll ? me.get() : own.orElseThrow().run().member(),
-                  context.watchdog().protects(),
-                  context.options().watchdogFireTimeout(),
-                  guest.pid(),
-                  before
-                      .map(GuestRecord::run)
-                      .filter(run -> run.machine().equals(machine.id()))
-                      .map(Run::since)
-                      .orElse(now),
-                  sameDisks.map(it -> it.run().noted()).orElse(now)),
-              hasAll ? leases : own.orElseThrow().leases(),
-              before.map(GuestRecord::restarts).orElse(List.of()),
-              false,
-              Optional.empty());
-      if (!before.equals(Optional.of(record))) {
-        if (hasAll) {
-          local.runs(files);
-        }
-        store.keep(record, definition);
-      }
-      faults.remove(guest.uuid());
+      Function<Packing, GuestRecord> recordOf =
+          packing ->
+              new GuestRecord(
+                  traits(files, before, packing),
+                  new Run(
+                      machine.id(),
+                      machine.name(),
+                      hasAll ? me.get() : own.orElseThrow().run().member(),
+                      context.watchdog().protects(),
+                      context.options().watchdogFireTimeout(),
+                      guest.pid(),
+                      before
+                          .map(GuestRecord::run)
+                          .filter(run -> run.machine().equals(machine.id()))
+                          .map(Run::since)
+                          .orElse(now),
+                      sameDisks.map(it -> it.run().noted()).orElse(now)),
+                  hasAll ? leases : own.orElseThrow().leases(),
+                  before.map(GuestRecord::restarts).orElse(List.of()),
+                  false,
+                  Optional.empty());
+      Packing packing = storeIfChanged(files, stored, recordOf, hasAll);
+      packing
+          .fault()
+          .ifPresentOrElse(
+              fault -> fault(guest, "it has " + fault), () -> faults.remove(guest.uuid()));
+      GuestRecord record = recordOf.apply(packing);
       written.put(guest.uuid(), record);
       return Optional.of(record);
     }
   }
 
-  private Traits traits(
-      GuestFiles files, Optional<GuestRecord> before, Map<String, byte[]> definition) {
+  /**
+   * Writes the record of a guest, unless the storage has it already. The files are packed only if
+   * that is needed, because a start calls this once for each disk.
+   */
+  private Packing storeIfChanged(
+      GuestFiles files,
+      Optional<GuestRecord> stored,
+      Function<Packing, GuestRecord> recordOf,
+      boolean hasAllLeases)
+      throws IOException {
+    List<Object> version = files.version();
+    Packing last = packings.get(files.uuid());
+    if (last != null
+        && last.version().equals(version)
+        && last.fault().isEmpty()
+        && stored.equals(Optional.of(recordOf.apply(last)))) {
+      return last;
+    }
+    archives.acquireUninterruptibly();
+    try {
+      GuestFiles.Packed packed = files.pack();
+      Packing packing = new Packing(version, packed.archive().digest(), packed.fault());
+      GuestRecord record = recordOf.apply(packing);
+      if (!stored.equals(Optional.of(record))) {
+        if (hasAllLeases) {
+          local.runs(files);
+        }
+        store.keep(record, packed.archive());
+      }
+      packings.put(files.uuid(), packing);
+      return packing;
+    } finally {
+      archives.release();
+    }
+  }
+
+  private Traits traits(GuestFiles files, Optional<GuestRecord> before, Packing packing) {
     return new Traits(
         files.uuid(),
         files.name(),
@@ -279,9 +341,9 @@ final class GuestKeeper implements DiskLeases.Witness {
         files.below(),
         before.map(record -> record.leftFor(files.disks())).orElse(List.of()),
         GuestFiles.devices(files.disks()),
-        files.bound(config),
+        packing.fault().orElseGet(() -> files.bound(config)),
         files.unfit(),
-        GuestStore.digest(definition));
+        packing.digest());
   }
 
   /** See {@link Restarter.Site#replace}. */
@@ -294,7 +356,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       if (kept.filter(it -> it.record().equals(before)).isEmpty()) {
         return false;
       }
-      store.keep(after, kept.get().definition());
+      store.keep(after, kept.get().archive());
       return true;
     }
   }
@@ -310,7 +372,7 @@ final class GuestKeeper implements DiskLeases.Witness {
                   now -> !now.tried() && record.starter().equals(Optional.of(now.run().member())))
               .filter(now -> Restarter.follows(record, now.leases()))
               .isPresent()) {
-        store.keep(record, lost.definition());
+        store.keep(record, lost.archive());
       }
     }
   }
@@ -332,13 +394,19 @@ final class GuestKeeper implements DiskLeases.Witness {
         .toList();
   }
 
-  private void fault(Guest guest, IOException why) {
+  private void fault(Guest guest, Exception why) {
+    if (!(why instanceof ClusterKeyException)) { // that is reported once, and not for each guest
+      fault(guest, Reason.of(why));
+    }
+  }
+
+  private void fault(Guest guest, String why) {
     Problem problem =
         ProblemKind.DEFINITION_NOT_KEPT
             .problem()
             .with(Field.GUEST, guest.name())
             .with(Field.STORE, config.diskLeaseDir())
-            .because(Reason.of(why));
+            .because(why);
     if (!problem.equals(faults.put(guest.uuid(), problem))) {
       context.log().warn(ProblemText.sentence(problem));
     }

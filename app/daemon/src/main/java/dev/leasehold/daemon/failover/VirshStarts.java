@@ -9,10 +9,12 @@ import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.ThisMachine;
+import dev.leasehold.guests.failover.UefiVariables;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
@@ -86,7 +88,7 @@ record VirshStarts(
     Path files = Files.createDirectories(directory.resolve(kept.record().uuid().toString()));
     try {
       clear(files);
-      prepare(files, kept.record(), kept.definition(), isHome);
+      prepare(files, kept.record(), kept.archive(), isHome);
       return restart.run(MOST_SECONDS, calledOff);
     } finally {
       clear(files);
@@ -94,7 +96,7 @@ record VirshStarts(
     }
   }
 
-  private void prepare(Path files, GuestRecord record, Map<String, byte[]> parts, boolean isHome)
+  private void prepare(Path files, GuestRecord record, GuestArchive archive, boolean isHome)
       throws IOException {
     String name = record.guest().name();
     if (GuestFiles.of(name).isPresent()) {
@@ -108,18 +110,15 @@ record VirshStarts(
           "a block device among %s is missing here, or is another one than on host %s"
               .formatted(String.join(", ", record.guest().disks()), record.run().host()));
     }
-    byte[] running = parts.getOrDefault(GuestFiles.RUNNING, new byte[0]);
-    Files.write(files.resolve(GuestFiles.RUNNING), running);
+    byte[] running = archive.xml(GuestArchive.RUNNING).orElse(new byte[0]);
+    Files.write(files.resolve(GuestArchive.RUNNING), running);
     if (isHome) {
       return;
     }
     // Who has given it other disks here since its last run began has taken it in hand.
-    byte[] defined = parts.get(GuestFiles.DEFINED);
+    Optional<byte[]> defined = archive.xml(GuestArchive.DEFINED);
     List<String> kept =
-        Optional.ofNullable(defined)
-            .flatMap(GuestFiles::parse)
-            .map(GuestFiles::disksIn)
-            .orElse(List.of());
+        defined.flatMap(GuestFiles::parse).map(GuestFiles::disksIn).orElse(List.of());
     List<String> here = GuestFiles.definedDisks(name);
     if (!here.equals(kept) && isEditedSince(record, here)) {
       throw new IOException("its definition here has other disks by now; start it by hand");
@@ -128,26 +127,25 @@ record VirshStarts(
       throw new IOException(
           "another guest here has its name or its UUID; undefine or rename that one");
     }
-    if (defined != null) {
+    if (defined.isPresent()) {
       // After a migration the definition that a host keeps may be older than the one here.
       List<String> disks = record.guest().disks();
       if (!here.containsAll(disks) || kept.containsAll(disks)) {
-        putAside(GuestFiles.defined(name), defined);
-        Files.write(files.resolve(GuestFiles.DEFINED), defined);
+        putAside(GuestFiles.defined(name), defined.get());
+        Files.write(files.resolve(GuestArchive.DEFINED), defined.get());
       }
       if (record.guest().autostart()) {
         Files.createFile(files.resolve("autostart"));
       }
     }
-    byte[] variables = parts.get(GuestFiles.NVRAM);
     Optional<Path> file = GuestFiles.parse(running).flatMap(GuestFiles::variables);
-    if (variables != null
-        && file.isPresent()
+    if (file.isPresent()
+        && UefiVariables.areIn(archive)
         && Sharing.ofFile(file.get().toString()) != Sharing.SHARED) {
       requireUnused(file.get(), name);
-      putAside(file.get(), variables);
-      Files.write(file.get(), variables);
-      Files.setPosixFilePermissions(file.get(), PosixFilePermissions.fromString("rw-------"));
+      new UefiVariables(file.get())
+          .restoreFrom(archive, context.clock().wallTime())
+          .ifPresent(copy -> logReplaced(file.get(), copy));
     }
   }
 
@@ -181,15 +179,17 @@ record VirshStarts(
       Path copy =
           Files.createDirectories(directory.resolve("replaced"))
               .resolve("%s.%08x".formatted(file.getFileName(), Arrays.hashCode(old)));
-      AtomicFile.replace(copy, old, "rw-------");
-      context
-          .log()
-          .info(file + " is replaced by that of the guest's last host, and kept as " + copy);
+      AtomicFile.replace(copy, old, 0600);
+      logReplaced(file, copy);
     }
   }
 
+  private void logReplaced(Path file, Path copy) {
+    context.log().info(file + " is replaced by that of the guest's last host, and kept as " + copy);
+  }
+
   private static void clear(Path files) throws IOException {
-    for (String name : List.of(GuestFiles.RUNNING, GuestFiles.DEFINED, "autostart")) {
+    for (String name : List.of(GuestArchive.RUNNING, GuestArchive.DEFINED, "autostart")) {
       Files.deleteIfExists(files.resolve(name));
     }
   }

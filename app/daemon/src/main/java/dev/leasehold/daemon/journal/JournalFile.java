@@ -32,7 +32,7 @@ final class JournalFile {
   /** Replaces everything; readers find the old lines or the new ones. */
   void replace(String lines) throws IOException {
     FileChannel made =
-        AtomicFile.replaceWithoutFlush(path, lines.getBytes(StandardCharsets.UTF_8), "rw-------");
+        AtomicFile.replaceWithoutFlush(path, lines.getBytes(StandardCharsets.UTF_8), 0600);
     close();
     open = Optional.of(made);
   }

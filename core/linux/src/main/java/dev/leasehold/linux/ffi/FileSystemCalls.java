@@ -70,6 +70,21 @@ public final class FileSystemCalls {
     return callInt("unlink", path);
   }
 
+  /** mkdir(2). */
+  public static int mkdir(String path, int mode) {
+    return callInt("mkdir", path, mode);
+  }
+
+  /** rmdir(2). */
+  public static int rmdir(String path) {
+    return callInt("rmdir", path);
+  }
+
+  /** rename(2). */
+  public static int rename(String from, String to) {
+    return callInt("rename", from, to);
+  }
+
   /** renameat2(2) with RENAME_NOREPLACE: fails with EEXIST where the new name is taken. */
   public static int renameNoReplace(String from, String to) {
     return callInt("renameat2", AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE);

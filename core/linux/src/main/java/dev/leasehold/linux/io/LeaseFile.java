@@ -67,7 +67,7 @@ public final class LeaseFile {
       throw Words.of(
           -result,
           path,
-          "%s (%s); let the daemon run as root (on NFS: no_root_squash)"
+          "%s (%s); let the daemon run as root, or change the owner on the file server"
               .formatted(GIVE, Errno.describe(-result)));
     }
     return result;

@@ -34,6 +34,7 @@ import org.junit.jupiter.api.TestInstance;
 class GuestsRunAgainTest {
   private static final Duration LONG = Duration.ofMinutes(8);
   private static final String FAULT = "/var/lib/libvirt/sanlock/.fault";
+  private static final String VARIABLES = "/var/lib/libvirt/qemu/nvram/ofa_VARS.fd";
   private static final String CONF =
       """
       restart_guests = "all"
@@ -89,8 +90,18 @@ class GuestsRunAgainTest {
     Map<String, String> settings = new HashMap<>(more);
     settings.put("CONF_LINES", CONF);
     try (LibvirtLab lab = LibvirtLab.up(settings)) {
-      lab.explained(() -> story.tell(lab));
+      lab.explained(
+          () -> {
+            lab.leasehold("a", "key", "new").succeeded();
+            bringKey(lab, "a", "b");
+            story.tell(lab);
+          });
     }
+  }
+
+  private static void bringKey(LibvirtLab lab, String from, String to) {
+    String key = lab.leasehold(from, "key", "export").succeeded().output();
+    lab.on(to, "sh", "-c", "echo '%s' | %s key import".formatted(key, lab.leasehold())).succeeded();
   }
 
   private static void deadBesideNbd(LibvirtLab lab) throws Exception {
@@ -222,8 +233,12 @@ class GuestsRunAgainTest {
   private static void power(LibvirtLab lab) {
     for (String host : List.of("a", "b")) {
       guest(lab, "of" + host, "", "a", "b");
-      virsh(lab, host, "start of" + host);
     }
+    giveFirmware(lab, "a", "ofa");
+    virsh(lab, "a", "start ofa");
+    virsh(lab, "b", "start ofb");
+    hostileVariables(lab);
+    changeKey(lab);
     guest(lab, "marked", "", "b");
     virsh(lab, "b", "autostart marked");
     lab.run("cut", "a", "b").succeeded();
@@ -241,6 +256,47 @@ class GuestsRunAgainTest {
     lab.run("cut", "a").succeeded();
     lab.leasehold("b", "fenced", "--yes", "laba").succeeded();
     await(() -> running(lab, "b").equals(List.of("marked", "ofa", "ofb")));
+    lab.on("b", "grep", "-q", "boot order", VARIABLES).succeeded();
+  }
+
+  /** Gives a guest a firmware that does nothing, and UEFI variables. */
+  private static void giveFirmware(LibvirtLab lab, String host, String guest) {
+    String firmware = lab.disk("firmware.fd");
+    String script =
+        """
+        truncate -s 128K %1$s %2$s; chmod 644 %1$s
+        virsh dumpxml %3$s | sed "s|</os>|<loader readonly='yes' type='pflash'>%1$s</loader><nvram>%2$s</nvram>&|" |
+          virsh define /dev/stdin
+        """;
+    lab.on(host, "sh", "-ec", script.formatted(firmware, VARIABLES, guest)).succeeded();
+  }
+
+  /** What QEMU can do to its own file costs its own guest the failover, and nothing else. */
+  private static void hostileVariables(LibvirtLab lab) {
+    lab.on("a", "truncate", "-s", "200M", VARIABLES).succeeded();
+    awaitLog(lab, "a", "ofa_VARS.fd: it has more than 128 MiB");
+    assertThat(lab.leasehold("a", "status").output()).contains("guest ofa would not run again");
+    String mend = "echo boot order >%1$s; truncate -s 128K %1$s".formatted(VARIABLES);
+    lab.on("a", "sh", "-ec", mend).succeeded();
+    await(() -> !lab.leasehold("a", "status").output().contains("would not run again"));
+  }
+
+  /** The guests run on without a key, and fail over later with one that they did not start with. */
+  private static void changeKey(LibvirtLab lab) {
+    lab.on("b", "rm", "/etc/leasehold/cluster.key").succeeded();
+    awaitLog(lab, "b", "this host has no cluster key");
+    assertThat(lab.leasehold("b", "key", "new").failed().output()).contains("has a cluster key");
+    virsh(lab, "b", "destroy ofb; start ofb");
+    bringKey(lab, "a", "b");
+
+    lab.leasehold("a", "key", "new").succeeded();
+    assertThat(lab.leasehold("a", "key", "retire").failed().output()).contains("labb");
+    bringKey(lab, "a", "b");
+    for (String host : List.of("a", "b")) {
+      await(() -> lab.leasehold(host, "key", "retire").code() == 0);
+    }
+    await(() -> lab.leasehold("a", "guests", "ofb").code() == 0);
+    assertThat(running(lab, "b")).containsExactly("ofb");
   }
 
   private static void storage(LibvirtLab lab) {

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cli.view.Table;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.console.json.Json;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** {@code leasehold key}. */
+public final class KeyCommand implements Command {
+  /** A host that has not renewed its offer for so long is not waited for. */
+  private static final Duration FRESH = Duration.ofMinutes(3);
+
+  private static final String PUSH = "leasehold key export | ssh HOST leasehold key import";
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("key", "show, copy or change the cluster key, which failover needs")
+        .described(
+            "With restart_guests, the hosts keep the definitions of their guests on the shared"
+                + " storage, encrypted and authenticated with a key that only the hosts have."
+                + " \"leasehold setup\" creates it on the first host. Disk leases need no key."
+                + " Without an ACTION, the command shows the id of the key of each host. It needs"
+                + " root, and no action stops a guest or needs a restart of the daemon.",
+            "\"export\" prints the secret key, and \"import\" takes it from standard input."
+                + " \"new\" creates a key. If there is one already, the old key stays in use"
+                + " beside the new one. Bring both to the other hosts, and then run \"retire\" on"
+                + " each host: from then on nothing that is sealed with the old key is believed.")
+        .with(Configuration.CONFIG, Option.JSON)
+        .taking("[ACTION]")
+        .example("leasehold key", "Shows which key each host has.")
+        .example(
+            "ssh kvm1 leasehold key export | leasehold key import",
+            "Brings the key from kvm1 to this host.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    String action = String.join("", arguments.operands());
+    if (arguments.flag("json") && !action.isEmpty()) {
+      throw new UsageException("--json goes with no action: leasehold key --json");
+    }
+    try {
+      switch (action) {
+        case "" -> show(store(arguments), arguments.flag("json"), terminal);
+        case "export" -> terminal.print(ClusterKey.read(ClusterKey.FILE).text());
+        case "import" -> importKey(terminal);
+        case "new" -> create(store(arguments), terminal);
+        case "retire" -> retire(store(arguments), terminal);
+        default ->
+            throw new UsageException(
+                "there is no action \"%s\"; the actions are export, import, new and retire"
+                    .formatted(Printable.line(action)));
+      }
+      return ExitCode.OK.number();
+    } catch (ClusterKeyException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the records of the guests cannot be read or written: %s\nRun this again as root, with the lease directory mounted."
+              .formatted(Printable.line(Reason.of(e))),
+          e);
+    }
+  }
+
+  private static GuestStore store(Arguments arguments) throws Failure {
+    String directory = Configuration.read(arguments).config().diskLeaseDir();
+    return GuestStore.of(HostPorts.system(), StateDirectory.path(), directory);
+  }
+
+  private static void show(GuestStore store, boolean json, Terminal terminal) throws IOException {
+    List<String> own = store.keyIds();
+    Map<String, List<String>> hosts = new TreeMap<>();
+    List<String> foreign = store.foreignKeys();
+    if (store.hasRecords()) {
+      freshOffers(store).forEach(offer -> hosts.put(offer.host(), offer.keys()));
+    }
+    if (json) {
+      List<Json> all =
+          hosts.entrySet().stream()
+              .map(it -> new Json().put("host", it.getKey()).put("keys", it.getValue()))
+              .toList();
+      terminal.print(new Json().put("keys", own).put("hosts", all).put("foreign_keys", foreign));
+      return;
+    }
+    terminal.print("This host has " + inWords(own) + ".\n");
+    Table table = new Table("HOST", "KEY", "OLD KEY");
+    hosts.forEach(
+        (host, ids) -> table.row(host, ids.getFirst(), ids.size() > 1 ? ids.getLast() : ""));
+    table.text().ifPresent(terminal::print);
+    if (!foreign.isEmpty()) {
+      terminal.print("Warning: " + store.mismatch(foreign) + ".\n");
+    }
+  }
+
+  private static List<GuestStore.Offer> freshOffers(GuestStore store) throws IOException {
+    Instant since = HostPorts.clock().wallTime().minus(FRESH);
+    return store.offers().stream().filter(offer -> offer.at().isAfter(since)).toList();
+  }
+
+  private static String inWords(List<String> ids) {
+    return "the cluster key "
+        + ids.getFirst()
+        + (ids.size() > 1 ? ", and still the old key " + ids.getLast() : "");
+  }
+
+  private static void importKey(Terminal terminal) throws Failure, IOException {
+    if (Terminal.isTerminal(0)) {
+      terminal.say("paste what \"leasehold key export\" prints on another host, and press Ctrl-D");
+    }
+    String text = new String(System.in.readNBytes(ClusterKey.MOST_TEXT), StandardCharsets.UTF_8);
+    ClusterKey key =
+        ClusterKey.parse(text)
+            .orElseThrow(
+                () ->
+                    new Failure(
+                        ExitCode.BAD_DATA,
+                        "the input is %s, so nothing was changed\nAs root on both hosts: %s"
+                            .formatted(
+                                text.isBlank() ? "empty" : "no cluster key", ClusterKey.FETCH)));
+    write(key);
+    terminal.print("This host has " + inWords(key.ids()) + ".\n");
+  }
+
+  /** Makes a key the key of this host. */
+  static void write(ClusterKey key) throws Failure {
+    try {
+      key.write(ClusterKey.FILE);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.CANNOT_CREATE,
+          "the cluster key %s cannot be written: %s\nRun this as root, and see that the file system has room."
+              .formatted(ClusterKey.FILE, Reason.of(e)),
+          e);
+    }
+  }
+
+  private static void create(GuestStore store, Terminal terminal) throws Failure, IOException {
+    if (!ClusterKey.exists(ClusterKey.FILE)) {
+      if (store.hasRecords()) {
+        throw new Failure(
+            ExitCode.BAD_CONFIGURATION,
+            ("%1$s has records, so another host has a cluster key already\nBring it here: %2$s\nIf"
+                    + " the key is lost on all hosts, remove that directory first. Running guests"
+                    + " are then recorded again.")
+                .formatted(store.directory(), ClusterKey.FETCH));
+      }
+      ClusterKey first = ClusterKey.generate();
+      write(first);
+      terminal.print(
+          "This host has %s.\nBring it to each other host: %s\n"
+              .formatted(inWords(first.ids()), PUSH));
+      return;
+    }
+    ClusterKey old = ClusterKey.read(ClusterKey.FILE);
+    if (old.ids().size() > 1) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "the key is being changed already: this host has %s\nEnd that change first: leasehold key retire"
+              .formatted(inWords(old.ids())));
+    }
+    ClusterKey both = old.withNewKey();
+    write(both);
+    store.sealAllWith(both);
+    terminal.print(
+        """
+        This host has %s.
+        1. Bring both to each other host: %s
+        2. Then run on each host: leasehold key retire
+        """
+            .formatted(inWords(both.ids()), PUSH));
+  }
+
+  private static void retire(GuestStore store, Terminal terminal) throws Failure, IOException {
+    ClusterKey both = ClusterKey.read(ClusterKey.FILE);
+    ClusterKey newest = both.withoutOldKey();
+    if (both.ids().size() == 1) {
+      terminal.print("This host has only " + inWords(newest.ids()) + ", so nothing was changed.\n");
+      return;
+    }
+    List<String> lacking =
+        (store.hasRecords() ? freshOffers(store) : List.<GuestStore.Offer>of())
+            .stream()
+                .filter(offer -> !offer.keys().containsAll(newest.ids()))
+                .map(offer -> Printable.line(offer.host()))
+                .toList();
+    if (!lacking.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO,
+          "the old key is still needed, because these hosts lack the new one: %s\nBring it there, wait some seconds, and try again: %s"
+              .formatted(String.join(", ", lacking), PUSH));
+    }
+    store.sealAllWith(newest);
+    write(newest);
+    terminal.print("This host has only " + inWords(newest.ids()) + " now.\n");
+  }
+}

@@ -1,0 +1,500 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.linux;
+
+import dev.leasehold.linux.ffi.AccountCalls;
+import dev.leasehold.linux.ffi.Errno;
+import dev.leasehold.linux.ffi.FileSystemCalls;
+import dev.leasehold.linux.ffi.OpenFlags;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.Serial;
+import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileStore;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+
+/**
+ * A directory that is held open. This is the one way to work in a directory that somebody else can
+ * write (docs/decisions/0083). That user can replace any name at any moment, so:
+ *
+ * <ul>
+ *   <li>every name is looked up in the open directory, wherever that directory is moved meanwhile;
+ *   <li>no symbolic link is followed, and only regular files are opened;
+ *   <li>attributes are changed only through the descriptor of what was just created;
+ *   <li>a removal takes one name, and never a tree;
+ *   <li>{@link #asOwner} gives up root's rights in a directory that belongs to another user.
+ * </ul>
+ *
+ * <p>The path with which a directory is opened is trusted, and its links are followed: it comes
+ * from the configuration or from the command line. Every method blocks for as long as the storage
+ * does. Not thread-safe.
+ */
+public final class OpenDirectory implements Closeable {
+  private static final String ATTRIBUTES = "unix:mode,uid,gid,nlink,size,ino,lastModifiedTime";
+  private static final int HANDLE = OpenFlags.PATH | OpenFlags.DIRECTORY;
+  private static final int OWNER_MAY_ALL = 0700;
+  private static final int OTHERS_WRITE = 0002;
+  private static final int STICKY = 01000;
+
+  private final Path path;
+  private final int fd;
+
+  /** The rights with which the first directory was opened; empty for those of the process. */
+  private final Optional<FileRights> usualRights;
+
+  private Optional<FileRights> ownersRights = Optional.empty();
+  private boolean isClosed;
+
+  /**
+   * What a name in a directory is. A symbolic link is described itself.
+   *
+   * @param mode the type and the permission bits, as in stat(2)
+   * @param links how many names the file has
+   * @param size in bytes
+   */
+  public record DirectoryEntry(
+      int mode, int uid, int gid, int links, long size, long inode, Instant modified) {
+    /** Whether it is a regular file. */
+    public boolean isRegularFile() {
+      return (mode & 0170000) == 0100000;
+    }
+
+    /** Whether it is a directory. */
+    public boolean isDirectory() {
+      return (mode & 0170000) == 0040000;
+    }
+
+    /** The mode without the type. */
+    public int permissions() {
+      return mode & 07777;
+    }
+  }
+
+  /** A name leads to a link, a device or anything else that is no regular file. */
+  public static final class NotRegularFileException extends FileSystemException {
+    @Serial private static final long serialVersionUID = 1L;
+
+    private NotRegularFileException(Path file) {
+      super(file.toString(), null, "it is a link, or no regular file");
+    }
+  }
+
+  private OpenDirectory(Path path, int fd, Optional<FileRights> usualRights) {
+    this.path = path;
+    this.fd = fd;
+    this.usualRights = usualRights;
+  }
+
+  // ---- opening directories ----
+
+  /** Opens a directory of this host, with the rights of the process. */
+  public static OpenDirectory open(Path path) throws IOException {
+    return open(path, Optional.empty());
+  }
+
+  private static OpenDirectory open(Path path, Optional<FileRights> rights) throws IOException {
+    int flags = HANDLE | OpenFlags.CLOSE_ON_EXEC;
+    int fd = with(rights, () -> FileSystemCalls.open(path.toString(), flags, 0));
+    return new OpenDirectory(path, checked(fd, path), rights);
+  }
+
+  /**
+   * Opens a directory on shared storage, with the rights with which leases are opened. Those are
+   * not root's if the configuration names a user, because the file server may squash root.
+   */
+  public static OpenDirectory onStorage(Path path) throws IOException {
+    return open(path, FileRights.ofStorage());
+  }
+
+  /** Like {@link #open}, but first creates the directory and its parents if they are missing. */
+  public static OpenDirectory createWithParents(Path path) throws IOException {
+    return open(Files.isDirectory(path) ? path : Files.createDirectories(path));
+  }
+
+  /**
+   * If this process is root's and the directory is another user's, works with that user's rights
+   * from now on. The rights stay as they were if the owner cannot use his own directory, as with
+   * NFS and Kerberos, where he has no ticket.
+   *
+   * @return this directory, which is closed if an exception is thrown
+   */
+  public OpenDirectory asOwner() throws IOException {
+    try {
+      DirectoryEntry self = self();
+      if (ownersRights.isEmpty()
+          && isOfAnotherUser(self)
+          && (self.mode() & OWNER_MAY_ALL) == OWNER_MAY_ALL) {
+        ownersRights = Optional.of(new FileRights(self.uid(), self.gid(), List.of()));
+        try {
+          FileSystemCalls.close(openName(".", OpenFlags.READ_ONLY | OpenFlags.DIRECTORY, 0));
+        } catch (IOException e) {
+          ownersRights = Optional.empty();
+        }
+      }
+      return this;
+    } catch (IOException e) {
+      close();
+      throw e;
+    }
+  }
+
+  /** Like {@link #asOwner}, but fails where root would keep its rights in another user's place. */
+  public OpenDirectory strictlyAsOwner() throws IOException {
+    if (asOwner().ownersRights.isPresent()) {
+      return this;
+    }
+    try {
+      if (isOfAnotherUser(self())) {
+        throw new FileSystemException(path + "", null, "the owner of " + path + " may not use it");
+      }
+      return this;
+    } catch (IOException e) {
+      close();
+      throw e;
+    }
+  }
+
+  private static boolean isOfAnotherUser(DirectoryEntry directory) {
+    return directory.uid() != 0 && AccountCalls.effectiveUser() == 0;
+  }
+
+  /**
+   * Opens a directory in this one, with the rights that this one had before {@link #asOwner}.
+   *
+   * @throws NotDirectoryException also if the name is a symbolic link
+   */
+  public OpenDirectory child(String name) throws IOException {
+    int opened = openName(name, HANDLE | OpenFlags.NO_FOLLOW, 0);
+    return new OpenDirectory(path.resolve(name), opened, usualRights);
+  }
+
+  /**
+   * Opens a directory in this one, to which a symbolic link may lead. That is safe because both
+   * directories are used {@link #strictlyAsOwner}: a link leads only where its maker may go.
+   */
+  public OpenDirectory followChild(String name) throws IOException {
+    OpenDirectory child =
+        new OpenDirectory(
+            path.resolve(name), strictlyAsOwner().openName(name, HANDLE, 0), usualRights);
+    child.ownersRights = ownersRights;
+    return child.strictlyAsOwner();
+  }
+
+  /**
+   * Like {@link #child}, but first creates the directory if it is missing. It gets the owner, the
+   * group and the mode of this one, because hosts may use it as different users.
+   */
+  public OpenDirectory createChild(String name) throws IOException {
+    if (find(name).isPresent()) {
+      return child(name);
+    }
+    String place = at(name);
+    int result = call(() -> FileSystemCalls.mkdir(place, OWNER_MAY_ALL));
+    if (result == -Errno.EEXIST) {
+      return child(name); // another writer was faster
+    }
+    checked(result, path.resolve(name));
+    OpenDirectory child = child(name);
+    try {
+      child.ownersRights = ownersRights;
+      child.takeAttributesOf(self());
+      return child;
+    } catch (IOException e) {
+      child.close();
+      throw e;
+    }
+  }
+
+  private void takeAttributesOf(DirectoryEntry parent) throws IOException {
+    // Somebody may have moved another directory to the name since it was created.
+    if (ownersRights.isEmpty() && !isEmpty()) {
+      return;
+    }
+    // Below a directory that all may write, such as /tmp, the sticky bit is what protects files.
+    int mode =
+        (parent.mode() & STICKY) == 0
+            ? parent.permissions()
+            : parent.permissions() & ~(STICKY | OTHERS_WRITE);
+    int opened = openName(".", OpenFlags.READ_ONLY | OpenFlags.DIRECTORY, 0);
+    try {
+      // Only root may give a directory away, and not every file system has modes.
+      int _ = call(() -> FileSystemCalls.fchown(opened, -1, parent.gid()));
+      int _ = call(() -> FileSystemCalls.fchown(opened, parent.uid(), -1));
+      int _ = call(() -> FileSystemCalls.fchmod(opened, mode | OWNER_MAY_ALL));
+    } finally {
+      FileSystemCalls.close(opened);
+    }
+  }
+
+  // ---- looking ----
+
+  /** The path that the directory had when it was opened, for messages. */
+  public Path path() {
+    return path;
+  }
+
+  /** The file system of {@link #path}. */
+  public FileStore fileStore() throws IOException {
+    return Files.getFileStore(path);
+  }
+
+  /** Describes the directory itself. */
+  public DirectoryEntry self() throws IOException {
+    return describe(handle());
+  }
+
+  /** Describes a name; empty if it is missing. */
+  public Optional<DirectoryEntry> find(String name) throws IOException {
+    try {
+      return Optional.of(describe(Path.of(at(name)), LinkOption.NOFOLLOW_LINKS));
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
+  private DirectoryEntry describe(Path file, LinkOption... options) throws IOException {
+    Map<String, Object> found = call(() -> Files.readAttributes(file, ATTRIBUTES, options));
+    Function<String, Object> attribute = name -> Objects.requireNonNull(found.get(name));
+    return new DirectoryEntry(
+        (int) attribute.apply("mode"),
+        (int) attribute.apply("uid"),
+        (int) attribute.apply("gid"),
+        (int) attribute.apply("nlink"),
+        (long) attribute.apply("size"),
+        (long) attribute.apply("ino"),
+        ((FileTime) attribute.apply("lastModifiedTime")).toInstant());
+  }
+
+  /**
+   * The wanted names, sorted.
+   *
+   * @param most how many names the directory may have, wanted or not
+   * @throws IOException also if the directory has more
+   */
+  public List<String> names(Predicate<String> wanted, int most) throws IOException {
+    List<String> names = new ArrayList<>();
+    int seen = 0;
+    try (DirectoryStream<Path> files = list()) {
+      for (Path file : files) {
+        if (++seen > most) {
+          throw new IOException(
+              "%s has more than %d files; remove those that do not belong there"
+                  .formatted(path, most));
+        }
+        Optional.of(String.valueOf(file.getFileName())).filter(wanted).ifPresent(names::add);
+      }
+    } catch (DirectoryIteratorException e) {
+      throw new IOException(path + " cannot be listed", e);
+    }
+    return names.stream().sorted().toList();
+  }
+
+  private boolean isEmpty() throws IOException {
+    try (DirectoryStream<Path> files = list()) {
+      return !files.iterator().hasNext();
+    } catch (DirectoryIteratorException e) {
+      throw new IOException(path + " cannot be listed", e);
+    }
+  }
+
+  @SuppressWarnings("StreamResourceLeak") // the callers close it
+  private DirectoryStream<Path> list() throws IOException {
+    Path handle = handle();
+    return call(() -> Files.newDirectoryStream(handle));
+  }
+
+  // ---- files ----
+
+  /**
+   * Opens a regular file for reading. The caller limits how much it reads.
+   *
+   * @throws NoSuchFileException if the name is missing
+   * @throws NotRegularFileException if the name is anything else
+   */
+  public FileChannel read(String name) throws IOException {
+    // Merely opening a device can have effects, such as arming a watchdog.
+    if (find(name).filter(entry -> !entry.isRegularFile()).isPresent()) {
+      throw new NotRegularFileException(path.resolve(name));
+    }
+    int flags = OpenFlags.NO_FOLLOW | OpenFlags.NON_BLOCKING | OpenFlags.NO_CTTY;
+    int opened = openName(name, OpenFlags.READ_ONLY | flags, 0);
+    try {
+      if (!describe(handleOf(opened)).isRegularFile()) {
+        throw new NotRegularFileException(path.resolve(name));
+      }
+      return channelOf(opened, StandardOpenOption.READ);
+    } finally {
+      FileSystemCalls.close(opened);
+    }
+  }
+
+  /**
+   * Creates a file, and opens it for writing.
+   *
+   * @param permissions such as 0644, whatever the umask is; the owner must be allowed to write
+   * @throws FileAlreadyExistsException if the name is taken, also by a link
+   */
+  public FileChannel create(String name, int permissions) throws IOException {
+    int flags = OpenFlags.READ_WRITE | OpenFlags.CREATE | OpenFlags.EXCLUSIVE;
+    int opened = openName(name, flags, permissions);
+    try {
+      // If the file system has no modes, the file has at most the permissions that were asked for.
+      int _ = call(() -> FileSystemCalls.fchmod(opened, permissions));
+      return channelOf(opened, StandardOpenOption.WRITE);
+    } finally {
+      FileSystemCalls.close(opened);
+    }
+  }
+
+  /** The JDK cannot adopt a descriptor, but {@code /proc} leads it to the very same file. */
+  private FileChannel channelOf(int opened, StandardOpenOption access) throws IOException {
+    Path handle = handleOf(opened);
+    return call(() -> FileChannel.open(handle, access));
+  }
+
+  /** Gives a file another name in this directory, and replaces the file that has that name. */
+  public void rename(String from, String to) throws IOException {
+    String source = at(from);
+    String target = at(to);
+    checked(call(() -> FileSystemCalls.rename(source, target)), path.resolve(to));
+  }
+
+  /** Gives a file a second name in this directory. */
+  public void link(String existing, String name) throws IOException {
+    String source = at(existing);
+    String target = at(name);
+    checked(call(() -> FileSystemCalls.link(source, target)), path.resolve(name));
+  }
+
+  /** Removes a name that is no directory; false if it was missing. */
+  public boolean remove(String name) throws IOException {
+    String place = at(name);
+    int result = call(() -> FileSystemCalls.unlink(place));
+    return result != -Errno.ENOENT && checked(result, path.resolve(name)) == 0;
+  }
+
+  /** Removes a directory in this one if it is empty; false if it is still there. */
+  public boolean removeIfEmpty(String name) throws IOException {
+    String place = at(name);
+    int result = call(() -> FileSystemCalls.rmdir(place));
+    return result == 0 || result == -Errno.ENOENT;
+  }
+
+  /** Returns when the names in this directory are on stable storage. */
+  public void flush() throws IOException {
+    int opened = openName(".", OpenFlags.READ_ONLY | OpenFlags.DIRECTORY, 0);
+    int result = FileSystemCalls.fsync(opened);
+    FileSystemCalls.close(opened);
+    if (result != -Errno.EINVAL) { // else the file system does not flush directories
+      checked(result, path);
+    }
+  }
+
+  @Override
+  public void close() {
+    if (!isClosed) {
+      isClosed = true;
+      FileSystemCalls.close(fd);
+    }
+  }
+
+  // ---- system calls ----
+
+  private Path handle() {
+    if (isClosed) {
+      throw new IllegalStateException(path + " was closed");
+    }
+    return handleOf(fd);
+  }
+
+  private static Path handleOf(int descriptor) {
+    return Path.of("/proc/self/fd", Integer.toString(descriptor));
+  }
+
+  /** A path that leads to a name in the open directory, as with openat(2). */
+  private String at(String name) throws IOException {
+    if (name.isEmpty() || name.equals("..") || name.contains("/") || name.contains("\0")) {
+      throw new FileSystemException(path + "", null, "\"" + name + "\" is no name of a file");
+    }
+    return handle() + "/" + name;
+  }
+
+  private int openName(String name, int flags, int mode) throws IOException {
+    String place = at(name);
+    int opened = call(() -> FileSystemCalls.open(place, flags | OpenFlags.CLOSE_ON_EXEC, mode));
+    return checked(opened, path.resolve(name));
+  }
+
+  @FunctionalInterface
+  private interface SystemCall<T> {
+    T make() throws IOException;
+  }
+
+  private <T> T call(SystemCall<T> call) throws IOException {
+    return with(ownersRights.or(() -> usualRights), call);
+  }
+
+  private static <T> T with(Optional<FileRights> rights, SystemCall<T> call) throws IOException {
+    if (rights.isEmpty()) {
+      return call.make();
+    }
+    FutureTask<T> task = new FutureTask<>(call::make);
+    Supplier<Boolean> attempt = () -> rights.get().run(task);
+    // Rights belong to a thread of the kernel, and a virtual thread may change to another one.
+    boolean wasAllowed =
+        Thread.currentThread().isVirtual()
+            ? Threads.supply("leasehold-as-user", attempt).join()
+            : attempt.get();
+    if (!wasAllowed) {
+      throw new IOException("this process may not act as user " + rights.get().uid());
+    }
+    if (task.state() == Future.State.SUCCESS) {
+      return task.resultNow();
+    }
+    if (task.exceptionNow() instanceof IOException failure) {
+      throw failure;
+    }
+    throw new IllegalStateException(task.exceptionNow());
+  }
+
+  /** Turns a negative errno into the exception, and the words, that the JDK has for it. */
+  private static int checked(int result, Path file) throws IOException {
+    if (result >= 0) {
+      return result;
+    }
+    String name = file.toString();
+    throw switch (-result) {
+      case Errno.ENOENT -> new NoSuchFileException(name);
+      case Errno.EACCES -> new AccessDeniedException(name);
+      case Errno.EEXIST -> new FileAlreadyExistsException(name);
+      case Errno.ENOTDIR -> new NotDirectoryException(name);
+      case Errno.ELOOP -> new NotRegularFileException(file);
+      case Errno.EROFS -> new FileSystemException(name, null, "Read-only file system");
+      case Errno.ENOSPC -> new FileSystemException(name, null, "No space left on device");
+      case Errno.EDQUOT -> new FileSystemException(name, null, "Disk quota exceeded");
+      case Errno.EIO -> new FileSystemException(name, null, "Input/output error");
+      default -> new FileSystemException(name, null, Errno.describe(-result));
+    };
+  }
+}

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.time.LocalDateTime;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import java.util.zip.CRC32C;
+import java.util.zip.Deflater;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
+import java.util.zip.ZipOutputStream;
+
+/**
+ * What another host needs to start a guest: its definitions and its UEFI variables, as a zip
+ * archive. Only the compressed form is held in memory. The variables have 64 MiB on ARM, but less
+ * than one MiB of that is not padding. Immutable.
+ */
+public final class GuestArchive {
+  /** The part with the definition that the guest ran with. */
+  public static final String RUNNING = "running.xml";
+
+  /** The part with the definition for the next start; a transient guest has none. */
+  public static final String DEFINED = "defined.xml";
+
+  /** An archive without parts. */
+  public static final GuestArchive EMPTY = new GuestArchive(new byte[0]);
+
+  /** The part with the UEFI variables, if the guest has some. */
+  static final String VARIABLES = "nvram";
+
+  /** The longest archive, in bytes. */
+  static final int MOST_BYTES = 2 << 20;
+
+  /** The longest part before its compression, in bytes. */
+  static final long MOST_PART_BYTES = 128 << 20;
+
+  /** libvirt itself passes no longer text. */
+  static final int MOST_XML_BYTES = 4 << 20;
+
+  private final byte[] zip;
+
+  /** Takes the bytes of an archive whose seal was checked. */
+  GuestArchive(byte[] zip) {
+    this.zip = zip;
+  }
+
+  /**
+   * Compresses the parts, in the order of their names.
+   *
+   * @throws IOException also if a part or the archive would be too long
+   */
+  static GuestArchive of(Map<String, InputStream> parts) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (ZipOutputStream out = new ZipOutputStream(bytes)) {
+      out.setLevel(Deflater.BEST_SPEED);
+      for (Map.Entry<String, InputStream> part : new TreeMap<>(parts).entrySet()) {
+        ZipEntry entry = new ZipEntry(part.getKey());
+        entry.setTimeLocal(LocalDateTime.of(2000, 1, 1, 0, 0)); // the same parts, the same digest
+        out.putNextEntry(entry);
+        copy(part.getValue(), out, MOST_PART_BYTES, () -> bytes.size() > MOST_BYTES);
+      }
+    }
+    if (bytes.size() > MOST_BYTES) {
+      throw tooLong();
+    }
+    return new GuestArchive(bytes.toByteArray());
+  }
+
+  /** Copies a stream that somebody else may lengthen meanwhile. */
+  static void copy(InputStream in, OutputStream out, long most, BooleanSupplier isFull)
+      throws IOException {
+    byte[] buffer = new byte[32 << 10];
+    long copied = 0;
+    for (int got = in.read(buffer); got >= 0; got = in.read(buffer)) {
+      copied += got;
+      if (copied > most) {
+        throw new IOException("it has more than " + (most >> 20) + " MiB");
+      }
+      out.write(buffer, 0, got);
+      if (isFull.getAsBoolean()) {
+        throw tooLong();
+      }
+    }
+  }
+
+  private static IOException tooLong() {
+    return new IOException("it has more than " + (MOST_BYTES >> 20) + " MiB when compressed");
+  }
+
+  /** The definition {@link #RUNNING} or {@link #DEFINED}; empty if the archive lacks it. */
+  public Optional<byte[]> xml(String part) throws IOException {
+    ByteArrayOutputStream xml = new ByteArrayOutputStream();
+    return unpack(part, xml, MOST_XML_BYTES) ? Optional.of(xml.toByteArray()) : Optional.empty();
+  }
+
+  /** Writes a part of at most so many bytes to a stream; false if the archive lacks it. */
+  boolean unpack(String part, OutputStream out, long most) throws IOException {
+    try (ZipInputStream in = new ZipInputStream(new ByteArrayInputStream(zip))) {
+      for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
+        if (entry.getName().equals(part)) {
+          copy(in, out, most, () -> false);
+          return true;
+        }
+      }
+      return false;
+    }
+  }
+
+  /** A checksum that tells a host whether the archive has changed. It protects against nobody. */
+  public long digest() {
+    CRC32C sum = new CRC32C();
+    sum.update(zip);
+    return sum.getValue();
+  }
+
+  /** The compressed form, which the caller must not change. */
+  byte[] bytes() {
+    return zip;
+  }
+}

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.linux.Account;
+import dev.leasehold.testkit.OurJvm;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.RandomAccessFile;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.UUID;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What the user of QEMU can do to the file with a guest's UEFI variables. */
+class UefiVariablesTest {
+  private static final int QEMU = 54321;
+
+  @TempDir private Path top;
+  private Path file;
+
+  @BeforeEach
+  void makeTheDirectories() throws IOException {
+    file = Files.createDirectories(top.resolve("qemu/nvram")).resolve("web_VARS.fd");
+  }
+
+  private static GuestArchive pack(Path file) throws IOException {
+    try (InputStream in = new UefiVariables(file).open()) {
+      return GuestArchive.of(Map.of(GuestArchive.VARIABLES, in));
+    }
+  }
+
+  private static void resize(Path file, long size) throws IOException {
+    try (RandomAccessFile open = new RandomAccessFile(file.toFile(), "rw")) {
+      open.setLength(size);
+    }
+  }
+
+  @Test
+  void aLinkInThePlaceOfTheFileIsNeitherReadNorWritten() throws IOException {
+    GuestArchive archive = pack(Files.writeString(file, "the attacker's text"));
+    Path victim = Files.writeString(top.resolve("shadow"), "root's own");
+    Files.delete(file);
+    Files.createSymbolicLink(file, victim);
+
+    assertThatThrownBy(() -> pack(file)).hasMessageContaining("it is a link");
+    Optional<Path> aside = new UefiVariables(file).restoreFrom(archive, SampleRecords.THEN);
+
+    assertThat(victim).hasContent("root's own");
+    assertThat(aside.orElseThrow()).isSymbolicLink();
+    assertThat(file).hasContent("the attacker's text");
+    assertThat(new UefiVariables(file).restoreFrom(archive, SampleRecords.THEN)).isEmpty();
+  }
+
+  @Test
+  void aLinkInThePlaceOfTheDirectoryLeadsOnlyWhereItsMakerMayGo() throws IOException {
+    assumeTrue(Account.current().uid() == 0, "needs root, to act as another user");
+    GuestArchive archive = pack(Files.writeString(file, "the attacker's text"));
+    Path system = Files.createDirectory(top.resolve("system"));
+    Path victim = Files.writeString(system.resolve("web_VARS.fd"), "root's own");
+    Files.setAttribute(victim, "unix:mode", 0600);
+    Files.move(top.resolve("qemu/nvram"), top.resolve("qemu/moved"));
+    Files.createSymbolicLink(top.resolve("qemu/nvram"), Path.of("../system"));
+    Files.setAttribute(top, "unix:mode", 0755);
+    Files.setAttribute(top.resolve("qemu"), "unix:uid", QEMU);
+    Files.setAttribute(top.resolve("qemu"), "unix:gid", QEMU);
+
+    assertThatThrownBy(() -> pack(file)).isInstanceOf(AccessDeniedException.class);
+    assertThatThrownBy(() -> new UefiVariables(file).restoreFrom(archive, SampleRecords.THEN))
+        .hasMessageContaining("permission denied");
+    assertThat(system.toFile().list()).containsExactly("web_VARS.fd");
+    assertThat(victim).hasContent("root's own");
+  }
+
+  @Test
+  void aHugeFileAndOneThatCannotBeCompressedAreRefused() throws IOException {
+    resize(file, 200 << 20);
+    assertThatThrownBy(() -> pack(file)).hasMessage("it has more than 128 MiB");
+
+    byte[] noise = new byte[3 << 20];
+    new Random(1).nextBytes(noise);
+    assertThatThrownBy(() -> pack(Files.write(file, noise)))
+        .hasMessage("it has more than 2 MiB when compressed");
+  }
+
+  /** The program has a heap of 64 MiB, so it cannot hold the variables in its memory. */
+  @Test
+  void theVariablesOfAnArmGuestReachAnotherHost() throws Exception {
+    byte[] store = new byte[768 << 10];
+    new Random(1).nextBytes(store);
+    resize(Files.write(file, store), 64 << 20);
+    Path there = Files.createDirectories(top.resolve("kvm2/nvram")).resolve("web_VARS.fd");
+    resize(there, 64 << 20);
+
+    List<String> command =
+        OurJvm.command(Failover.class.getName(), List.of("" + top, "" + file, "" + there));
+    Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+    String said = new String(process.getInputStream().readAllBytes(), UTF_8);
+
+    assertThat(process.waitFor()).as(said).isZero();
+    assertThat(Files.mismatch(file, there)).isEqualTo(-1);
+  }
+
+  /** Records a guest in a lease directory, and restores its variables from there. */
+  static final class Failover {
+    private Failover() {}
+
+    static void main(String[] paths) throws IOException {
+      Path top = Path.of(paths[0]);
+      Files.createFile(top.resolve(LeaseholdConfig.LOCKSPACE));
+      ClusterKey.generate().withNewKey().write(top.resolve("key"));
+      GuestStore store =
+          new GuestStore(paths[0], top.resolve("key"), top, () -> Optional.of(new UUID(1, 1)));
+      GuestRecord web = SampleRecords.of("web");
+      store.keep(web, pack(Path.of(paths[1])));
+      GuestArchive archive = store.kept(web.uuid()).orElseThrow().archive();
+      System.out.println(
+          new UefiVariables(Path.of(paths[2])).restoreFrom(archive, SampleRecords.THEN));
+    }
+  }
+}
