@@ -54,7 +54,7 @@ public record HostRecord(
     List<HostRecord> all = new ArrayList<>();
     for (String name : records.names(PREFIX)) {
       String hostId = name.substring(PREFIX.length());
-      if (hostId.matches("[0-9]{1,4}")) {
+      if (hostId.matches("[1-9][0-9]{0,3}")) {
         read(records, Long.parseLong(hostId)).ifPresent(all::add);
       }
     }
@@ -78,7 +78,7 @@ public record HostRecord(
             fields.text("version"),
             fields.get("watchdog", Boolean::parseBoolean),
             fields.get("room", Long::parseLong)),
-        Math.min(LONGEST_FIRE_TIMEOUT, fields.get("fire_timeout", Integer::parseInt)),
+        Math.clamp(fields.get("fire_timeout", Integer::parseInt), 0, LONGEST_FIRE_TIMEOUT),
         new ClusterSettings(settings));
   }
 

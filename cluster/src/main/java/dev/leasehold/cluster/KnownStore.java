@@ -323,10 +323,9 @@ public final class KnownStore {
     }
     Optional<Self> self = Optional.empty();
     if (fields.find("host_id").isPresent()) {
+      long generation = fields.get("generation", Long::parseUnsignedLong);
       Member member =
-          new Member(
-              fields.get("host_id", Long::parseLong),
-              fields.get("generation", Long::parseUnsignedLong));
+          fields.get("host_id", hostId -> new Member(Long.parseLong(hostId), generation));
       self =
           Optional.of(
               new Self(

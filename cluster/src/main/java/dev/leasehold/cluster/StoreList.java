@@ -225,7 +225,7 @@ public record StoreList(List<Entry> entries) {
         List<StoreAddress> stores = new ArrayList<>();
         for (String store : fields.all("store")) {
           String[] words = store.split(" ", 2);
-          if (words.length == 2 && StoreAddress.isAdditional(words[0])) {
+          if (words.length == 2 && StoreAddress.isAdditional(words[0]) && isPath(words[1])) {
             stores.add(new StoreAddress(words[1], words[0]));
           }
         }

@@ -143,8 +143,9 @@ record DeviceRecords(Storage storage, String device) implements Records {
     try (BlockStore open = storage.open(device, LeaseStore.TIMEOUT)) {
       try {
         List<Copy> copies = copies(open, position);
-        MemorySegment cell =
-            MemorySegment.ofArray(encode(copies.getLast().sequence() + 1, content));
+        // Somebody else may have written the highest number, and the next one would be negative.
+        long sequence = Math.min(copies.getLast().sequence(), Long.MAX_VALUE - 1) + 1;
+        MemorySegment cell = MemorySegment.ofArray(encode(sequence, content));
         for (Copy copy : copies) {
           whole(open)
               .write(

@@ -53,8 +53,10 @@ import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Publication;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
+import dev.leasehold.testkit.Fuzzer;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -70,6 +72,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongPredicate;
 import java.util.stream.IntStream;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -99,6 +102,26 @@ class LeaseDeviceTest {
   }
 
   // ---- formatting ----
+
+  @Test
+  void aRecordCanBeReplacedWhateverItsCopiesHold() throws Exception {
+    resize(8L * MIB + DeviceRecords.BYTES);
+    format(storage);
+    long first = DeviceRecords.start(store(storage).layout().orElseThrow());
+    DeviceRecords records = new DeviceRecords(storage, device());
+    Fuzzer.Target replace =
+        input -> {
+          ByteBuffer cell = ByteBuffer.wrap(Arrays.copyOf(input, 4096)).putInt(Long.BYTES, 0);
+          CRC32C sum = new CRC32C();
+          sum.update(cell.array());
+          poke(first, cell.putInt(Long.BYTES, (int) sum.getValue()).array());
+          records.replace("host-1", new byte[] {7});
+          assertThat(records.read("host-1")).contains(new byte[] {7});
+        };
+    ByteBuffer sample = ByteBuffer.allocate(17).putLong(1).putInt(0).putInt(1).put((byte) 9);
+    Fuzzer.bytes("device record", 50, sample.array(), replace);
+    replace.read(sample.putLong(0, Long.MAX_VALUE).array());
+  }
 
   @Test
   void whatHoldsAnythingElseIsNotWrittenTo() throws IOException {

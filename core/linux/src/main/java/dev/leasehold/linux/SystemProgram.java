@@ -13,6 +13,9 @@ import java.util.concurrent.TimeUnit;
 /** Runs a program of the system that takes no time, and waits for what it says. */
 @FunctionalInterface
 public interface SystemProgram {
+  /** A program that prints more bytes is ended, and counts as failed. */
+  int MOST_OUTPUT = 1 << 20;
+
   /** What it printed; empty if it could not be run, failed, or took too long. */
   Optional<List<String>> run(String... argv);
 
@@ -27,7 +30,11 @@ public interface SystemProgram {
         // It may hang like everything else here, and then ends what is read from it.
         CompletableFuture.delayedExecutor(seconds, TimeUnit.SECONDS)
             .execute(process::destroyForcibly);
-        byte[] said = process.getInputStream().readAllBytes();
+        byte[] said = process.getInputStream().readNBytes(MOST_OUTPUT + 1);
+        if (said.length > MOST_OUTPUT) {
+          process.destroyForcibly();
+          return Optional.empty();
+        }
         List<String> lines = new String(said, StandardCharsets.UTF_8).lines().toList();
         return process.waitFor() == 0 ? Optional.of(lines) : Optional.empty();
       } catch (IOException e) {

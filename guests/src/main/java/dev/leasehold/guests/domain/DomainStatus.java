@@ -2,6 +2,7 @@
 package dev.leasehold.guests.domain;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,6 +36,9 @@ public record DomainStatus(
 
   /** VIR_MIGRATE_NON_SHARED_DISK and VIR_MIGRATE_NON_SHARED_INC of libvirt's public API. */
   private static final long COPIES_STORAGE = 0x40 | 0x80;
+
+  /** Bytes. The UUID is among QEMU's first arguments, before those of the devices. */
+  private static final int MOST_COMMAND_LINE = 1 << 20;
 
   /** The long operations of libvirt that matter for leases. */
   public enum Operation {
@@ -188,8 +192,9 @@ public record DomainStatus(
 
   /** Whether a process is the QEMU that libvirt has started for a guest. */
   public static boolean isQemuOf(UUID guest, int pid) {
-    try {
-      byte[] command = Files.readAllBytes(Path.of("/proc", Integer.toString(pid), "cmdline"));
+    try (InputStream in =
+        Files.newInputStream(Path.of("/proc", Integer.toString(pid), "cmdline"))) {
+      byte[] command = in.readNBytes(MOST_COMMAND_LINE);
       return new String(command, StandardCharsets.ISO_8859_1).contains(guest.toString());
     } catch (IOException e) {
       return false;

@@ -5,6 +5,7 @@ import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ShellWord;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
@@ -159,7 +160,7 @@ public record GuestRecord(
     List<String> coming =
         leased.stream()
             .filter(disk -> leased.containsAll(guest.disks()) && !guest.disks().contains(disk))
-            .filter(disk -> !Files.notExists(Path.of(disk)))
+            .filter(GuestRecord::mayExist)
             .toList();
     // A definition that has the overlay of a snapshot knows of it; a block job may be unfinished.
     if (!coming.isEmpty()
@@ -178,7 +179,7 @@ public record GuestRecord(
                 GuestFiles.belowIn(domain),
                 GuestFiles.changed(GuestFiles.defined(name)).filter(_ -> isCalled(name)))
             .stream()
-            .filter(disk -> guest.network().contains(disk) || !Files.notExists(Path.of(disk)))
+            .filter(disk -> guest.network().contains(disk) || mayExist(disk))
             .toList();
     return newer.isEmpty()
         ? Optional.empty()
@@ -213,5 +214,13 @@ public record GuestRecord(
                     .anyMatch(disk -> guest.below().contains(disk) || guest.former().contains(disk))
                 || edited.filter(run.noted()::isAfter).isPresent());
     return had.stream().filter(disk -> isOlder && !disks.contains(disk)).toList();
+  }
+
+  private static boolean mayExist(String disk) {
+    try {
+      return !Files.notExists(Path.of(disk));
+    } catch (InvalidPathException e) {
+      return true; // this host cannot ask for that path
+    }
   }
 }

@@ -11,11 +11,13 @@ import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -258,7 +260,9 @@ public final class GuestStore {
     for (Fields lease : head.items("lease")) {
       held.add(
           new RecordedLease(
-              lease.text("name"), lease.text("disk"), lease.get("lver", Long::parseLong)));
+              lease.get("name", GuestStore::leaseName),
+              lease.text("disk"),
+              lease.get("lver", Long::parseLong)));
     }
     return new GuestRecord(
         new Traits(
@@ -282,12 +286,19 @@ public final class GuestStore {
             head.get("watchdog", Boolean::parseBoolean),
             head.get("fire_timeout", Integer::parseInt),
             head.get("pid", Integer::parseInt),
-            head.get("since", Instant::parse),
-            head.get("noted", Instant::parse)),
+            head.get("since", StoredTime::parse),
+            head.get("noted", StoredTime::parse)),
         held,
-        head.all("restarts", Instant::parse),
+        head.all("restarts", StoredTime::parse),
         head.get("tried", Boolean::parseBoolean),
         head.find("starter", GuestStore::member));
+  }
+
+  private static String leaseName(String text) {
+    if (Name.of(text).isEmpty()) {
+      throw new IllegalArgumentException("a lease has no name");
+    }
+    return text;
   }
 
   private static String text(Member member) {
@@ -324,7 +335,7 @@ public final class GuestStore {
         offer.text("machine"),
         offer.text("host"),
         offer.get("member", GuestStore::member),
-        offer.get("at", Instant::parse),
+        offer.get("at", StoredTime::parse),
         offer.get("room", Long::parseLong),
         offer.all("networks"),
         offer.all("guests"),
@@ -368,7 +379,7 @@ public final class GuestStore {
     Optional<byte[]> head = files.head(name);
     return head.isEmpty()
         ? Optional.empty()
-        : Optional.of(PAUSE_KIND.decode(head.get()).get("until", Instant::parse));
+        : Optional.of(PAUSE_KIND.decode(head.get()).get("until", StoredTime::parse));
   }
 
   // ---- keys ----

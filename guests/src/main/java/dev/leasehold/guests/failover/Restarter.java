@@ -3,6 +3,7 @@ package dev.leasehold.guests.failover;
 
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.time.Duration;
@@ -76,7 +77,16 @@ public final class Restarter {
    *
    * @param owner who has it, or had it last
    */
-  public record Leader(Member owner, long lver, boolean free) {}
+  public record Leader(Member owner, long lver, boolean free) {
+    /** Returns nothing if the lease was never taken, or if its owner cannot be a host. */
+    public static Optional<Leader> of(LeaderRecord record) {
+      if (record.ownerId() < 1) {
+        return Optional.empty();
+      }
+      Member owner = new Member(record.ownerId(), record.ownerGeneration());
+      return Optional.of(new Leader(owner, record.lver(), record.isFree()));
+    }
+  }
 
   /** The world, as this host sees it. */
   public interface Site {

@@ -28,6 +28,9 @@ record SavedMemory(Path file, Instant written) {
   /** Its XML begins after some words, with name and UUID. */
   private static final int HEAD = 4096;
 
+  /** A process can have millions of descriptors. Those that it has inherited come first. */
+  private static final int MOST_DESCRIPTORS = 20_000;
+
   /**
    * Looks for it. Reads files, so it takes as long as their storage does.
    *
@@ -35,7 +38,7 @@ record SavedMemory(Path file, Instant written) {
    */
   static Optional<SavedMemory> ofStart(Guest guest) {
     try (Stream<Path> open = Files.list(Path.of("/proc", Integer.toString(guest.pid()), "fd"))) {
-      return first(guest, open.toList());
+      return first(guest, open.limit(MOST_DESCRIPTORS).toList());
     } catch (IOException | UncheckedIOException e) {
       return Optional.empty(); // it has ended
     }

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.guests.domain.Domain.Feature;
 import dev.leasehold.guests.domain.DomainDisk.Access;
+import dev.leasehold.testkit.Fuzzer;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -40,6 +42,21 @@ class DomainStatusTest {
         .endsWith(IMAGES + "d.qcow2");
     assertThat(paths(status.blockJobImages())).containsExactlyInAnyOrder("e.qcow2", "e.x3");
     assertThat(Domain.parse(status.domainXml(), GOLDEN)).hasValue(status.domain());
+  }
+
+  @Test
+  void aMutatedStatusFileIsRefusedOrUnderstood() throws IOException {
+    Fuzzer.bytes(
+        "status",
+        300,
+        Files.readAllBytes(GOLDEN.resolve("11-active-commit.xml")),
+        xml -> {
+          var _ =
+              DomainStatus.parse(new String(xml, StandardCharsets.UTF_8), GOLDEN)
+                  .orElseThrow(IOException::new)
+                  .domain()
+                  .writableDisks();
+        });
   }
 
   @Test

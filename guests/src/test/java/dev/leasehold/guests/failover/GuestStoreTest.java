@@ -7,18 +7,23 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.lease.Member;
+import dev.leasehold.testkit.Fuzzer;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
+import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -57,6 +62,79 @@ class GuestStoreTest {
     Path keyFile = hosts.resolve(name + ".key");
     itsKey.write(keyFile);
     return new GuestStore("" + leases, keyFile, hosts.resolve(name), () -> Optional.of(cluster));
+  }
+
+  @Test
+  void aHeadWithARightSealAndHostileFieldsIsRefusedOrUsable() throws IOException {
+    store.keep(
+        new GuestRecord(
+            WEB.guest(),
+            WEB.run(),
+            List.of(new GuestRecord.RecordedLease("a", "/a", 1), WEB.leases().getFirst()),
+            List.of(THEN),
+            true,
+            Optional.of(SampleRecords.KVM1)),
+        archive);
+    store.offer(
+        new GuestStore.Offer(
+            "m1", "kvm1", SampleRecords.KVM1, THEN, 1, List.of(), List.of(), key.ids()));
+    store.pause("m1", THEN.plusSeconds(1));
+    Domain domain =
+        GuestFiles.parse(
+                ("<domain><uuid>" + CLUSTER + "</uuid></domain>").getBytes(StandardCharsets.UTF_8))
+            .orElseThrow();
+
+    fuzzHead(
+        "guest",
+        "guest-" + WEB.uuid(),
+        1500,
+        _ -> {
+          Files.deleteIfExists(hosts.resolve("kvm1/failover/serials/guest-" + WEB.uuid()));
+          for (GuestRecord record : store.records()) {
+            var _ = record.refusal("web", domain);
+            record.leases().forEach(lease -> StoreAddress.primary("/a").lease(lease.name()));
+            record.restarts().forEach(GuestStoreTest::computeWith);
+            computeWith(record.run().since());
+          }
+        });
+    fuzzHead("offer", "host-m1", 300, _ -> store.offers().forEach(it -> computeWith(it.at())));
+    fuzzHead(
+        "pause",
+        "pause-m1",
+        200,
+        _ -> store.pausedUntil(THEN, "m1").ifPresent(GuestStoreTest::computeWith));
+  }
+
+  private static void computeWith(Instant time) {
+    var _ = time.plusSeconds(3600).atZone(ZoneOffset.MAX);
+  }
+
+  private void fuzzHead(String kind, String name, int rounds, Fuzzer.Target use)
+      throws IOException {
+    // This kind of directory is not flushed, which makes the rounds fast.
+    SealedFiles files =
+        new SealedFiles(
+            RecordDirectory.runtime(store.directory(), SealedFiles.MOST_BYTES), key, CLUSTER);
+    Fuzzer.record(
+        kind,
+        rounds,
+        files.head(name).orElseThrow(),
+        head -> {
+          files.directory().remove(name);
+          files.write(name, head, new byte[0]);
+          use.read(head);
+        });
+  }
+
+  @Test
+  void aMutatedArchiveIsRefusedOrUnpacked() throws IOException {
+    Fuzzer.bytes(
+        "archive",
+        1000,
+        archive.bytes(),
+        zip -> {
+          var _ = new GuestArchive(zip).xml(GuestArchive.RUNNING);
+        });
   }
 
   @Test

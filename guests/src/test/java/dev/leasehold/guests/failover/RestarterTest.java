@@ -8,6 +8,9 @@ import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.guests.failover.Restarter.Leader;
 import dev.leasehold.guests.failover.Restarter.Life;
 import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -46,6 +49,15 @@ class RestarterTest implements Restarter.Site {
     for (int i = 0; i < seconds; i++, second++) {
       look(kvm1).forEach(restarter::attempt);
     }
+  }
+
+  @Test
+  void aLeaseThatWasNeverTakenHasNoLeader() {
+    LeaderRecord fresh =
+        LeaderRecord.freshPaxos(Name.of("LS"), Name.of("a"), Geometry.SECTOR_512, 1);
+    assertThat(Restarter.Leader.of(fresh)).isEmpty();
+    assertThat(Restarter.Leader.of(fresh.toBuilder().ownerId(-1).build())).isEmpty();
+    assertThat(Restarter.Leader.of(fresh.toBuilder().ownerId(2).build())).isPresent();
   }
 
   @Test

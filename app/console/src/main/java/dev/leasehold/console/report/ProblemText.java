@@ -2,6 +2,7 @@
 package dev.leasehold.console.report;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
@@ -162,7 +163,7 @@ public final class ProblemText {
 
   private static String since(Problem problem) {
     try {
-      Instant since = Instant.parse(problem.get(Field.SINCE));
+      Instant since = StoredTime.parse(problem.get(Field.SINCE));
       return ClockTime.of(since, since);
     } catch (DateTimeParseException e) {
       return "an unknown time";

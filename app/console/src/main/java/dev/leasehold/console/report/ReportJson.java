@@ -3,12 +3,12 @@ package dev.leasehold.console.report;
 
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonParser;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.Problem.Severity;
 import java.io.IOException;
-import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.Locale;
 import java.util.Optional;
@@ -78,7 +78,7 @@ public final class ReportJson {
                 it ->
                     new Obstacle(
                         it.get("cause", String.class), it.get("storage_hangs", Boolean.class))),
-        json.find("joined_by", String.class).map(Instant::parse),
+        json.find("joined_by", String.class).map(StoredTime::parse),
         json.find("watchdog_off", String.class));
   }
 

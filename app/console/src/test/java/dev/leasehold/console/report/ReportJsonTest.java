@@ -6,11 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.Problem.Severity;
+import dev.leasehold.testkit.Fuzzer;
 import dev.leasehold.testkit.JsonReader;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -40,6 +43,23 @@ class ReportJsonTest {
 
   private static String text(Report report) {
     return JsonWriter.line(ReportJson.encode(report));
+  }
+
+  @Test
+  void aMutatedReportIsRefusedOrCanBeShown() throws IOException {
+    Report.Builder sample = new Report.Builder("kvm1");
+    sample.joinedBy(Instant.EPOCH);
+    sample.addHost(new Report.Host(2, 1, "kvm2", "0.1.0", true, 60, 512));
+    sample.addProblem(ProblemKind.DAEMON_ENDING.problem().with(Field.SINCE, Instant.EPOCH));
+    Fuzzer.bytes(
+        "report",
+        5000,
+        text(sample.build()).getBytes(StandardCharsets.UTF_8),
+        input -> {
+          Report report = ReportJson.parse(new String(input, StandardCharsets.UTF_8));
+          var _ = ProblemText.lines(report.problems());
+          var _ = report.host().joinedBy().map(ClockTime::withDate);
+        });
   }
 
   @Test

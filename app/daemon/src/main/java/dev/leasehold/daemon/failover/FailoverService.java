@@ -208,12 +208,12 @@ public final class FailoverService implements Service {
     private final Restarter restarter;
 
     /** When hosts were last known to live: by generation, and before this daemon by machine. */
-    private final Map<Member, Instant> lastSign = new ConcurrentHashMap<>();
+    private final RecentMembers<Instant> lastSign = new RecentMembers<>();
 
     private final Map<String, Instant> lastOffer = new ConcurrentHashMap<>();
 
     /** When the disks of silent hosts are free, by the boot-time clock. */
-    private final Map<Member, Long> freeAt = new ConcurrentHashMap<>();
+    private final RecentMembers<Long> freeAt = new RecentMembers<>();
 
     /** What was wrong with the records when this host made its last offer. */
     private volatile List<Problem> refusals = List.of();
@@ -487,10 +487,7 @@ public final class FailoverService implements Service {
     public Optional<Restarter.Leader> leader(String lease) throws IOException {
       try {
         LeaderRecord leader = manager.leases().readResource(config.primary().lease(lease));
-        Member owner = new Member(leader.ownerId(), leader.ownerGeneration());
-        return leader.ownerId() == 0
-            ? Optional.empty()
-            : Optional.of(new Restarter.Leader(owner, leader.lver(), leader.isFree()));
+        return Restarter.Leader.of(leader);
       } catch (LeaseException e) {
         if (e.code() == ErrorCode.ENOENT) {
           return Optional.empty();
@@ -538,7 +535,7 @@ public final class FailoverService implements Service {
 
     @Override
     public void wanted(Member silent) {
-      fence.accept(silent, freeAt.getOrDefault(silent, nanos()));
+      fence.accept(silent, freeAt.find(silent).orElseGet(this::nanos));
     }
 
     @Override
@@ -604,7 +601,8 @@ public final class FailoverService implements Service {
     @Override
     public void restarted(GuestRecord guest) {
       Optional<Instant> since =
-          Optional.ofNullable(lastSign.get(guest.run().member()))
+          lastSign
+              .find(guest.run().member())
               .or(() -> Optional.ofNullable(lastOffer.get(guest.run().machine())));
       Optional<Long> down = since.map(at -> Math.max(0, Duration.between(at, now()).toSeconds()));
       String words =

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.journal;
 
+import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
@@ -42,6 +43,9 @@ public final class ArmedTimeout {
         return configured;
       }
       int armed = before.get().get(SECONDS, Integer::parseInt);
+      if (armed < 0) {
+        throw new DamagedRecordException("its timeout is negative");
+      }
       if (armed != configured) {
         warning.accept(
             ("watchdog_fire_timeout stays %s s, because leases are in use; %s s take effect at a"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.journal;
 
+import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.daemon.WhyNot;
 import dev.leasehold.daemon.events.DaemonEvent;
 import java.io.IOException;
@@ -9,7 +10,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.DateTimeException;
-import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
@@ -121,7 +121,8 @@ public final class EventBook {
     try {
       return space < 0
           ? Optional.empty()
-          : DaemonEvent.parse(Instant.parse(line.substring(0, space)), line.substring(space + 1));
+          : DaemonEvent.parse(
+              StoredTime.parse(line.substring(0, space)), line.substring(space + 1));
     } catch (DateTimeException e) {
       return Optional.empty();
     }

@@ -25,7 +25,9 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.FileRights;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Fuzzer;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -103,6 +105,24 @@ class JournalTextTest {
           + JournalText.lease(HELD);
 
   @TempDir Path dir;
+
+  @Test
+  void aMutatedJournalIsRefusedOrUsable() throws IOException {
+    Fuzzer.bytes(
+        "journal",
+        2000,
+        TEXT.getBytes(StandardCharsets.UTF_8),
+        input -> {
+          Resumption left;
+          try {
+            left = JournalText.decode(new String(input, StandardCharsets.UTF_8)).left();
+          } catch (IllegalArgumentException e) {
+            throw new IOException(e);
+          }
+          left.lockspaces().forEach(space -> space.left(Long.MAX_VALUE));
+          left.resources().holders().forEach(holder -> left.disksOf(holder.id()));
+        });
+  }
 
   @Test
   void whatIsWrittenIsRead() throws IOException {

@@ -47,8 +47,11 @@ record OpenFiles(
   /** For each file that is wanted, so many descriptors are looked at. */
   private static final int DESCRIPTORS = 16;
 
-  /** Likewise, bytes of mountinfo: a process can have mounts of its own, as many as it likes. */
-  private static final int MOUNT_BYTES = 4096;
+  /** Bytes of mountinfo: a process can have mounts of its own, as many as it likes. */
+  private static final int MOUNT_BYTES = 2 << 20;
+
+  /** Characters of the paths of all files together. One path can have 4096. */
+  private static final int PATH_CHARACTERS = 2 << 20;
 
   /** Of fdinfo, where what is wanted comes first, and then every lock on the file. */
   private static final int INFO_BYTES = 1024;
@@ -64,13 +67,14 @@ record OpenFiles(
   static OpenFiles of(Path proc, int most) throws IOException {
     Map<Integer, OpenFile> files = new HashMap<>();
     boolean asynchronous = false;
-    byte[] mountinfo = head(proc.resolve("mountinfo"), most * MOUNT_BYTES);
-    boolean complete = mountinfo.length < most * MOUNT_BYTES;
+    byte[] mountinfo = head(proc.resolve("mountinfo"), MOUNT_BYTES);
+    boolean complete = mountinfo.length < MOUNT_BYTES;
     Mounts mounts = Mounts.parse(ProcFile.lines(mountinfo));
     int seen = 0;
+    int characters = 0;
     try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(proc.resolve("fd"))) {
       for (Path descriptor : descriptors) {
-        if (files.size() == most || seen++ == most * DESCRIPTORS) {
+        if (files.size() == most || seen++ == most * DESCRIPTORS || characters > PATH_CHARACTERS) {
           complete = false;
           break;
         }
@@ -79,7 +83,11 @@ record OpenFiles(
           asynchronous |= target.contains("io_uring");
           if (target.startsWith("/") && !target.startsWith("/dev/null")) {
             int number = Integer.parseInt(descriptor.getFileName().toString());
-            look(proc, number, target, mounts).ifPresent(file -> files.put(number, file));
+            Optional<OpenFile> file = look(proc, number, target, mounts);
+            if (file.isPresent()) {
+              files.put(number, file.get());
+              characters += target.length();
+            }
           }
         } catch (NoSuchFileException e) {
           // closed meanwhile

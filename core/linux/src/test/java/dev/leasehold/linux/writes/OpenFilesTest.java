@@ -36,6 +36,18 @@ class OpenFilesTest {
   }
 
   @Test
+  void aProcessWithHugeMountsOrPathsCannotFillTheHeap() throws Exception {
+    open(0, "/dev/null", "01", 22);
+    Files.writeString(proc.resolve("mountinfo"), MOUNTS.repeat(15_000));
+    assertThat(OpenFiles.of(proc, 8192).complete()).as("mounts").isFalse();
+
+    for (int i = 1; i <= 600; i++) {
+      open(i, "/srv/my images" + "/x".repeat(2000), "02140002", 40);
+    }
+    assertThat(OpenFiles.of(proc, 8192).complete()).as("paths").isFalse();
+  }
+
+  @Test
   void onlyWhatIsWrittenOnSharedStorageCounts() throws Exception {
     open(0, "/dev/null", "0100000", 22);
     open(1, "pipe:[4711]", "01", 15);
@@ -64,7 +76,7 @@ class OpenFilesTest {
     assertThat(OpenFiles.of(proc, 301).files()).hasSize(300);
     assertThat(OpenFiles.of(proc, 299).complete()).isFalse();
     assertThat(OpenFiles.of(proc, 299).files()).hasSize(299);
-    Files.writeString(proc.resolve("mountinfo"), MOUNTS.repeat(8000));
+    Files.writeString(proc.resolve("mountinfo"), MOUNTS.repeat(15_000));
     assertThat(OpenFiles.of(proc, 301).complete()).as("mounts").isFalse();
   }
 

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.journal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.daemon.events.DaemonEvent;
+import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.daemon.verdict.HostStanding;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.testkit.Fuzzer;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The files that one daemon leaves for the next, apart from the journal. */
+class BooksFuzzTest {
+  private static final int ROUNDS = 400;
+
+  @TempDir private Path directory;
+
+  private Path write(String name, byte[] content) throws IOException {
+    Files.deleteIfExists(directory.resolve(name));
+    return Files.write(directory.resolve(name), content);
+  }
+
+  @Test
+  void events() throws IOException {
+    DaemonEvent sample =
+        new DaemonEvent(Instant.EPOCH, EventName.HOST_DEAD, "LS", Map.of("host_id", 2), "dead");
+    byte[] line = (sample.at() + " " + sample.line() + "\n").getBytes(StandardCharsets.UTF_8);
+    assertThat(EventBook.read(write("events", line))).hasSize(1);
+    Fuzzer.bytes(
+        "events",
+        ROUNDS,
+        line,
+        input -> {
+          for (DaemonEvent event : EventBook.read(write("events", input))) {
+            var _ = List.of(event.about(), event.json(), ClockTime.withDate(event.at()));
+          }
+        });
+  }
+
+  @Test
+  void losses() throws IOException {
+    Fields holder =
+        new Fields()
+            .put("pid", 1)
+            .put("start_ticks", 1)
+            .put("name", "web")
+            .put("guest", true)
+            .put("ended", 1);
+    Fields loss =
+        new Fields()
+            .put("lockspace", "LS")
+            .put("path", "/ls")
+            .put("at", 1)
+            .put("why", "gone")
+            .put("host_id", 1)
+            .putItems("holder", List.of(holder));
+    byte[] sample =
+        new RecordKind("losses", 1).encode(new Fields().putItems("loss", List.of(loss)));
+    assertThat(LossBook.read(write(LossBook.FILE, sample))).hasSize(1);
+    Fuzzer.record(
+        "losses",
+        ROUNDS,
+        sample,
+        input -> {
+          for (LossReport read : LossBook.read(write(LossBook.FILE, input))) {
+            var _ = ClockTime.withDate(read.at().plus(HostStanding.NEWS));
+          }
+        });
+  }
+
+  @Test
+  void armedTimeout() throws IOException {
+    String name = "leasehold.watchdog";
+    assertThat(ArmedTimeout.choose(directory, 30, false, _ -> {})).isEqualTo(30);
+    Fuzzer.record(
+        "armed timeout",
+        ROUNDS,
+        Files.readAllBytes(directory.resolve(name)),
+        input -> {
+          write(name, input);
+          var _ = new Timing(10, ArmedTimeout.choose(directory, 60, true, _ -> {})).deadFrom(0, 0);
+        });
+  }
+}
