@@ -10,22 +10,30 @@ final class ReleaseKey {
       """
       export GNUPGHOME=$(mktemp -d) KEY=test@leasehold.invalid
       trap 'gpgconf --kill all; rm -rf "$GNUPGHOME"' EXIT
-      gpg --quiet --batch --passphrase '' --quick-generate-key $KEY rsa3072 sign && env "$@"
+      gpg --quiet --batch --passphrase '' --quick-generate-key $KEY rsa3072 sign &&
+        env "$@" && gpg --armor --export $KEY
       """;
 
   private ReleaseKey() {}
 
-  /** Makes the repositories in a folder; the setting is a variable and its value. */
-  static void release(Path sources, String setting, Path folder) throws Exception {
+  /**
+   * Makes the repositories in a folder.
+   *
+   * @param setting a variable and its value
+   * @return the public key, as gpg exports it
+   */
+  static String release(Path sources, String setting, Path folder) throws Exception {
     Tool.need("gpg", "apt-ftparchive", "rpmsign", "createrepo_c");
-    Tool.ok(
-        "sh",
-        "-c",
-        SCRIPT,
-        "sh",
-        setting,
-        sources + "/build/release",
-        Version.TEXT,
-        folder.toString());
+    String said =
+        Tool.ok(
+            "sh",
+            "-c",
+            SCRIPT,
+            "sh",
+            setting,
+            sources + "/build/release",
+            Version.TEXT,
+            folder.toString());
+    return said.substring(said.indexOf("-----BEGIN PGP PUBLIC KEY"));
   }
 }

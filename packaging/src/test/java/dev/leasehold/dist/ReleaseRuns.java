@@ -101,20 +101,22 @@ class ReleaseRuns {
     Path root = Files.createDirectory(work.resolve("root"));
     Tool.ok("tar", "-C", root.toString(), "-xf", DebianHost.base("bookworm").toString());
     Path folder = work.resolve("release");
-    ReleaseKey.release(Tool.SOURCES, "PACKAGES=" + Tool.TARGET, folder);
+    Path key = work.resolve("leasehold.asc");
+    Files.writeString(key, ReleaseKey.release(Tool.SOURCES, "PACKAGES=" + Tool.TARGET, folder));
     String repository =
         DocumentsTest.blocks("README.md").stream()
             .filter(block -> block.lines().getLast().startsWith("dnf "))
             .findFirst()
             .orElseThrow()
             .lines()
-            .getFirst();
+            .get(1);
     Path repositories = Files.createDirectories(root.resolve("etc/yum.repos.d"));
     Tool.ok(
         "sh",
         "-c",
         repository
             .replace("/mnt/share/leasehold", folder.toString())
+            .replace("/etc/pki/rpm-gpg/leasehold.asc", key.toString())
             .replace("/etc/yum.repos.d", repositories.toString()));
     Path system =
         RpmInstallTest.standIn(

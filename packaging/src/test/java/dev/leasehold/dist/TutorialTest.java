@@ -50,7 +50,11 @@ class TutorialTest {
   @Test
   void worksOnDebian12And13() throws Exception {
     Path test = DebianHost.directory("tutorial", GUEST);
-    ReleaseKey.release(Tool.SOURCES, "PACKAGES=" + Tool.TARGET, test.resolve("share/leasehold"));
+    Path repository = test.resolve("share/leasehold");
+    String key = ReleaseKey.release(Tool.SOURCES, "PACKAGES=" + Tool.TARGET, repository);
+    // Whoever can replace the packages could replace a key that lies beside them, too.
+    assertThat(Tool.run("grep", "-rl", "BEGIN PGP PUBLIC KEY", repository.toString()).out())
+        .isEmpty();
     try (DebianHost kvm1 = DebianHost.boot(test, "kvm1", "bookworm");
         DebianHost kvm2 = DebianHost.boot(test, "kvm2", "trixie")) {
       List<DebianHost> both = List.of(kvm1, kvm2);
@@ -59,6 +63,7 @@ class TutorialTest {
         // Nobody answers here, and there is no network.
         host.ok(
             "echo 'APT::Get::Assume-Yes 1; Acquire::Retries 0; quiet 2;' >/etc/apt/apt.conf.d/lab");
+        host.ok("cat >/root/leasehold.asc <<'END'\n" + key + "END"); // as scp would bring it
         host.ok("set -e\n" + install);
       }
       assertThat(kvm1.ok("leasehold --version"))
