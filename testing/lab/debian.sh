@@ -4,6 +4,7 @@
 #   debian.sh tree SUITE          makes the tree of a release (bookworm, trixie, forky), once; prints where it is
 #   debian.sh boot HOST [SUITE]   boots a host on a copy of the tree that keeps its changes: again, after a power cut, without SUITE
 #   debian.sh in HOST COMMAND...  runs a command there, as root
+#   debian.sh halt HOST           types "systemctl reboot" there, and waits until the host is down; "boot" starts it again
 #   debian.sh cut HOST            cuts the power of a host
 #   debian.sh end HOST            ends a host and forgets its changes
 # Hosts see the directory $LAB/share as /mnt/share, all of them, and have no network. Trees are kept in $TREES.
@@ -15,9 +16,11 @@ TREES=${TREES:-${XDG_CACHE_HOME:-$HOME/.cache}/leasehold}
 packages='libvirt-daemon-system libvirt-clients' # and what they recommend, as somebody gets it who types that
 later='sanlock libvirt-sanlock' # a host can install them without a network
 
-usage() { sed -nE '3,11s/^# ?//p' "$0"; exit 64; }
+usage() { sed -nE '3,12s/^# ?//p' "$0"; exit 64; }
 group() { stat -c "lab-%i" "$LAB/$1"; } # its control group; other labs may have a host of the same name
 first() { pgrep -P "$(cat "$LAB/$1/pid")" | head -n 1; } # its process 1
+# Process ids are used again within minutes, so the id of a host that has ended may be that of a stranger by now.
+is_up() { [ "/proc/$(cat "$LAB/$1/pid")/fd/1" -ef "$LAB/$1/console" ]; }
 
 tree() {
   local suite=$1 tree=$TREES/$1.2 mirror # the number changes with what is in a tree
@@ -92,8 +95,10 @@ boot() {
 
 cut() { # the power
   [ -e "$LAB/$1/pid" ] || return 0
-  local pid; pid=$(cat "$LAB/$1/pid"); kill -9 "$pid" 2>/dev/null || true
-  while [ -e "/proc/$pid" ]; do sleep 0.1; done
+  if is_up "$1"; then
+    local pid; pid=$(cat "$LAB/$1/pid"); kill -9 "$pid" 2>/dev/null || true
+    while [ -e "/proc/$pid" ]; do sleep 0.1; done
+  fi
   unshare --mount --propagation private sh -c 'mount -t cgroup2 cgroup2 "$0/mnt" && find "$0/mnt/$1" -depth -type d -exec rmdir {} +' \
     "$LAB/$1" "$(group "$1")" || true
   rm "$LAB/$1/pid"
@@ -107,6 +112,13 @@ in)
   host=$1; shift
   exec nsenter --target "$(first "$host")" --all --root -- env --default-signal -C /root -i HOME=/root LC_ALL=C.UTF-8 \
     PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@" ;;
+halt)
+  "$0" in "$1" systemctl reboot || true # the shutdown may end the command
+  for _ in $(seq 3000); do
+    is_up "$1" || { cut "$1"; exit; }
+    sleep 0.1
+  done
+  echo "$1 does not shut down: $LAB/$1/console" >&2; exit 1 ;;
 cut) cut "$1" ;;
 end) cut "$1"; rm -rf --one-file-system "${LAB:?}/$1" ;;
 *) usage ;;

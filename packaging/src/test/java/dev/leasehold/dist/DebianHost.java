@@ -130,10 +130,16 @@ final class DebianHost implements AutoCloseable {
     return result.out();
   }
 
-  /** As after a power cut. */
+  /** Boots the host again; if it is up, its power is cut first. */
   void reboot() throws Exception {
     Tool.Result booted = lab(test, "boot", name);
     assertThat(booted.code()).as(booted.out()).isZero();
+  }
+
+  /** Types {@code systemctl reboot}, and waits until the host is down. It stays down. */
+  void shutDown() throws Exception {
+    Tool.Result down = lab(test, "halt", name);
+    assertThat(down.code()).as(down.out()).isZero();
   }
 
   @Override

@@ -88,7 +88,12 @@ final class Session {
 
   /** Kills the program, and waits until it has exited. */
   void end() {
-    process.descendants().forEach(ProcessHandle::destroyForcibly);
+    // Java finds descendants by the process id alone, which is a stranger's once this has exited.
+    process
+        .descendants()
+        .filter(_ -> process.isAlive())
+        .toList()
+        .forEach(ProcessHandle::destroyForcibly);
     process.destroyForcibly().onExit().join();
   }
 }

@@ -174,7 +174,8 @@ final class Browser implements AutoCloseable {
 
   /** In good order if it can, so that nobody writes into its profile any more. */
   private static void end(Process process, Path profile) throws InterruptedException, IOException {
-    List<ProcessHandle> children = process.descendants().toList();
+    // Java finds descendants by the process id alone, which is a stranger's once this has exited.
+    List<ProcessHandle> children = process.descendants().filter(_ -> process.isAlive()).toList();
     process.destroy();
     if (!process.waitFor(20, TimeUnit.SECONDS)) {
       process.destroyForcibly().waitFor();
