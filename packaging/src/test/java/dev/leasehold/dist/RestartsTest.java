@@ -13,7 +13,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /**
  * The daemon is killed, restarted and upgraded again and again ({@code -Dleasehold.restarts=N})
  * under a running guest and a registered client, while another host tries all the time to get the
- * guest's disk.
+ * guest's disk. In the end both hosts are rebooted under a running guest.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class RestartsTest {
@@ -56,6 +56,7 @@ class RestartsTest {
       home.ok("mkdir /mnt/share/leases");
       setUp(home);
       setUp(away);
+      away.ok("timeout 900 apt-get install -qq -y sanlock"); // FreshDebianTest has the other order
       home.ok("virsh create /mnt/share/web1.xml");
       String lease = SPACE + ":client:/mnt/share/client:0";
       home.ok("truncate -s 1M /mnt/share/client && sanlock direct init -r " + lease);
@@ -92,6 +93,34 @@ class RestartsTest {
       home.until("! sanlock client status | grep '^r '");
       home.ok("virsh create /mnt/share/web1.xml");
       away.until("virsh create /mnt/share/web1.xml 2>&1 | grep 'is in use by guest web1'");
+      rebootsUnderRunningGuests(home, away);
     }
+  }
+
+  /** libvirt-guests is off. systemd ends the first guest by its scope; the second has no scope. */
+  private static void rebootsUnderRunningGuests(DebianHost home, DebianHost away) throws Exception {
+    String scopes = "systemctl list-units --no-legend 'machine-qemu*.scope'";
+    assertThat(home.ok(scopes)).contains("web1");
+    assertThat(logOfReboot(home)).doesNotContain("still runs");
+    away.ok("systemctl mask --now systemd-machined && systemctl restart libvirtd");
+    away.until("virsh create /mnt/share/web1.xml");
+    assertThat(away.ok(scopes)).isEmpty();
+    assertThat(logOfReboot(away))
+        .containsSubsequence("guest web1 still runs: sending SIGTERM", "event=lockspace_left");
+  }
+
+  /**
+   * Returns what the daemon has logged in a reboot, in which it must have given everything back.
+   */
+  private static String logOfReboot(DebianHost host) throws Exception {
+    host.ok("mkdir -p /run/systemd/system/libvirt-guests.service.d");
+    host.ok(
+        "printf '[Service]\\nExecStop=\\n' >/run/systemd/system/libvirt-guests.service.d/off.conf");
+    host.ok("systemctl daemon-reload && journalctl -u leasehold --cursor-file /root/cursor -n 1");
+    host.shutDown();
+    host.reboot();
+    String log = host.ok("journalctl -u leasehold --cursor-file /root/cursor");
+    assertThat(log).contains("and nobody has leases").doesNotContain("all leases stay");
+    return log;
   }
 }

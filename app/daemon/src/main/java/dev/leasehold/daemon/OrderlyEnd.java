@@ -8,6 +8,7 @@ import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.linux.ServiceManager;
 import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
@@ -18,16 +19,14 @@ import java.util.stream.Stream;
 /**
  * The end of a daemon that was told to end. While anybody has leases it goes on: nobody else would
  * renew them, and other hosts would take disks that are in use. Only a daemon that takes its place
- * may have it end before, and a host that is shut down: that ends guests, too. Thread-safe.
+ * may have it end before. In a shutdown of the host it ends the guests that nobody else has ended
+ * ({@link HostShutdown}). Thread-safe.
  */
 final class OrderlyEnd {
   private static final Duration LOOK = Duration.ofSeconds(1);
 
   /** For systemd, which kills a service that does not end: as the unit has it. */
   private static final Duration MORE_TIME = Duration.ofSeconds(45);
-
-  /** Whoever still runs so long after a shutdown of the host has begun is killed at its end. */
-  private static final Duration SHUTDOWN = Duration.ofSeconds(150);
 
   private static final int SIGINT = 2;
 
@@ -86,10 +85,15 @@ final class OrderlyEnd {
             .problem()
             .because(why)
             .with(Field.SINCE, context.clock().wallTime());
-    long start = context.clock().bootNanos();
+    HostShutdown shutdown =
+        new HostShutdown(
+            context.ports().processes(),
+            Duration.ofSeconds(context.options().grace()),
+            context.log()::warn);
     String told = "";
     directory.offer().ifPresent(context.log()::warn);
     while (true) {
+      ResourceSnapshot resources = context.manager().leases().snapshot();
       Optional<String> users = users();
       if (users.isEmpty()) {
         leaveUnused();
@@ -106,7 +110,10 @@ final class OrderlyEnd {
         troubles.note("end", List.of(problem));
         service.status("goes on for " + waitsFor(told));
       }
-      if (isReplaced(Duration.ofNanos(context.clock().bootNanos() - start))) {
+      ServiceJob job = ServiceJob.now(context.environment().variables());
+      // The snapshot is from before leaveUnused, which thus has had its turn after the last
+      // release.
+      if (isReplaced(job) || shutdown.poll(job, resources, context.clock().bootNanos())) {
         context.log().info("ending; all leases stay");
         break;
       }
@@ -132,13 +139,8 @@ final class OrderlyEnd {
     }
   }
 
-  private boolean isReplaced(Duration waited) {
-    return directory.isWanted()
-        || switch (ServiceJob.now(context.environment().variables())) {
-          case RESTART -> !isMissing();
-          case SHUTDOWN -> waited.compareTo(SHUTDOWN) > 0;
-          case STOP -> false;
-        };
+  private boolean isReplaced(ServiceJob job) {
+    return directory.isWanted() || (job == ServiceJob.RESTART && !isMissing());
   }
 
   /**

@@ -18,8 +18,10 @@ enum ServiceJob {
   STOP,
   /** It is to run again at once. */
   RESTART,
-  /** The whole host ends. */
-  SHUTDOWN;
+  /** The host is shutting down, and systemd is still stopping other units, perhaps with guests. */
+  SHUTDOWN,
+  /** The host is shutting down, and all remaining jobs wait for the end of this service. */
+  LAST_OF_SHUTDOWN;
 
   private static final String UNIT = ".service";
   private static final String HOST = "shutdown.target";
@@ -30,7 +32,7 @@ enum ServiceJob {
    * @param variables the environment of this process
    */
   static ServiceJob now(Map<String, String> variables) {
-    return unit(variables).map(unit -> of(unit, jobs(unit))).orElse(STOP);
+    return unit(variables).map(unit -> of(unit, jobs())).orElse(STOP);
   }
 
   /**
@@ -39,17 +41,22 @@ enum ServiceJob {
    * @param jobs lines of a number, a unit, what is done with it, and how far that is
    */
   static ServiceJob of(String unit, List<String> jobs) {
-    ServiceJob found = STOP;
+    boolean isShutdown = false;
+    boolean isRestart = false;
+    boolean othersRun = false;
     for (String line : jobs) {
       String[] words = line.strip().split("\\s+", -1);
-      if (words.length > 2 && words[1].equals(HOST)) {
-        return SHUTDOWN;
-      }
-      if (words.length > 2 && words[1].equals(unit) && !words[2].equals("stop")) {
-        found = RESTART; // "start", if that was asked for while it ends
+      if (words.length > 3) {
+        boolean isOurs = words[1].equals(unit);
+        isShutdown |= words[1].equals(HOST);
+        isRestart |= isOurs && !words[2].equals("stop"); // "start", if asked for while it ends
+        othersRun |= !isOurs && words[3].equals("running");
       }
     }
-    return found;
+    if (isShutdown) {
+      return othersRun ? SHUTDOWN : LAST_OF_SHUTDOWN;
+    }
+    return isRestart ? RESTART : STOP;
   }
 
   /** Whether systemd has started this process by itself, since the one before it has failed. */
@@ -75,9 +82,9 @@ enum ServiceJob {
     }
   }
 
-  private static List<String> jobs(String unit) {
+  private static List<String> jobs() {
     return SystemProgram.REAL
-        .run("systemctl", "list-jobs", "--no-legend", "--no-pager", unit, HOST)
+        .run("systemctl", "list-jobs", "--no-legend", "--no-pager", "--full")
         .orElse(List.of());
   }
 }

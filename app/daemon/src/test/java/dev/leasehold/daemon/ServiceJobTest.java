@@ -20,7 +20,17 @@ class ServiceJobTest {
     assertThat(of("  813 leasehold.service restart running\n")).isEqualTo(ServiceJob.RESTART);
     assertThat(of("  814 leasehold.service start waiting\n")).isEqualTo(ServiceJob.RESTART);
     assertThat(of("  815 leasehold.service stop running\n  820 shutdown.target start waiting"))
+        .isEqualTo(ServiceJob.LAST_OF_SHUTDOWN);
+    assertThat(
+            of(
+                """
+                815 leasehold.service stop running
+                820 shutdown.target start waiting
+                831 own-guest.service stop running
+                """))
         .isEqualTo(ServiceJob.SHUTDOWN);
+    assertThat(of("815 leasehold.service stop running\n831 other.service restart running"))
+        .isEqualTo(ServiceJob.STOP);
     assertThat(of("No jobs listed.")).isEqualTo(ServiceJob.STOP);
   }
 }
