@@ -66,7 +66,8 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
         manager.isEmpty()
             ? "libvirt is not configured to ask for leases: " + QEMU + " sets no lock_manager"
             : QEMU + " has lock_manager = \"" + manager + "\", which protects nothing",
-        "set lock_manager = \"lockd\" there and restart libvirt");
+        "run \"leasehold setup DIRECTORY\", or set lock_manager = \"lockd\" there and restart"
+            + " libvirt");
   }
 
   private void lockd() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
@@ -13,6 +14,7 @@ import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.guests.check.LockSocket;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Instant;
@@ -31,6 +33,11 @@ final class HostVerdict {
 
   private static final StatusVerdict WITHOUT_DAEMON =
       StatusVerdict.ok("no daemon of this host uses this directory", "");
+
+  private static final StatusVerdict NO_DAEMON =
+      StatusVerdict.critical(
+          "NOT PROTECTED: the daemon does not run, so no guest can be started here",
+          "start it: systemctl start leasehold");
 
   private HostVerdict() {}
 
@@ -61,12 +68,7 @@ final class HostVerdict {
     }
     boolean isDaemons = host.directory().origin() == LeaseDirectory.Origin.DAEMON;
     return switch (host.daemon()) {
-      case DaemonAnswer.Absent _ ->
-          isDaemons
-              ? StatusVerdict.critical(
-                  "NOT PROTECTED: the daemon does not run, so no guest can be started here",
-                  "start it: systemctl start leasehold")
-              : WITHOUT_DAEMON;
+      case DaemonAnswer.Absent _ -> notSetUp(host).orElse(isDaemons ? NO_DAEMON : WITHOUT_DAEMON);
       case DaemonAnswer.Mute mute ->
           StatusVerdict.unknown(
               "NOT KNOWN: the daemon of this host does not tell: " + mute.why(),
@@ -82,6 +84,29 @@ final class HostVerdict {
             : withDenial(standing.verdict(now));
       }
     };
+  }
+
+  /**
+   * Returns the verdict on guests that run although libvirt asks nobody for leases. It is empty if
+   * the command was asked about another lease directory than this host's own.
+   */
+  private static Optional<StatusVerdict> notSetUp(LocalHost host) {
+    if (host.directory().origin() == LeaseDirectory.Origin.NAMED
+        || LockSocket.unasked().isEmpty()) {
+      return Optional.empty();
+    }
+    HolderNames guests = new HolderNames();
+    RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS)
+        .forEach(guest -> guests.addGuest(guest.name()));
+    if (guests.isEmpty()) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        StatusVerdict.critical(
+            ProblemText.NOT_PROTECTED
+                + guests.words("runs", "run")
+                + " without leases, because this host is not set up",
+            "run \"leasehold setup DIRECTORY\" with a directory that all hosts share"));
   }
 
   /** The daemon does not know of guests that are kept from asking it. */

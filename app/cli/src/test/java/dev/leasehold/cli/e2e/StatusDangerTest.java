@@ -118,7 +118,8 @@ class StatusDangerTest {
       Files.writeString(box.libvirt().resolve("qemu.conf"), "# lock_manager = \"lockd\"\n");
       assertThat(look(box, "NOT PROTECTED", "status", "--monitor").expect(2).out())
           .startsWith("LEASEHOLD CRITICAL - NOT PROTECTED: libvirt is not configured to ask for")
-          .endsWith("; set lock_manager = \"lockd\" there and restart libvirt\n");
+          .contains("; run \"leasehold setup DIRECTORY\"")
+          .endsWith(" or set lock_manager = \"lockd\" there and restart libvirt\n");
       assertThat(host.start("web1", host.process(), box.disk("a.img"))).isEmpty();
       look(box, "protected, but libvirt is not configured", "status", "--monitor").expect(1);
     }
