@@ -79,10 +79,14 @@ class FreshDebianTest {
     Path test = DebianHost.directory("fresh-" + release, GUEST);
     try (DebianHost host = DebianHost.boot(test, "fresh", release)) {
       host.ok("truncate -s 10M /srv/a.img");
-      assertThat(host.ok(install(release))).doesNotContain("IN CHARGE");
+      // apt configures sanlock, which starts its unit, before it configures Java and Leasehold.
+      assertThat(host.ok("timeout 900 " + install(release) + " sanlock"))
+          .doesNotContain("IN CHARGE");
+      host.ok("! systemctl is-active leasehold && systemctl disable sanlock wdmd");
       boolean hasJava = !release.equals("bookworm");
       assertThat(host.ok(USES_THE_CACHE))
           .contains(hasJava ? " in /usr/lib/jvm/" : " in /usr/lib/leasehold/jre");
+      statusAsksForTheSetUp(host);
       setUpAndBack(host);
       host.ok(SETUP);
       host.ok(START);
@@ -93,6 +97,7 @@ class FreshDebianTest {
         javaIsReplaced(host);
       }
       othersRestartWhatTheyTakeForSanlock(host);
+      aUserWhoCannotWriteTheLeasesIsNotTaken(host);
       somebodyRestartsLibvirtsLockSocket(host);
       host.ok("virsh destroy web1");
       whoeverAsksADaemonThatCannotStartIsRefused(host);
@@ -125,6 +130,31 @@ class FreshDebianTest {
     assertThat(host.type(state).out()).isEqualTo(before);
     host.ok(START);
     host.ok("virsh destroy web1");
+  }
+
+  private static void statusAsksForTheSetUp(DebianHost host) throws Exception {
+    host.ok(START);
+    String words = "NOT PROTECTED: guest web1 runs without leases";
+    refused(host, "leasehold status", words, "leasehold setup");
+    refused(host, "leasehold status --monitor", "LEASEHOLD CRITICAL - " + words, "leasehold setup");
+    host.ok("virsh destroy web1");
+  }
+
+  /** The guest keeps its lease, and the user is taken as soon as he owns the lease files. */
+  private static void aUserWhoCannotWriteTheLeasesIsNotTaken(DebianHost host) throws Exception {
+    String guest = host.ok("pidof qemu-system-x86_64");
+    String uid = "sanlock client status -D | grep -w uid=";
+    host.ok("mkdir -p /etc/sanlock && echo 'uname = sanlock' >/etc/sanlock/sanlock.conf");
+    host.ok("systemctl restart sanlock && " + uid + "0");
+    assertThat(host.until("leasehold status"))
+        .contains("the configuration is ignored", "cannot read and write /srv/leases/");
+    host.ok("chown -R sanlock /srv/leases && systemctl restart sanlock");
+    host.ok(uid + "$(id -u sanlock)");
+    assertThat(host.until("leasehold status")).doesNotContain("is ignored");
+    host.ok("rm /etc/sanlock/sanlock.conf && systemctl restart sanlock && " + uid + "0");
+    host.ok("chown -R root /srv/leases");
+    assertThat(host.ok("pidof qemu-system-x86_64")).isEqualTo(guest);
+    assertProtected(host);
   }
 
   private static void refused(DebianHost host, String command, String... words) throws Exception {
@@ -169,7 +199,6 @@ class FreshDebianTest {
   }
 
   private static void bootLeavesTheSocketToItsGroup(DebianHost host) throws Exception {
-    host.ok("groupadd --system sanlock");
     host.reboot();
     host.ok("systemctl is-active leasehold.service");
     assertThat(host.ok("stat -c '%A %G' /run/sanlock/sanlock.sock"))

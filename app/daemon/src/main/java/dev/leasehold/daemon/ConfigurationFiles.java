@@ -9,6 +9,7 @@ import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.daemon.config.BadOption;
 import dev.leasehold.daemon.journal.NotedHolders;
 import dev.leasehold.engine.port.Processes;
+import dev.leasehold.linux.Account;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,7 +21,8 @@ import java.util.function.UnaryOperator;
 /**
  * The configuration files of a daemon, and copies of them as they were when one started last. While
  * guests of an earlier daemon need another one, a mistake in a file does not keep that from
- * starting: it goes on with the copies. Not thread-safe.
+ * starting: it goes on with the copies. A change with which the leases of these guests could not be
+ * kept counts as a mistake. Not thread-safe.
  */
 final class ConfigurationFiles {
   private final Settings.Source source;
@@ -50,7 +52,7 @@ final class ConfigurationFiles {
     try {
       now = Optional.of(source.read(UnaryOperator.identity()));
       Settings right = checked(now.get());
-      requireSameRunDirectory(right.environment().runDirectory(), source);
+      requireKeepsLeases(right, source);
       return new ConfigurationFiles(source, files, right, Optional.empty());
     } catch (BadOption e) {
       mistake = e;
@@ -63,25 +65,36 @@ final class ConfigurationFiles {
     return new ConfigurationFiles(source, files, now.orElseThrow(() -> mistake), Optional.empty());
   }
 
-  /**
-   * In another run directory nobody finds the journal, and the guard of the last daemon starts a
-   * second one: two with one host lease.
-   */
-  private static void requireSameRunDirectory(Path now, Settings.Source source) throws BadOption {
-    Optional<Environment> last = copied(source).map(Settings::environment);
-    if (last.isPresent() && !last.get().runDirectory().equals(now) && isNeeded(last.get())) {
+  /** Refuses settings with which the leases that guests have of the last daemon would be lost. */
+  private static void requireKeepsLeases(Settings now, Settings.Source source) throws BadOption {
+    Optional<Settings> last = copied(source).filter(good -> isNeeded(good.environment()));
+    if (last.isEmpty()) {
+      return;
+    }
+    // In another run directory nobody finds the journal, and the guard of the last daemon starts a
+    // second daemon with the same host lease.
+    Path directory = last.get().environment().runDirectory();
+    if (!directory.equals(now.environment().runDirectory())) {
       throw new BadOption(
           "sanlock_socket is in %s, and guests have leases of the daemon in %s:"
-                  .formatted(now, last.get().runDirectory())
+                  .formatted(now.environment().runDirectory(), directory)
               + " end them, then restart the daemon");
+    }
+    Account account = account(now);
+    if (!account.equals(account(last.get()))) {
+      AccountChange.requireAccess(account, now.environment());
     }
   }
 
   /** What can be known before a start to be in its way. */
   private static Settings checked(Settings settings) throws BadOption {
+    Account _ = account(settings);
+    return settings;
+  }
+
+  private static Account account(Settings settings) throws BadOption {
     try {
-      var _ = DaemonAccount.of(settings.options());
-      return settings;
+      return DaemonAccount.of(settings.options());
     } catch (IOException e) {
       throw new BadOption(WhyNot.words(e));
     }
@@ -143,7 +156,7 @@ final class ConfigurationFiles {
     }
     seen = now;
     try {
-      Settings _ = checked(source.read(UnaryOperator.identity()));
+      requireKeepsLeases(checked(source.read(UnaryOperator.identity())), source);
       return true;
     } catch (BadOption e) {
       return false;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.Report;
@@ -32,6 +34,7 @@ import dev.leasehold.linux.Signals;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.HandedOver;
 import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseFormat;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
@@ -40,6 +43,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
@@ -189,11 +193,12 @@ final class Daemon {
       Path journal = environment.runDirectory().resolve(Restart.JOURNAL);
       Optional<String> lost = restore(journal, ports);
       Restart restart = new Restart(journal, ports, events, log::error);
+      int configuredFireTimeout = options.watchdogFireTimeout();
       options.put(
           DaemonOption.WATCHDOG_FIRE_TIMEOUT,
           ArmedTimeout.choose(
               environment.runDirectory(),
-              options.watchdogFireTimeout(),
+              configuredFireTimeout,
               restart.hostName().isPresent(),
               log::warn));
       Watchdogs watchdogs = new Watchdogs(options, kept, ports.clock(), log, events);
@@ -207,6 +212,7 @@ final class Daemon {
       restart.goOn(manager);
       guard.follow(manager, restart, ports.tasks());
       Troubles known = new Troubles(events);
+      known.note("settings", notApplied(configuredFireTimeout, manager.config().hostName()));
       DaemonContext context =
           new DaemonContext(
               options,
@@ -261,6 +267,19 @@ final class Daemon {
       }
     }
     log.info("ended");
+  }
+
+  /** Returns the keys for which this daemon has kept the values of the daemon before it. */
+  private List<Problem> notApplied(int configuredFireTimeout, Name signature) {
+    List<Problem> kept = new ArrayList<>();
+    if (configuredFireTimeout != options.watchdogFireTimeout()) {
+      kept.add(Troubles.notApplied(Key.WATCHDOG_FIRE_TIMEOUT, options.watchdogFireTimeout()));
+    }
+    Optional<String> name = options.text(DaemonOption.OUR_HOST_NAME);
+    if (name.isPresent() && !OwnName.of(name).sameName(signature)) {
+      kept.add(Troubles.notApplied(Key.HOST_NAME, HostNames.shown(signature)));
+    }
+    return kept;
   }
 
   /** What was wrong with the journal of the daemon before this one, if it had one. */

@@ -21,6 +21,7 @@ import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.guests.check.LockSocket;
 import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.leases.DiskLeases;
@@ -227,11 +228,28 @@ public final class LibvirtService implements Service {
         .ifPresent(report::addProblem);
     leases.troubles().forEach(trouble -> report.addProblem(problemOf(trouble)));
     cluster.faults().forEach(fault -> report.addProblem(problemOf(fault)));
+    if (context.restart().resumed().isPresent()) {
+      context
+          .manager()
+          .lockspaces()
+          .find(Name.of(LeaseholdConfig.LOCKSPACE))
+          .ifPresent(joined -> reportNotApplied(joined, report));
+    }
     for (Finding found : storage) {
       if (found.level() != Finding.Level.OK
           && (found.topic() != Finding.Topic.SHARED || !isLocalStoreIntended())) {
         report.addProblem(problemOf(found).with(Field.STORE, config.diskLeaseDir()));
       }
+    }
+  }
+
+  /** A lockspace that was resumed keeps the values with which it was joined. */
+  private void reportNotApplied(LockspaceView joined, Report.Builder report) {
+    if (joined.ioTimeout() != config.ioTimeout()) {
+      report.addProblem(Troubles.notApplied(Key.IO_TIMEOUT, joined.ioTimeout()));
+    }
+    if (config.hostId().stream().anyMatch(id -> id != joined.spec().hostId())) {
+      report.addProblem(Troubles.notApplied(Key.HOST_ID, joined.spec().hostId()));
     }
   }
 

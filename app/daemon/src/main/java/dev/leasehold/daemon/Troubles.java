@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
+import dev.leasehold.cluster.config.Key;
 import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.Facts;
@@ -41,6 +44,14 @@ final class Troubles implements LeaseListener {
   /** Reports these problems in the place of the previous ones of the key, without an event. */
   void note(String about, List<Problem> problems) {
     open.put(about, List.copyOf(problems));
+  }
+
+  /** Returns the problem that a key of the configuration still has its former value. */
+  static Problem notApplied(Key key, Object inEffect) {
+    return ProblemKind.SETTING_NOT_APPLIED
+        .problem()
+        .with(Field.SETTINGS, key.text())
+        .with(Field.VALUE, inEffect);
   }
 
   /** Ends the problem of a key, and records an event with these words. */

@@ -74,24 +74,39 @@ class RestartedDaemonTest {
 
   /** The watchdog is armed with the old timeout, so other hosts must go on waiting by that. */
   @Test
-  void aNewFireTimeoutTakesEffectOnlyWhenTheHostHasNoGuests() throws Exception {
+  void newTimeoutsAndNamesTakeEffectOnlyWhenTheHostHasNoGuests() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       GuestHost host = host(box, "watchdog_fire_timeout = 90");
       Cli daemon = host.daemon();
       Process guest = host.process();
       assertThat(host.start("web1", guest, box.disk("a.img"))).isEmpty();
       Path file = host.configuration();
-      Files.writeString(file, Files.readString(file).replace("timeout = 90", "timeout = 30"));
+      Files.writeString(
+          file,
+          Files.readString(file)
+                  .replace("timeout = 90", "timeout = 30")
+                  .replace("io_timeout = 5", "io_timeout = 4")
+              + "host_id = 7\nhost_name = \"renamed\"\n");
 
       daemon = killedAndStarted(host, daemon);
       assertThat(daemon.err()).contains("watchdog_fire_timeout stays 90 s");
       assertThat(fireTimeoutOf(box)).isEqualTo("90");
+      String[] status = {"status", "--no-wait", "--lease-dir", "" + box.leases()};
+      assertThat(box.lookUntil(out -> out.contains("the new host_id"), status))
+          .contains(
+              "the new watchdog_fire_timeout is not in effect, and the daemon still uses 90;",
+              "the new io_timeout is not in effect, and the daemon still uses 5;",
+              "the new host_id is not in effect, and the daemon still uses 1;",
+              "the new host_name is not in effect");
 
       guest.destroyForcibly().waitFor();
       daemon.signal("TERM");
       daemon.code();
       host.daemon();
       assertThat(fireTimeoutOf(box)).isEqualTo("30");
+      Cli applied = box.start(status);
+      applied.code();
+      assertThat(applied.out()).doesNotContain("not in effect");
     }
   }
 

@@ -37,6 +37,8 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     SERVICE,
     /** Keys of the configuration, separated by spaces. */
     SETTINGS,
+    /** The value of a key that is in effect. */
+    VALUE,
     /** The time at which the problem began, in ISO 8601. */
     SINCE,
     /** Who holds or held leases, in words for people. */

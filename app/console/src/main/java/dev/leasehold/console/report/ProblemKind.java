@@ -78,6 +78,8 @@ public enum ProblemKind {
 
   /** Settings of the cluster have changed, and take effect when the daemon is restarted. */
   SETTINGS_PENDING(Severity.WARNING),
+  /** A key has a new value, which the daemon cannot apply while it keeps its host lease. */
+  SETTING_NOT_APPLIED(Severity.WARNING),
 
   /** The socket to which libvirt connects does not lead to the daemon. */
   LIBVIRT_SOCKET_LOST(Severity.CRITICAL),

@@ -106,9 +106,14 @@ public final class ProblemText {
       case STORAGE_UNSUITABLE -> cause + "; " + problem.get(Field.REMEDY);
       case SETTINGS_PENDING ->
           ("the cluster's %s has changed; restart the daemon to take that, while guests keep"
-               + " running: systemctl restart leasehold (a timeout changes only if this host has no"
-               + " guests then)")
+                  + " running: systemctl restart leasehold (a timeout changes only if the daemon is"
+                  + " stopped and started while this host has no guests)")
               .formatted(problem.get(Field.SETTINGS).replace(" ", " and "));
+      case SETTING_NOT_APPLIED ->
+          ("the new %s is not in effect, and the daemon still uses %s; to apply it, shut down or"
+                  + " move this host's guests, then: systemctl stop leasehold && systemctl start"
+                  + " leasehold")
+              .formatted(problem.get(Field.SETTINGS), problem.get(Field.VALUE));
       case LIBVIRT_SOCKET_LOST -> "no guest can be started: " + cause;
       case SERVICE_UNAVAILABLE ->
           "the daemon runs without " + problem.get(Field.SERVICE) + ", and tries again: " + cause;

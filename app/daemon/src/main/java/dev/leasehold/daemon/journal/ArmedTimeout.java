@@ -48,8 +48,8 @@ public final class ArmedTimeout {
       }
       if (armed != configured) {
         warning.accept(
-            ("watchdog_fire_timeout stays %s s, because leases are in use; %s s take effect at a"
-                    + " restart of the daemon during which this host has no guests")
+            ("watchdog_fire_timeout stays %s s, because leases are in use; %s s take effect when"
+                    + " the daemon is stopped and started while this host has no guests")
                 .formatted(armed, configured));
       }
       return armed;

@@ -9,8 +9,10 @@ import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /**
@@ -29,16 +31,41 @@ public record NotedHolders(boolean running, boolean guarded, Resumption left) {
    * @return empty if there is none of this boot, or this user may not read it
    */
   public static Optional<NotedHolders> read(Path socket, Processes processes) {
+    return journal(socket, processes)
+        .map(
+            found ->
+                new NotedHolders(
+                    processes.lives(found.left().program()),
+                    found.guards().values().stream().anyMatch(kind -> kind != ResetKind.NONE),
+                    inUse(found.left())));
+  }
+
+  /**
+   * Returns the lockspaces and leases that the next daemon has to open with its own rights. Those
+   * that an operator has joined are opened with the operator's rights, and are left out.
+   */
+  public static List<String> filesOfDaemon(Path socket, Processes processes) {
+    Set<String> files = new LinkedHashSet<>();
+    for (JournalText.Content found : journal(socket, processes).stream().toList()) {
+      for (Resumption.Joined space : inUse(found.left()).lockspaces()) {
+        Name name = space.spec().name();
+        if (!found.rights().containsKey(name)) {
+          files.add(space.spec().path());
+          found.left().resources().leases().stream()
+              .filter(lease -> lease.where().id().lockspace().sameName(name))
+              .flatMap(lease -> lease.where().disks().stream())
+              .forEach(disk -> files.add(disk.path()));
+        }
+      }
+    }
+    return List.copyOf(files);
+  }
+
+  private static Optional<JournalText.Content> journal(Path socket, Processes processes) {
     try {
       return new JournalFile(socket.resolveSibling(Restart.JOURNAL))
           .read()
-          .filter(found -> found.bootId().equals(processes.bootId()))
-          .map(
-              found ->
-                  new NotedHolders(
-                      processes.lives(found.left().program()),
-                      found.guards().values().stream().anyMatch(kind -> kind != ResetKind.NONE),
-                      inUse(found.left())));
+          .filter(found -> found.bootId().equals(processes.bootId()));
     } catch (IOException e) {
       return Optional.empty();
     }
