@@ -111,10 +111,15 @@ public final class SocketCalls {
 
   /**
    * setsockopt(2) SO_PASSRIGHTS, Linux 6.16: nobody can send descriptors to this socket, or to the
-   * connections that it accepts. ENOPROTOOPT on an older kernel.
+   * connections that are made to it from now on. ENOPROTOOPT on an older kernel.
    */
   public static int refuseDescriptors(int socket) {
     return callInt("setsockopt", socket, SOL_SOCKET, SO_PASSRIGHTS, new int[] {0}, Integer.BYTES);
+  }
+
+  /** Whether descriptors can be sent to a socket although this kernel could refuse them. */
+  public static boolean couldRefuseDescriptors(int socket) {
+    return option(socket, SO_PASSRIGHTS) == 1;
   }
 
   /** listen(2). */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.socket;
 
+import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Readiness;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
@@ -19,6 +20,10 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /** Local stream sockets: listeners and connections. Thread-safe. */
@@ -29,6 +34,19 @@ public final class UnixSockets implements AutoCloseable {
   private static final int ECONNABORTED = 103;
 
   private static final long RETRY_NANOS = 5_000_000;
+
+  /**
+   * Closes connections with descriptors in them, which takes as long as their sender likes. No more
+   * of them can wait here than fitted into the queue of a listener before it was inherited.
+   */
+  private static final Executor CLOSER =
+      new ThreadPoolExecutor(
+          0,
+          1,
+          1,
+          TimeUnit.SECONDS,
+          new LinkedBlockingQueue<>(),
+          Thread.ofPlatform().daemon().name("close connections").factory());
 
   private final Set<StreamConnection> all = ConcurrentHashMap.newKeySet();
 
@@ -75,8 +93,30 @@ public final class UnixSockets implements AutoCloseable {
         if (result == -Errno.EAGAIN) {
           socket.await(Readiness.READABLE, System.nanoTime() + StreamConnection.FOREVER.toNanos());
         } else if (result != -ECONNABORTED) {
-          return new StreamConnection(Errno.check(result, "a connection cannot be accepted"), all);
+          int accepted = Errno.check(result, "a connection cannot be accepted");
+          if (excludeDescriptors(accepted)) {
+            return new StreamConnection(accepted, all);
+          }
+          CLOSER.execute(() -> FileSystemCalls.close(accepted));
         }
+      }
+    }
+
+    /**
+     * A connection that was made before the listener refused descriptors still takes them, such as
+     * the one for which systemd has started this process. Makes it refuse them, too.
+     *
+     * @return false if descriptors have arrived already, so that the connection must not be read
+     */
+    private static boolean excludeDescriptors(int connection) {
+      if (!SocketCalls.couldRefuseDescriptors(connection)) {
+        return true;
+      }
+      int _ = SocketCalls.refuseDescriptors(connection);
+      try {
+        return ProcFile.lines(Path.of("/proc/self/fdinfo/" + connection)).contains("scm_fds: 0");
+      } catch (IOException e) {
+        return false;
       }
     }
 

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.linux.ffi.Errno;
+import dev.leasehold.linux.ffi.FileSystemCalls;
+import dev.leasehold.linux.ffi.SocketCalls;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.net.ConnectException;
@@ -311,6 +314,32 @@ class UnixSocketsTest {
       } finally {
         parent.destroyForcibly();
         children.forEach(ProcessHandle::destroyForcibly);
+      }
+    }
+  }
+
+  /** With socket activation, connections are made before the daemon has the listener. */
+  @Test
+  void connectionsThatAreOlderThanTheListenerPassNoDescriptors() throws Exception {
+    int probe = SocketCalls.socket();
+    int refused = SocketCalls.refuseDescriptors(probe);
+    FileSystemCalls.close(probe);
+    assumeTrue(refused == 0, "needs Linux 6.16");
+    Path path = dir.resolve("s");
+    int ofSystemd = SocketCalls.socket();
+    assertThat(SocketCalls.bind(ofSystemd, path.toString())).isZero();
+    assertThat(SocketCalls.listen(ofSystemd, 8)).isZero();
+    try (StreamConnection early = sockets.connect(path, LONG);
+        StreamConnection patient = sockets.connect(path, LONG)) {
+      assertThat(SocketCalls.sendDescriptor(early.descriptor(), 0)).isOne();
+      patient.write(new byte[] {'p'}, 0, 1);
+      try (StreamListener listener = sockets.inheritedListener(ofSystemd);
+          StreamConnection accepted = listener.accept()) {
+        byte[] first = new byte[1];
+        assertThat(accepted.read(first, 0, 1, LONG)).isOne();
+        assertThat(first).containsExactly('p');
+        assertThat(SocketCalls.sendDescriptor(patient.descriptor(), 0)).isEqualTo(-Errno.EPERM);
+        assertThat(early.read(first, 0, 1, LONG)).isEqualTo(StreamConnection.END);
       }
     }
   }
