@@ -68,10 +68,13 @@ final class DaemonGuard implements LeaseListener {
       }
       # It could not, since the note did not name this one.
       relieved() { noted && [ "$last" != "$known" ]; }
-      # Another daemon has the lock. Its number alone may be that of any process by now.
+      # Another daemon has the lock. Its number alone may be that of any process by now. Any user can
+      # make /proc/locks endless, so that comes last, for a daemon whose descriptors are hidden.
       replaced() {
         { read -r pid <"$directory/sanlock.pid"; } 2>/dev/null && [ "$pid" != "$former" ] &&
-          grep -qs " WRITE $pid [^ ]*:$(stat -c %i "$directory/sanlock.pid") " /proc/locks
+          [ -d "/proc/$pid" ] &&
+          timeout 3 grep -rqs " WRITE $pid [^ ]*:$(stat -c %i "$directory/sanlock.pid") " \\
+            "/proc/$pid/fdinfo" /proc/locks
       }
       lives() {
         { read -r stat <"/proc/${1%:*}/stat"; } 2>/dev/null || return 1
@@ -202,10 +205,10 @@ final class DaemonGuard implements LeaseListener {
 
   private static Stream<ProcessHandle> guards(Path runDirectory) {
     return ProcessHandle.allProcesses()
+        .filter(DaemonGuard::isShell) // first: the command line of a stranger may be very long
         .filter(process -> !process.parent().equals(Optional.of(ProcessHandle.current())))
         .filter(process -> commandLine(process).startsWith(SHELL + "\0-c\0"))
-        .filter(process -> commandLine(process).contains(marked(runDirectory)))
-        .filter(DaemonGuard::isShell);
+        .filter(process -> commandLine(process).contains(marked(runDirectory)));
   }
 
   /** Any user can start a program of root's, such as su, with any command line. */

@@ -101,9 +101,9 @@ final class RunDirectory implements AutoCloseable {
             PosixFilePermissions.asFileAttribute(LOCK_FILE_MODE));
     try {
       if (!isLocked(channel, path.resolve(OFFER))) {
-        if (isLockedByReader(file)) {
-          channel.close();
+        if (isLockedByReader(channel)) {
           Files.delete(file); // the next one can be read by nobody else
+          channel.close();
           return lock(path);
         }
         throw new IOException("another daemon runs on " + path + ": it has the lock of " + file);
@@ -123,20 +123,15 @@ final class RunDirectory implements AutoCloseable {
 
   /**
    * A daemon has a write lock on the whole file. The original's file can be read by all, and
-   * whoever reads it can have a read lock from the moment at which that daemon ends.
+   * whoever reads it can have a read lock from the moment at which that daemon ends. Only a write
+   * lock refuses another read lock. /proc/locks would tell the same, but any user can make that
+   * file endless.
    */
-  private static boolean isLockedByReader(Path file) throws IOException {
-    long device = (long) Files.getAttribute(file, "unix:dev");
-    String id =
-        String.format(
-            "%02x:%02x:%d",
-            (device >> 8) & 0xfff,
-            (device & 0xff) | ((device >> 12) & 0xfff00),
-            (long) Files.getAttribute(file, "unix:ino"));
-    try (Stream<String> locks = Files.lines(Path.of("/proc/locks"))) {
-      return locks
-          .map(lock -> List.of(lock.split("\\s+")))
-          .anyMatch(lock -> lock.contains("READ") && lock.contains(id));
+  private static boolean isLockedByReader(FileChannel channel) throws IOException {
+    try {
+      return channel.tryLock(0, Long.MAX_VALUE, true) != null;
+    } catch (OverlappingFileLockException e) {
+      return false; // this very process has the write lock
     }
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.OurJvm;
 import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -108,6 +109,20 @@ class DaemonGuardTest {
       assertThat(guest.waitFor(1, TimeUnit.SECONDS)).isFalse();
     } finally {
       guest.destroyForcibly();
+    }
+  }
+
+  /** Any user can make /proc/locks endless, so this guard is not shown that file. */
+  @Test
+  void anotherDaemonIsKnownByItsOwnDescriptors() throws Exception {
+    String function = DaemonGuard.SCRIPT.replaceFirst("(?s).*(replaced\\(\\) \\{.*?\n}).*", "$1");
+    String script = function.replace("/proc/locks", "/dev/null") + "\ndirectory=$0; replaced";
+    ProcessBuilder asks = new ProcessBuilder("/bin/sh", "-c", script, directory.toString());
+    assertThat(asks.start().waitFor()).isNotZero();
+    try (FileChannel file =
+            FileChannel.open(directory.resolve("sanlock.pid"), StandardOpenOption.WRITE);
+        FileLock _ = file.lock()) {
+      assertThat(asks.start().waitFor()).isZero();
     }
   }
 
