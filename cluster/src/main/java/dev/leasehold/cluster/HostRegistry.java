@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -35,6 +36,8 @@ final class HostRegistry implements FireTimeouts {
 
   /** The fire timeout of a host that has published none, in seconds. */
   private static final int USUAL = Timing.DEFAULT.watchdogFire();
+
+  private static final HostFacts NO_FACTS = new HostFacts("", false, 0);
 
   private final ClusterServices services;
   private final LeaseStore store;
@@ -157,7 +160,9 @@ final class HostRegistry implements FireTimeouts {
     Optional<String> unreadable = Optional.empty();
     for (long hostId : hostIds) {
       try {
-        records.put(hostId, reads.get("the records in " + store.path(), () -> read(hostId)));
+        records.put(
+            hostId,
+            reads.get("the records in " + store.path(), () -> read(hostId)).map(this::kept));
       } catch (LeaseFailure e) {
         if (e.kind() == LeaseFailure.Kind.HANGS) {
           throw e;
@@ -167,6 +172,16 @@ final class HostRegistry implements FireTimeouts {
     }
     last = new Reading(begun, records, members);
     return unreadable;
+  }
+
+  /**
+   * Only the records of the primary store are shown to people. Of the others only the times are
+   * kept, because each store can have 2,000 records, which strangers may have filled.
+   */
+  private HostRecord kept(HostRecord record) {
+    return store.address().identity().isEmpty()
+        ? record
+        : new HostRecord(record.member(), "", NO_FACTS, record.fireTimeout(), ClusterSettings.NONE);
   }
 
   private Optional<HostRecord> read(long hostId) throws LeaseFailure {

@@ -5,6 +5,7 @@ import dev.leasehold.linux.ffi.AccountCalls;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
+import dev.leasehold.storage.StorageException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.Serial;
@@ -344,6 +345,25 @@ public final class OpenDirectory implements Closeable {
         throw new NotRegularFileException(path.resolve(name));
       }
       return channelOf(opened, StandardOpenOption.READ);
+    } finally {
+      FileSystemCalls.close(opened);
+    }
+  }
+
+  /** Asks something of a file by a path that nobody can redirect. */
+  @FunctionalInterface
+  public interface FileQuestion {
+    /** Answers for the file at a path, which is good only until this method returns. */
+    boolean holdsFor(String path, DirectoryEntry file) throws StorageException;
+  }
+
+  /** Whether a name is a regular file for which a question is answered with yes. */
+  public boolean isFileThat(String name, FileQuestion question)
+      throws IOException, StorageException {
+    int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);
+    try {
+      DirectoryEntry file = describe(handleOf(opened));
+      return file.isRegularFile() && question.holdsFor(handleOf(opened).toString(), file);
     } finally {
       FileSystemCalls.close(opened);
     }

@@ -22,6 +22,7 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -54,6 +55,8 @@ public final class GuestStore {
 
   /** Of the files that are refused, only so many are named. */
   private static final int MOST_REFUSED = 20;
+
+  private static final Duration CENTURY = Duration.ofDays(36_500);
 
   private final Path leases;
   private final RecordDirectory directory;
@@ -168,12 +171,13 @@ public final class GuestStore {
     SealedFiles files = files();
     String name = GUEST + record.uuid();
     // The clock makes the number higher than that of a record which this host has never seen.
-    long serial =
-        Math.max(
-            serials.highest(files.cluster(), name) + 1,
-            ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()));
+    long serial = Math.max(serials.highest(files.cluster(), name) + 1, serialOf(Instant.now()));
     write(files, name, GUEST_KIND.encode(fields(record).put("serial", serial)), archive.bytes());
     serials.remember(files.cluster(), name, serial);
+  }
+
+  private static long serialOf(Instant time) {
+    return ChronoUnit.MICROS.between(Instant.EPOCH, time);
   }
 
   private static Fields fields(GuestRecord record) {
@@ -243,6 +247,10 @@ public final class GuestStore {
     Fields fields = GUEST_KIND.decode(head);
     GuestRecord record = parse(fields);
     long serial = fields.get("serial", Long::parseLong);
+    // No later record could have a higher number than the highest possible one.
+    if (serial > serialOf(Instant.now().plus(CENTURY))) {
+      throw new DamagedRecordException("its serial number is impossible");
+    }
     if (serial < seen) {
       throw new DamagedRecordException(
           ("this host has seen a newer record of guest %s, so an old one was put back (to accept"
@@ -402,6 +410,20 @@ public final class GuestStore {
       foreignKeyOf(name, own).ifPresent(foreign::add);
     }
     return foreign.stream().limit(3).toList();
+  }
+
+  /** Whether the file of a guest claims to be sealed with a key that this host lacks. */
+  public boolean hasForeignKey(UUID guest) throws ClusterKeyException {
+    return foreignKeyOf(GUEST + guest, keyIds()).isPresent();
+  }
+
+  /** Removes the files of all guests, hosts and pauses, because they may be forged. */
+  public void removeAll() throws IOException {
+    for (String name : directory.names("")) {
+      if (!SealedFiles.keyIds(directory, name).isEmpty()) { // else it is not ours
+        directory.remove(name);
+      }
+    }
   }
 
   private Optional<String> foreignKeyOf(String name, List<String> own) {

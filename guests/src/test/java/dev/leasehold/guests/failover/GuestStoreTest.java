@@ -234,6 +234,19 @@ class GuestStoreTest {
   }
 
   @Test
+  void afterATheftOfTheKeyNoRecordIsLeftAndNoOtherFileIsRemoved() throws IOException {
+    store.keep(WEB, archive);
+    Path other = Files.writeString(file.resolveSibling("other"), "not ours");
+    GuestStore renewed = host("kvm1", ClusterKey.generate(), CLUSTER);
+    assertThat(renewed.hasForeignKey(WEB.uuid())).isTrue();
+
+    renewed.removeAll();
+
+    assertThat(file).doesNotExist();
+    assertThat(other).exists();
+  }
+
+  @Test
   void withoutAKeyNothingIsWrittenButARecordCanBeWithdrawn() throws IOException {
     store.keep(WEB, archive);
     Files.delete(hosts.resolve("kvm1.key"));

@@ -2,6 +2,7 @@
 package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cli.view.Table;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.Command;
@@ -20,6 +21,7 @@ import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -46,7 +48,13 @@ public final class KeyCommand implements Command {
                 + " \"new\" creates a key. If there is one already, the old key stays in use"
                 + " beside the new one. Bring both to the other hosts, and then run \"retire\" on"
                 + " each host: from then on nothing that is sealed with the old key is believed.")
-        .with(Configuration.CONFIG, Option.JSON)
+        .with(
+            Option.flag(
+                "stolen",
+                "With \"new\": somebody may have the old key. Drop it at once, with all records"
+                    + " of guests, because they may be forged. Running guests are recorded again."),
+            Configuration.CONFIG,
+            Option.JSON)
         .taking("[ACTION]")
         .example("leasehold key", "Shows which key each host has.")
         .example(
@@ -60,13 +68,22 @@ public final class KeyCommand implements Command {
     if (arguments.flag("json") && !action.isEmpty()) {
       throw new UsageException("--json goes with no action: leasehold key --json");
     }
+    if (arguments.flag("stolen") && !action.equals("new")) {
+      throw new UsageException("--stolen goes only with the action new");
+    }
     try {
       switch (action) {
         case "" -> show(store(arguments), arguments.flag("json"), terminal);
         case "export" -> terminal.print(ClusterKey.read(ClusterKey.FILE).text());
         case "import" -> importKey(terminal);
-        case "new" -> create(store(arguments), terminal);
-        case "retire" -> retire(store(arguments), terminal);
+        case "new" -> {
+          if (arguments.flag("stolen")) {
+            replaceStolen(store(arguments), terminal);
+          } else {
+            create(store(arguments), terminal);
+          }
+        }
+        case "retire" -> retire(store(arguments), Configuration.read(arguments).config(), terminal);
         default ->
             throw new UsageException(
                 "there is no action \"%s\"; the actions are export, import, new and retire"
@@ -139,19 +156,53 @@ public final class KeyCommand implements Command {
                         "the input is %s, so nothing was changed\nAs root on both hosts: %s"
                             .formatted(
                                 text.isBlank() ? "empty" : "no cluster key", ClusterKey.FETCH)));
+    keepIfReplaced(key, terminal);
     write(key);
     terminal.print("This host has " + inWords(key.ids()) + ".\n");
   }
 
+  /** An import in the wrong direction must not destroy the only copy of the right key. */
+  private static void keepIfReplaced(ClusterKey next, Terminal terminal) throws Failure {
+    ClusterKey former;
+    try {
+      former = ClusterKey.read(ClusterKey.FILE);
+    } catch (ClusterKeyException e) {
+      return; // this host has no usable key
+    }
+    String id = former.ids().getFirst();
+    if (!next.ids().contains(id)) {
+      Path copy = Path.of(ClusterKey.FILE + ".replaced-" + id);
+      write(former, copy);
+      terminal.say(
+          "this host had another key, %s; if that was the right one: leasehold key import <%s"
+              .formatted(id, copy));
+    }
+  }
+
+  /** Seals nothing anew: the new key would else vouch for what the thief has forged. */
+  private static void replaceStolen(GuestStore store, Terminal terminal)
+      throws Failure, IOException {
+    ClusterKey key = ClusterKey.generate();
+    write(key);
+    store.removeAll();
+    terminal.print(
+        "This host has %s.\nBring it to each other host now, because they still believe the old key: %s\n"
+            .formatted(inWords(key.ids()), PUSH));
+  }
+
   /** Makes a key the key of this host. */
   static void write(ClusterKey key) throws Failure {
+    write(key, ClusterKey.FILE);
+  }
+
+  private static void write(ClusterKey key, Path file) throws Failure {
     try {
-      key.write(ClusterKey.FILE);
+      key.write(file);
     } catch (IOException e) {
       throw new Failure(
           ExitCode.CANNOT_CREATE,
           "the cluster key %s cannot be written: %s\nRun this as root, and see that the file system has room."
-              .formatted(ClusterKey.FILE, Reason.of(e)),
+              .formatted(file, Reason.of(e)),
           e);
     }
   }
@@ -192,12 +243,19 @@ public final class KeyCommand implements Command {
             .formatted(inWords(both.ids()), PUSH));
   }
 
-  private static void retire(GuestStore store, Terminal terminal) throws Failure, IOException {
+  private static void retire(GuestStore store, LeaseholdConfig config, Terminal terminal)
+      throws Failure, IOException {
     ClusterKey both = ClusterKey.read(ClusterKey.FILE);
     ClusterKey newest = both.withoutOldKey();
     if (both.ids().size() == 1) {
       terminal.print("This host has only " + inWords(newest.ids()) + ", so nothing was changed.\n");
       return;
+    }
+    if (config.restarts().isOn() && !store.hasRecords()) {
+      throw new Failure(
+          ExitCode.NO,
+          "%s has no records, so it is not known which hosts have the new key\nSee that the storage is mounted and the daemon runs, and try again."
+              .formatted(store.directory()));
     }
     List<String> lacking =
         (store.hasRecords() ? freshOffers(store) : List.<GuestStore.Offer>of())

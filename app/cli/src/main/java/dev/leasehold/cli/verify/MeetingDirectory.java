@@ -17,6 +17,7 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Publication;
 import dev.leasehold.storage.Reason;
+import dev.leasehold.storage.StorageException;
 import dev.leasehold.storage.TemporaryName;
 import java.io.IOException;
 import java.nio.file.NotDirectoryException;
@@ -88,7 +89,7 @@ final class MeetingDirectory {
       String why =
           e instanceof NotDirectoryException
               ? " is a link or a file, which no verification has made; nothing was written. Remove"
-                    + " it."
+                  + " it."
               : " cannot be made: " + Reason.of(e);
       throw new Failure(ExitCode.CANNOT_CREATE, path.resolve(NAME) + why, e);
     }
@@ -138,15 +139,15 @@ final class MeetingDirectory {
     String path = pathOf(file.fileName());
     StampFile opened = StampFile.open(path, results);
     try {
-      if (directory
-          .find(file.fileName())
-          .filter(it -> it.isRegularFile() && it.size() == file.size)
-          .filter(it -> ("." + opened.store().fileId()).endsWith("." + it.inode()))
-          .isPresent()) {
+      if (directory.isFileThat(
+          file.fileName(),
+          (handle, found) ->
+              found.size() == file.size
+                  && HostPorts.storage().leadsTo(handle, opened.store(), StampFile.TIMEOUT))) {
         return opened;
       }
       throw new IOException("no verification has made it; nothing was written to it. Remove it");
-    } catch (IOException e) {
+    } catch (IOException | StorageException e) {
       opened.close();
       throw new Unsound(Check.IO, path + ": " + Reason.of(e));
     }

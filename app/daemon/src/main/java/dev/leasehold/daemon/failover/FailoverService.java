@@ -351,6 +351,9 @@ public final class FailoverService implements Service {
       }
       Optional<GuestRecord> record;
       try {
+        if (store.hasForeignKey(guest)) {
+          return Restarter.AtBoot.LATER; // the status says that the keys differ
+        }
         record = store.record(guest);
       } catch (ClusterKeyException e) {
         return Restarter.AtBoot.LATER; // the status says that the key is missing

@@ -297,6 +297,12 @@ class GuestsRunAgainTest {
     }
     await(() -> lab.leasehold("a", "guests", "ofb").code() == 0);
     assertThat(running(lab, "b")).containsExactly("ofb");
+
+    lab.leasehold("a", "key", "new", "--stolen").succeeded();
+    bringKey(lab, "a", "b");
+    lab.on("b", "sh", "-c", "ls /etc/leasehold/cluster.key.replaced-*").succeeded();
+    await(() -> lab.leasehold("a", "guests", "ofb").code() == 0);
+    await(() -> lab.leasehold("b", "guests", "ofa").code() == 0);
   }
 
   private static void storage(LibvirtLab lab) {
