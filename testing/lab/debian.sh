@@ -110,6 +110,8 @@ tree) tree "$@" ;;
 boot) cut "$1"; boot "$@" ;;
 in)
   host=$1; shift
+  # Until systemd runs, a host that is booting still has the root directory of this machine.
+  while is_up "$host" 2>/dev/null && ! grep -qs ^systemd "/proc/$(first "$host")/comm"; do sleep 0.1; done
   exec nsenter --target "$(first "$host")" --all --root -- env --default-signal -C /root -i HOME=/root LC_ALL=C.UTF-8 \
     PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@" ;;
 halt)

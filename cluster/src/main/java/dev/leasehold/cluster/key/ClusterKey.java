@@ -151,8 +151,8 @@ public final class ClusterKey {
     if (!PosixFilePermissions.toString(permissions).endsWith("------")) {
       throw new ClusterKeyException(
           ("the cluster key %1$s is not used, because other users have access to it: chmod 600"
-               + " %1$s; then change the key, if somebody may have read it: leasehold key new"
-               + " --stolen")
+                  + " %1$s; then change the key, if somebody may have read it: leasehold key new"
+                  + " --stolen")
               .formatted(file));
     }
     return parse(new String(text, StandardCharsets.UTF_8))
