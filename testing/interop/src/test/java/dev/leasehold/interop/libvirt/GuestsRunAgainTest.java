@@ -317,10 +317,13 @@ class GuestsRunAgainTest {
     await(() -> lab.state("a", "stopped").equals("shut off"));
     await(() -> lab.state("a", "paused").equals("shut off"));
     await(() -> lab.state("a", "asleep").equals("shut off"));
-    storage(lab, "b", "ok");
+    // If a release of host a still hangs when it leaves, it joins again only after its dead time.
+    // Host b would start its guests by then (docs/restarts.md), so it gets the storage back later.
     storage(lab, "a", "ok");
     awaitLog(lab, "a", "guest stopped runs again");
     awaitLog(lab, "a", "guest paused runs again");
+    storage(lab, "b", "ok");
+    awaitLog(lab, "b", "event=lockspace_joined_again");
     assertThat(running(lab, "a")).containsExactly("paused", "stopped");
 
     // Now one host alone, for good.
