@@ -47,6 +47,7 @@ class DocumentsTest {
           "dnf",
           "cp",
           "gpg",
+          "ssh",
           "install",
           "scp",
           "printf",
