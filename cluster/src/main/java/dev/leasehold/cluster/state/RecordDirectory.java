@@ -59,7 +59,7 @@ public final class RecordDirectory implements Records {
     return new RecordDirectory(directory, Location.RUNTIME, mostBytes);
   }
 
-  /** A directory of this host, whose records every user may read, and have at most 64 KiB. */
+  /** Returns the records in a local directory. Each is world-readable, and has at most 64 KiB. */
   public static RecordDirectory readableByAll(Path directory) {
     return new RecordDirectory(directory, Location.LOCAL, 64 << 10);
   }

@@ -350,7 +350,7 @@ public final class OpenDirectory implements Closeable {
     }
   }
 
-  /** Asks something of a file by a path that nobody can redirect. */
+  /** A test of an open file, which gets its path below {@code /proc/self/fd}. */
   @FunctionalInterface
   public interface FileQuestion {
     /** Answers for the file at a path, which is good only until this method returns. */
@@ -421,7 +421,7 @@ public final class OpenDirectory implements Closeable {
     return result == 0 || result == -Errno.ENOENT;
   }
 
-  /** Returns when the names in this directory are on stable storage. */
+  /** Calls fsync on this directory, so that new and renamed files survive a power cut. */
   public void flush() throws IOException {
     int opened = openName(".", OpenFlags.READ_ONLY | OpenFlags.DIRECTORY, 0);
     int result = FileSystemCalls.fsync(opened);

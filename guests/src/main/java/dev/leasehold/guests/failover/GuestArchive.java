@@ -23,22 +23,22 @@ import java.util.zip.ZipOutputStream;
  * than one MiB of that is not padding. Immutable.
  */
 public final class GuestArchive {
-  /** The part with the definition that the guest ran with. */
+  /** The name of the zip entry with the domain XML that the guest ran with. */
   public static final String RUNNING = "running.xml";
 
-  /** The part with the definition for the next start; a transient guest has none. */
+  /** The name of the zip entry with the persistent domain XML; a transient guest has none. */
   public static final String DEFINED = "defined.xml";
 
   /** An archive without parts. */
   public static final GuestArchive EMPTY = new GuestArchive(new byte[0]);
 
-  /** The part with the UEFI variables, if the guest has some. */
+  /** The name of the zip entry with the UEFI variables. A BIOS guest has no such entry. */
   static final String VARIABLES = "nvram";
 
-  /** The longest archive, in bytes. */
+  /** The maximum size of the compressed archive, in bytes. */
   static final int MOST_BYTES = 2 << 20;
 
-  /** The longest part before its compression, in bytes. */
+  /** The maximum size of one zip entry before its compression, in bytes. */
   static final long MOST_PART_BYTES = 128 << 20;
 
   /** libvirt itself passes no longer text. */
@@ -113,7 +113,7 @@ public final class GuestArchive {
     }
   }
 
-  /** A checksum that tells a host whether the archive has changed. It protects against nobody. */
+  /** A checksum that tells a host whether the archive has changed. It detects no forgery. */
   public long digest() {
     CRC32C sum = new CRC32C();
     sum.update(zip);

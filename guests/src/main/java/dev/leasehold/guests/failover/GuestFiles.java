@@ -235,7 +235,7 @@ public record GuestFiles(String name, DomainStatus status) {
    */
   public record Packed(GuestArchive archive, Optional<String> fault) {}
 
-  /** Packs the definitions and the UEFI variables. Takes some 100 ms for large variables. */
+  /** Compresses this guest's domain XML and UEFI variables into an archive for failover. */
   public Packed pack() throws IOException {
     Optional<Path> file = variables(domain());
     Optional<String> fault = Optional.empty();

@@ -78,7 +78,7 @@ public final class Restarter {
    * @param owner who has it, or had it last
    */
   public record Leader(Member owner, long lver, boolean free) {
-    /** Returns nothing if the lease was never taken, or if its owner cannot be a host. */
+    /** Converts a leader record; empty if the lease was never taken or its owner id is invalid. */
     public static Optional<Leader> of(LeaderRecord record) {
       if (record.ownerId() < 1) {
         return Optional.empty();

@@ -73,7 +73,7 @@ public final class Fuzzer {
   /** Reads one input, and uses the result as the product does. */
   @FunctionalInterface
   public interface Target {
-    /** Throws an {@link IOException} to refuse the input. */
+    /** Parses one fuzzed input. An {@link IOException} counts as a correct refusal of it. */
     void read(byte[] input) throws IOException;
   }
 

@@ -39,7 +39,7 @@ final class MeetingDirectory {
   /** No other lockspace has this name, so no link can lead the engine to real leases. */
   static final Name LOCKSPACE = Name.of("__LEASEHOLD__VERIFY_STORAGE__");
 
-  /** The same for all hosts, so that they find each other. */
+  /** The name of the directory. All hosts use this name, so that they find each other. */
   private static final String NAME = ".leasehold-verify-storage";
 
   private static final String PREFIX = "leasehold-verify-";
