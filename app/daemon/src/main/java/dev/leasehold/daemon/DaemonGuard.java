@@ -15,6 +15,7 @@ import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.process.GuardProcess;
 import dev.leasehold.ondisk.Name;
+import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -76,8 +77,11 @@ final class DaemonGuard implements LeaseListener {
           timeout 3 grep -rqs " WRITE $pid [^ ]*:$(stat -c %i "$directory/sanlock.pid") " \\
             "/proc/$pid/fdinfo" /proc/locks
       }
+      # A process chooses its name, which may have line breaks. The fields are on the last line.
       lives() {
-        { read -r stat <"/proc/${1%:*}/stat"; } 2>/dev/null || return 1
+        stat=''
+        { while read -r line; do stat=$line; done <"/proc/${1%:*}/stat"; } 2>/dev/null
+        [ -n "$stat" ] || return 1
         set -- "${1#*:}" ${stat##*) }
         [ "$2" != Z ] && [ "$2" != X ] && [ "${21}" = "$1" ]
       }
@@ -204,11 +208,24 @@ final class DaemonGuard implements LeaseListener {
   }
 
   private static Stream<ProcessHandle> guards(Path runDirectory) {
-    return ProcessHandle.allProcesses()
+    // Not ProcessHandle.allProcesses: it reads the stat file of each process, which blocks for as
+    // long as a stranger lets an exec hang in a file system of his own.
+    return Stream.ofNullable(new File("/proc").list())
+        .flatMap(Stream::of)
+        .filter(name -> name.matches("[0-9]+") && isOwn(Path.of("/proc", name)))
+        .flatMap(name -> ProcessHandle.of(Long.parseLong(name)).stream())
         .filter(DaemonGuard::isShell) // first: the command line of a stranger may be very long
         .filter(process -> !process.parent().equals(Optional.of(ProcessHandle.current())))
         .filter(process -> commandLine(process).startsWith(SHELL + "\0-c\0"))
         .filter(process -> commandLine(process).contains(marked(runDirectory)));
+  }
+
+  private static boolean isOwn(Path process) {
+    try {
+      return Files.getAttribute(process, "unix:uid").equals(Account.current().uid());
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   /** Any user can start a program of root's, such as su, with any command line. */
@@ -230,8 +247,7 @@ final class DaemonGuard implements LeaseListener {
   private static String commandLine(ProcessHandle handle) {
     Path process = Path.of("/proc", String.valueOf(handle.pid()));
     try {
-      return Files.getAttribute(process, "unix:uid").equals(Account.current().uid())
-              && Files.isSameFile(process.resolve("root"), Path.of("/"))
+      return isOwn(process) && Files.isSameFile(process.resolve("root"), Path.of("/"))
           ? Files.readString(process.resolve("cmdline"), StandardCharsets.ISO_8859_1)
           : "";
     } catch (IOException e) {

@@ -6,6 +6,7 @@ import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.ReportJson;
 import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.linux.Pace;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.StreamConnection;
@@ -34,6 +35,7 @@ final class ReportServer implements AutoCloseable {
   /** Further clients wait in the backlog. */
   private static final int MAX_CLIENTS = 32;
 
+  private static final int CLIENTS_PER_SECOND = 100;
   private static final int BACKLOG = 128;
   private static final int PERMISSION_BITS = 0777;
   private static final Duration WRITE_LIMIT = Duration.ofSeconds(5);
@@ -43,6 +45,7 @@ final class ReportServer implements AutoCloseable {
   private final StreamListener listener;
   private final Supplier<Report> reports;
   private final Semaphore clients = new Semaphore(MAX_CLIENTS);
+  private final Pace pace = new Pace(CLIENTS_PER_SECOND);
 
   private ReportServer(Path path, StreamListener listener, Supplier<Report> reports) {
     this.path = path;
@@ -91,6 +94,7 @@ final class ReportServer implements AutoCloseable {
 
   private void acceptClients() {
     while (true) {
+      pace.await();
       clients.acquireUninterruptibly();
       try {
         StreamConnection client = listener.accept();

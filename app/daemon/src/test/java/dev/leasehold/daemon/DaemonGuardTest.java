@@ -197,4 +197,20 @@ class DaemonGuardTest {
       guest.destroyForcibly();
     }
   }
+
+  @Test
+  void aGuestWithALineBreakInItsNameIsNotTakenForEnded() throws Exception {
+    String renames = "printf 'q) *\\nq' >/proc/$$/comm; echo; read -r end";
+    Process guest = new ProcessBuilder("sh", "-c", renames).start();
+    try {
+      assertThat(guest.getInputStream().read()).isEqualTo('\n');
+      String function = DaemonGuard.SCRIPT.replaceFirst("(?s).*(lives\\(\\) \\{.*?\n}).*", "$1");
+      ProcessBuilder asks = new ProcessBuilder("/bin/sh", "-c", function + "\nlives " + of(guest));
+      assertThat(asks.start().waitFor()).isZero();
+      guest.destroyForcibly().waitFor();
+      assertThat(asks.start().waitFor()).isNotZero();
+    } finally {
+      guest.destroyForcibly();
+    }
+  }
 }

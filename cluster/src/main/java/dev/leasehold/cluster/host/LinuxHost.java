@@ -7,6 +7,7 @@ import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.ConfiguredMounts;
+import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Target;
 import dev.leasehold.linux.io.LeaseFile;
@@ -138,7 +139,7 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
   @Override
   public Optional<String> fileSystemType(String path) {
     try {
-      return Optional.of(Files.getFileStore(Path.of(path)).type());
+      return Optional.of(Mounts.typeOf(Path.of(path)));
     } catch (IOException e) {
       return Optional.empty();
     }

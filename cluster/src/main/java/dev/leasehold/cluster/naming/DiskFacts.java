@@ -89,7 +89,7 @@ public record DiskFacts(Path root) {
 
   /** Reads the mount table. The result has no mounts if the table cannot be read. */
   Mounts mounts() {
-    return Mounts.parse(lines("proc/self/mountinfo"));
+    return Mounts.below(root);
   }
 
   /** The type of a mounted file system, e.g. {@code nfs4}. */

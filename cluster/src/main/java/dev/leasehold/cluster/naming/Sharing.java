@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.naming;
 
+import dev.leasehold.linux.Mounts;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.Set;
@@ -50,7 +50,7 @@ public enum Sharing {
   /** The sharing of the file system that a file is on. Blocks while that file system hangs. */
   public static Sharing ofFile(String path) {
     try {
-      return of(Files.getFileStore(Path.of(path)).type());
+      return of(Mounts.typeOf(Path.of(path)));
     } catch (IOException | InvalidPathException e) {
       return UNKNOWN;
     }

@@ -68,7 +68,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
   /** Whether other hosts see the file system of a directory, and whether it has room. */
   static List<Finding> fileSystem(String directory) {
     try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
-      Finding sharing = sharing(directory, leases.fileStore().type());
+      Finding sharing = sharing(directory, leases.fileSystemType());
       return Stream.concat(Stream.of(sharing), full(directory).stream()).toList();
     } catch (IOException e) {
       return List.of(
@@ -82,7 +82,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
   /** A warning if there is no room for another lease. */
   static Optional<Finding> full(String directory) {
     try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
-      return LeaseStore.full(directory, leases.fileStore().getUsableSpace() < ONE_LEASE);
+      return LeaseStore.full(directory, leases.usableSpace() < ONE_LEASE);
     } catch (IOException e) {
       return Optional.empty(); // whoever reads the directory says what is wrong with it
     }

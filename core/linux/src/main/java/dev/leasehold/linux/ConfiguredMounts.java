@@ -49,7 +49,7 @@ public final class ConfiguredMounts {
       }
     }
     UNITS.forEach(directory -> readUnits(root, directory));
-    mounted = Mounts.parse(lines(root.resolve("proc/self/mountinfo")));
+    mounted = Mounts.below(root);
   }
 
   private void readUnits(Path root, String directory) {

@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux;
 
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -11,6 +16,7 @@ import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The mounts of a process, as /proc/PID/mountinfo has them (proc_pid_mountinfo(5)). Reading that
@@ -18,6 +24,11 @@ import java.util.stream.Collectors;
  */
 public record Mounts(Map<Integer, Mount> byId) {
   private static final Pattern ESCAPED = Pattern.compile("\\\\([0-7]{3})");
+
+  /** Bytes of a path in which each byte is escaped. */
+  private static final int MOST_FIELD = 4 * 4096;
+
+  private static final int MOST_FIELD_OF_USER = 255;
 
   /**
    * One mount.
@@ -47,11 +58,70 @@ public record Mounts(Map<Integer, Mount> byId) {
 
   /** Those that this process sees; none if that is not known. */
   public static Mounts own() {
+    return below(Path.of("/"));
+  }
+
+  /** Like {@link #own}, with {@code /proc} below another root. */
+  public static Mounts below(Path root) {
     try {
-      return parse(ProcFile.lines(Path.of("/proc/self/mountinfo")));
+      return parse(lines(root.resolve("proc/self/mountinfo")));
     } catch (IOException e) {
       return new Mounts(Map.of());
     }
+  }
+
+  /** The type of the file system that a file is on. Blocks while that file system hangs. */
+  public static String typeOf(Path file) throws IOException {
+    // Files.getFileStore would load the whole mount table, however long its lines are.
+    return own()
+        .above(file.toRealPath().toString())
+        .orElseThrow(() -> new IOException("the mount table does not have " + file))
+        .type();
+  }
+
+  /** Like {@link #lines(Path, long)}, for the mounts of this host. */
+  public static List<String> lines(Path table) throws IOException {
+    return lines(table, Long.MAX_VALUE);
+  }
+
+  /**
+   * Reads a mountinfo or mountstats file, and cuts overlong fields. With fusermount any user can
+   * add 1,000 mounts, and can then move their mount points to paths of any length.
+   *
+   * @param most no further line is read once the lines have so many characters
+   */
+  public static List<String> lines(Path table, long most) throws IOException {
+    List<String> lines = new ArrayList<>();
+    ByteArrayOutputStream line = new ByteArrayOutputStream();
+    byte[] buffer = new byte[8192];
+    long characters = 0;
+    int fieldBytes = 0;
+    try (InputStream in = Files.newInputStream(table)) {
+      for (int got = in.read(buffer); got > 0 && characters < most; got = in.read(buffer)) {
+        for (int i = 0; i < got; i++) {
+          fieldBytes = buffer[i] == ' ' || buffer[i] == '\n' ? 0 : fieldBytes + 1;
+          if (buffer[i] == '\n') {
+            lines.add(shortIfOfUser(line.toString(StandardCharsets.UTF_8)));
+            characters += lines.getLast().length();
+            line.reset();
+          } else if (fieldBytes <= MOST_FIELD) {
+            line.write(buffer[i]);
+          }
+        }
+      }
+    }
+    lines.add(line.toString(StandardCharsets.UTF_8));
+    return lines;
+  }
+
+  private static String shortIfOfUser(String line) {
+    boolean isFuse = line.contains(" - fuse") || line.contains(" fstype fuse");
+    if (!isFuse || line.indexOf(",user_id=0,", line.lastIndexOf(' ')) >= 0) {
+      return line;
+    }
+    return Stream.of(line.split(" ", -1))
+        .map(field -> field.substring(0, Math.min(field.length(), MOST_FIELD_OF_USER)))
+        .collect(Collectors.joining(" "));
   }
 
   /** Understands the lines of that file. */

@@ -14,7 +14,6 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
-import java.nio.file.FileStore;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -255,9 +254,14 @@ public final class OpenDirectory implements Closeable {
     return path;
   }
 
-  /** The file system of {@link #path}. */
-  public FileStore fileStore() throws IOException {
-    return Files.getFileStore(path);
+  /** The type of the file system of {@link #path}. */
+  public String fileSystemType() throws IOException {
+    return Mounts.typeOf(path);
+  }
+
+  /** The bytes that are free in the file system. */
+  public long usableSpace() {
+    return handle().toFile().getUsableSpace();
   }
 
   /** Describes the directory itself. */

@@ -29,7 +29,7 @@ record Basics(OpenDirectory directory, String prefix, Results results, Storage s
 
   /** Ends early if there is no point in going on. */
   void run() throws IOException, StorageException, InterruptedException, Unsound {
-    String type = directory.fileStore().type();
+    String type = directory.fileSystemType();
     Sharing sharing = Sharing.of(type);
     results.add(
         Check.FILE_SYSTEM,

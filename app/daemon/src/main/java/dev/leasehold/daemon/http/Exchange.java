@@ -165,9 +165,12 @@ final class Exchange implements AutoCloseable {
   void bye(Duration limit) throws IOException {
     within(limit);
     channel.shutdownOutput();
+    // A read that finds data does not give up the carrier thread, which the renewals need.
     ByteBuffer sink = ByteBuffer.allocate(PIECE);
-    while (channel.read(sink.clear()) >= 0) {
-      // Nobody wants it.
+    for (int reads = 0; reads < MOST_HEAD_BYTES / PIECE; reads++) {
+      if (channel.read(sink.clear()) < 0) {
+        return;
+      }
     }
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
+import dev.leasehold.linux.Pace;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.UnixSockets;
@@ -35,6 +36,7 @@ final class HttpListener implements AutoCloseable {
   /** From the connection to the last byte of an answer that has an end. */
   static final Duration TIME = Duration.ofSeconds(10);
 
+  private static final int CONNECTIONS_PER_SECOND = 200;
   private static final Duration GOOD_BYE = Duration.ofSeconds(1);
   private static final Duration PAUSE = Duration.ofMillis(100);
   private static final Duration LOOK = Duration.ofMillis(250);
@@ -43,6 +45,7 @@ final class HttpListener implements AutoCloseable {
   private final Optional<Path> file;
   private final Handler handler;
   private final ConnectionLimit limit = new ConnectionLimit(MOST_CONNECTIONS);
+  private final Pace pace = new Pace(CONNECTIONS_PER_SECOND);
   private final ExecutorService executor;
 
   /** Answers a request. */
@@ -140,6 +143,7 @@ final class HttpListener implements AutoCloseable {
   private void accept() {
     while (server.isOpen()) {
       try {
+        pace.await();
         SocketChannel channel = server.accept();
         Exchange connection = new Exchange(channel, from(channel), TIME);
         limit.enter(connection);

@@ -92,7 +92,7 @@ final class Opener {
   }
 
   /** Whether we may open more than who has made a link. */
-  private static boolean mayOpenMore() {
+  static boolean mayOpenMore() {
     return FileRights.usualUser() == 0 && FileRights.current().isEmpty();
   }
 

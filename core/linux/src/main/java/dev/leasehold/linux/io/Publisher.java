@@ -35,11 +35,20 @@ record Publisher(
   private static final int NAME_TRIES = 8;
   private static final int CHUNK = 1 << 20;
 
-  /** A file under its temporary name, open for reading and writing, direct but not synchronous. */
-  private record Draft(String name, int fd) {}
+  /**
+   * A file under its temporary name, open for reading and writing, direct but not synchronous.
+   *
+   * @param finalName in the same directory, wherever the path leads by then
+   */
+  private record Draft(String name, String finalName, int fd) {}
 
   Publication publish() throws StorageException {
-    Draft draft = create();
+    try (TargetDirectory directory = TargetDirectory.of(path)) {
+      return publish(create(directory));
+    }
+  }
+
+  private Publication publish(Draft draft) throws StorageException {
     Publication publication;
     try {
       fill(draft.fd);
@@ -55,7 +64,7 @@ record Publisher(
     return publication;
   }
 
-  private Draft create() throws StorageException {
+  private Draft create(TargetDirectory directory) throws StorageException {
     int flags =
         OpenFlags.READ_WRITE
             | OpenFlags.CREATE
@@ -65,20 +74,23 @@ record Publisher(
     int fd = -Errno.EEXIST;
     String name = path;
     for (int tries = 0; fd == -Errno.EEXIST && tries < NAME_TRIES; tries++) {
-      name =
-          path.substring(0, path.lastIndexOf('/') + 1)
-              + TemporaryName.of(ThreadLocalRandom.current().nextLong());
+      name = directory.at(TemporaryName.of(ThreadLocalRandom.current().nextLong()));
       fd = io.calls().open(name, flags, 0600);
     }
     if (fd == -Errno.EINVAL) {
       io.calls().unlink(name); // made all the same, before direct I/O was refused
       throw Words.noDirectIo(path);
     }
-    if (fd == -Errno.ENOENT) {
-      throw Words.of(Errno.ENOENT, path, "its directory does not exist: create it first");
+    if (fd < 0) {
+      throw notCreated(path, -fd);
     }
-    check(fd);
-    return new Draft(name, fd);
+    return new Draft(name, directory.at(path.substring(path.lastIndexOf('/') + 1)), fd);
+  }
+
+  static StorageException notCreated(String path, int errno) {
+    return errno == Errno.ENOENT
+        ? Words.of(errno, path, "its directory does not exist: create it first")
+        : Words.failed(path, CREATE, errno);
   }
 
   private void check(int result) throws StorageException {
@@ -158,7 +170,7 @@ record Publisher(
   // ---- name ----
 
   private Publication giveName(Draft draft) throws StorageException {
-    int linked = io.calls().link(draft.name, path);
+    int linked = io.calls().link(draft.name, draft.finalName);
     if (linked == 0) {
       return openNamed(draft);
     }
@@ -180,7 +192,7 @@ record Publisher(
   }
 
   private Publication rename(Draft draft) throws StorageException {
-    int renamed = io.calls().renameNoReplace(draft.name, path);
+    int renamed = io.calls().renameNoReplace(draft.name, draft.finalName);
     return switch (-renamed) {
       case 0 -> openNamed(draft);
       case Errno.EEXIST -> taken();

@@ -3,7 +3,6 @@ package dev.leasehold.linux.writes;
 
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.Mounts.Mount;
-import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Target;
 import dev.leasehold.linux.Target.Device;
 import dev.leasehold.linux.ffi.OpenFlags;
@@ -67,9 +66,9 @@ record OpenFiles(
   static OpenFiles of(Path proc, int most) throws IOException {
     Map<Integer, OpenFile> files = new HashMap<>();
     boolean asynchronous = false;
-    byte[] mountinfo = head(proc.resolve("mountinfo"), MOUNT_BYTES);
-    boolean complete = mountinfo.length < MOUNT_BYTES;
-    Mounts mounts = Mounts.parse(ProcFile.lines(mountinfo));
+    List<String> mountinfo = Mounts.lines(proc.resolve("mountinfo"), MOUNT_BYTES);
+    boolean complete = mountinfo.stream().mapToInt(String::length).sum() < MOUNT_BYTES;
+    Mounts mounts = Mounts.parse(mountinfo);
     int seen = 0;
     int characters = 0;
     try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(proc.resolve("fd"))) {
@@ -103,7 +102,7 @@ record OpenFiles(
   static OpenFiles named(List<String> paths) {
     Map<Integer, OpenFile> files = new HashMap<>();
     try {
-      Mounts mounts = Mounts.parse(ProcFile.lines(Path.of("/proc/self/mountinfo")));
+      Mounts mounts = Mounts.parse(Mounts.lines(Path.of("/proc/self/mountinfo")));
       for (String path : paths) {
         named(path, mounts).ifPresent(file -> files.put(files.size(), file));
       }

@@ -3,7 +3,6 @@ package dev.leasehold.linux.writes;
 
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.Mounts.Mount;
-import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
@@ -146,7 +145,7 @@ final class ServerMount {
   private boolean usesDataServers() {
     try {
       boolean mine = false;
-      for (String line : ProcFile.lines(Path.of("/proc/self/mountstats"))) {
+      for (String line : Mounts.lines(Path.of("/proc/self/mountstats"))) {
         if (line.startsWith("device ")) {
           mine = line.contains(" mounted on " + mount.point() + " ");
         } else if (mine && line.contains("pnfs=")) {

@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -46,6 +47,9 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   /** How long after its end a write of a process that could not be looked at may land. */
   private static final long BLIND_PATIENCE = 10_000_000_000L;
+
+  /** How long a scan of the process's descriptors may delay its caller, such as a signal. */
+  private static final long SCAN_PATIENCE = 1_000_000_000L;
 
   /** Files that are looked at. */
   private static final int MANY = 8192;
@@ -89,6 +93,15 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   private long currentSince;
 
+  private @Nullable Scan scan;
+
+  /**
+   * The last scan of the process's descriptors.
+   *
+   * @param deadline by {@link System#nanoTime}; nobody waits for the scan after it
+   */
+  private record Scan(Thread thread, long deadline) {}
+
   /** What is known of one of its files. */
   private static final class Watched {
     /** Our own; or why there is none. Written by the thread at work. */
@@ -115,8 +128,28 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     return OpenFiles.of(ProcFile.of(pid), MANY);
   }
 
-  /** Looks where it writes to. Touches no storage. */
+  /**
+   * Looks where the process writes to, and touches no storage. The process can make that take
+   * hours: the kernel lists all locks on a file for each of its descriptors. So a scan has a thread
+   * of its own, and is waited for only during its first second.
+   */
   public void look() {
+    Scan running;
+    synchronized (owner) {
+      if (scan == null || !scan.thread().isAlive()) {
+        long deadline = System.nanoTime() + SCAN_PATIENCE;
+        scan = new Scan(Threads.start("leasehold-scan-" + pid, this::lookNow), deadline);
+      }
+      running = scan;
+    }
+    try {
+      boolean _ = running.thread().join(Duration.ofNanos(running.deadline() - System.nanoTime()));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void lookNow() {
     OpenFiles found;
     try {
       found = found();
@@ -152,7 +185,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   /** It writes there now. */
   void note(OpenFiles found) {
-    List<OpenFile> now = found.distinct();
+    Set<OpenFile> now = Set.copyOf(found.distinct());
     synchronized (owner) {
       if (closed) {
         return;

@@ -30,6 +30,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -387,5 +388,30 @@ class PublishTest {
   private static boolean underWay(Publication publication) {
     assertThat(publication).isInstanceOf(Publication.Unknown.class);
     return ((Publication.Unknown) publication).underWay().getAsBoolean();
+  }
+
+  @Test
+  void rootIsLedIntoItsOwnDirectoriesByNoLinkThatOthersCanReplace() throws Exception {
+    Assumptions.assumeTrue(Opener.mayOpenMore(), "needs root");
+    Path base = Files.createTempDirectory("leasehold-links");
+    Path link = Files.createSymbolicLink(base.resolve("store"), directory.toRealPath());
+    try {
+      Files.setAttribute(base, "unix:uid", 12345);
+      path = link.resolve("lease");
+      assertFailed(publish(), Errno.EPERM, "others than root");
+    } finally {
+      Files.delete(link);
+      Files.delete(base);
+    }
+  }
+
+  @Test
+  void rootFollowsItsOwnLinksToADirectory() throws Exception {
+    Path real = Files.createDirectory(directory.resolve("real"));
+    path = Files.createSymbolicLink(directory.resolve("link"), Path.of("./real")).resolve("lease");
+    Publication made = publish();
+    assertThat(made).isInstanceOf(Publication.Created.class);
+    ((Publication.Created) made).store().close();
+    assertThat(real.resolve("lease")).isRegularFile();
   }
 }

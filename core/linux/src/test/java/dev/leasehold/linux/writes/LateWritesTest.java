@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.Target.Device;
+import dev.leasehold.linux.Threads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,7 +15,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -139,6 +144,30 @@ class LateWritesTest {
       assertThat(writer.settled()).isFalse();
       writer.note(new OpenFiles(Map.of(), Set.of(), false, true));
       assertThat(writer.settled()).isFalse();
+    }
+  }
+
+  /** A signal follows a scan, and the signals of all other guests follow that one. */
+  @Test
+  void aScanThatDoesNotEndHoldsUpNobodyAndIsNotRepeated() throws Exception {
+    AtomicInteger scans = new AtomicInteger();
+    CompletableFuture<Boolean> end = new CompletableFuture<>();
+    BooleanSupplier endless =
+        () -> {
+          scans.incrementAndGet();
+          return end.join();
+        };
+    int pid = (int) ProcessHandle.current().pid();
+    try (Writer writer =
+        Threads.supply("watch", () -> new LateWrites().watch(pid, endless))
+            .get(1, TimeUnit.MINUTES)) {
+      while (scans.get() == 0) {
+        Thread.sleep(1);
+      }
+      writer.look();
+      assertThat(scans).hasValue(1);
+    } finally {
+      end.complete(true);
     }
   }
 }

@@ -126,4 +126,16 @@ class OpenFilesTest {
     assertThat(mount.orElseThrow().option("clientaddr")).contains("192.0.2.5");
     assertThat(mount.orElseThrow().option("port")).isEmpty();
   }
+
+  @Test
+  void theFuseMountsOfAUserMakeNoProcessIncomplete() throws Exception {
+    open(5, "/dev/null", "0100002", 1);
+    String line = "99 1 0:99 / /home/%s rw - fuse x rw,user_id=1000,group_id=1000\n";
+    String ofUser =
+        line.formatted("x".repeat(3 << 20)) + line.formatted("x".repeat(4000)).repeat(999);
+    Files.writeString(proc.resolve("mountinfo"), ofUser + MOUNTS);
+    OpenFiles found = OpenFiles.of(proc, 8192);
+    assertThat(found.complete()).isTrue();
+    assertThat(found.fileSystems()).contains("0:99", "0:52");
+  }
 }

@@ -63,6 +63,9 @@ final class Conversation implements Runnable {
   }
 
   private Next one() throws IOException {
+    if (!context.daemon().isOperator(client.peer())) {
+      context.messagesOfOthers().await();
+    }
     MessageSource source = client.nextMessage();
     Optional<byte[]> bytes = source.first(Header.SIZE);
     if (bytes.isEmpty()) {

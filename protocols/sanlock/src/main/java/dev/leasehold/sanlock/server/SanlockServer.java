@@ -10,6 +10,7 @@ import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.resource.GrantedLease;
 import dev.leasehold.linux.FileRights;
+import dev.leasehold.linux.Pace;
 import dev.leasehold.linux.socket.AcceptLoop;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.StreamListener;
@@ -42,6 +43,9 @@ public final class SanlockServer implements AutoCloseable {
   /** Of theirs, whose connections have been closed to make room. */
   private static final int ENDING_THREADS = 100;
 
+  /** Of all clients together who may only look. */
+  private static final int MESSAGES_PER_SECOND = 200;
+
   private static final int STACK_BYTES = 256 << 10;
 
   private final StreamListener listener;
@@ -72,7 +76,8 @@ public final class SanlockServer implements AutoCloseable {
             new EventConnections(manager),
             new StatusMemory(),
             new RareLine(daemon, LINES_AT_ONCE),
-            new Semaphore(LONG_ANSWERS, true));
+            new Semaphore(LONG_ANSWERS, true),
+            new Pace(MESSAGES_PER_SECOND));
     this.threads = new Semaphore(limits.others() + ENDING_THREADS);
     this.commands = new Commands(context);
     this.refused = new RareLine(daemon, 1);

@@ -5,6 +5,7 @@ import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.Leases;
 import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.rindex.ResourceIndexes;
+import dev.leasehold.linux.Pace;
 import java.util.concurrent.Semaphore;
 
 /**
@@ -12,6 +13,7 @@ import java.util.concurrent.Semaphore;
  *
  * @param linesOfOthers what may be said of those who may only look
  * @param longAnswers to them, under way at the same time: each may have a MiB that nobody reads
+ * @param messagesOfOthers the budget that all of them share
  */
 record ServerContext(
     LeaseManager manager,
@@ -22,7 +24,8 @@ record ServerContext(
     EventConnections events,
     StatusMemory memory,
     RareLine linesOfOthers,
-    Semaphore longAnswers) {
+    Semaphore longAnswers,
+    Pace messagesOfOthers) {
 
   Lockspaces lockspaces() {
     return manager.lockspaces();

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.linux;
+
+import java.util.function.LongSupplier;
+
+/**
+ * A budget for requests of users who are not trusted. The daemon serves them at its real-time
+ * priority, so without a budget they could take the processors from its renewals. Thread-safe.
+ */
+public final class Pace {
+  private static final long SECOND = 1_000_000_000L;
+
+  private final long interval;
+  private final LongSupplier nanos;
+  private long nextTurn;
+
+  /** The requests of one second may come at once; further ones are spread evenly. */
+  public Pace(int perSecond) {
+    this(perSecond, System::nanoTime);
+  }
+
+  Pace(int perSecond, LongSupplier nanos) {
+    this.interval = SECOND / perSecond;
+    this.nanos = nanos;
+    this.nextTurn = nanos.getAsLong() - SECOND;
+  }
+
+  /** Waits until one more request may be served. Callers get their turns in order. */
+  public void await() {
+    long turn = reserve();
+    boolean _ = Alarms.park(this, () -> turn - nanos.getAsLong(), () -> turn <= nanos.getAsLong());
+  }
+
+  /** Returns the time from which the caller's request may be served. */
+  synchronized long reserve() {
+    nextTurn = Math.max(nextTurn, nanos.getAsLong() - SECOND) + interval;
+    return nextTurn;
+  }
+}
