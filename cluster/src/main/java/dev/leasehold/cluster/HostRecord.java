@@ -31,7 +31,7 @@ public record HostRecord(
   private static final RecordKind KIND = new RecordKind("host", 1);
   private static final int LONGEST_FIRE_TIMEOUT = 3600;
 
-  /** The longest value is the name of a host. Each value is copied into every report. */
+  /** The longest value is the name of a host. */
   private static final int MOST_VALUE = 255;
 
   /**

@@ -12,6 +12,7 @@ import dev.leasehold.lease.FireTimeouts;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
@@ -38,6 +39,10 @@ final class HostRegistry implements FireTimeouts {
   private static final int USUAL = Timing.DEFAULT.watchdogFire();
 
   private static final HostFacts NO_FACTS = new HostFacts("", false, 0);
+  private static final Reading NOTHING = new Reading(Long.MIN_VALUE, Map.of(), Map.of());
+
+  /** The longest name of a Linux host, in bytes. Each report has a copy of every name. */
+  private static final int MOST_SHOWN = 64;
 
   private final ClusterServices services;
   private final LeaseStore store;
@@ -51,7 +56,7 @@ final class HostRegistry implements FireTimeouts {
   /** The host ids that the engine has asked about, though it may not list them. */
   private final Set<Long> asked = new ConcurrentSkipListSet<>();
 
-  private volatile Reading last = new Reading(Long.MIN_VALUE, Map.of(), Map.of());
+  private volatile Reading last = NOTHING;
   private volatile Optional<Published> own = Optional.empty();
   private volatile Optional<String> fault = Optional.empty();
 
@@ -179,9 +184,27 @@ final class HostRegistry implements FireTimeouts {
    * kept, because each store can have 2,000 records, which strangers may have filled.
    */
   private HostRecord kept(HostRecord record) {
-    return store.address().identity().isEmpty()
-        ? record
-        : new HostRecord(record.member(), "", NO_FACTS, record.fireTimeout(), ClusterSettings.NONE);
+    if (store.address().identity().isPresent()) {
+      return new HostRecord(
+          record.member(), "", NO_FACTS, record.fireTimeout(), ClusterSettings.NONE);
+    }
+    HostFacts told = record.facts();
+    return new HostRecord(
+        record.member(),
+        shown(record.name()),
+        new HostFacts(shown(told.version()), told.hasWatchdog(), told.room()),
+        record.fireTimeout(),
+        record.settings());
+  }
+
+  private static String shown(String text) {
+    return SafeText.start(SafeText.escaped(text), MOST_SHOWN);
+  }
+
+  /** Drops the records of a store that this host has left for good. The engine keeps this object. */
+  void forget() {
+    last = NOTHING;
+    asked.clear();
   }
 
   private Optional<HostRecord> read(long hostId) throws LeaseFailure {

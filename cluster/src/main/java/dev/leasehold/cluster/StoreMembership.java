@@ -36,6 +36,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -105,6 +106,7 @@ final class StoreMembership implements AutoCloseable {
   private final Tasks.Signal changed;
   private final Tasks.Signal wanted;
   private final LeaseListener listener = new Listener();
+  private final AtomicInteger runningTasks = new AtomicInteger();
 
   /** What {@link HostSystem#storageOf} has said of the store, once its lockspace was found. */
   private volatile Optional<String> storage = Optional.empty();
@@ -145,8 +147,23 @@ final class StoreMembership implements AutoCloseable {
   void start(Admission admission) {
     lockspaces.waitBy(name, lockspacePath(), registry);
     services.manager().addListener(listener);
-    services.tasks().start("membership of " + store.path(), () -> run(admission));
-    services.tasks().start("host records in " + store.path(), this::keepRecords);
+    startTask("membership of ", () -> run(admission));
+    startTask("host records in ", this::keepRecords);
+  }
+
+  private void startTask(String what, Runnable work) {
+    runningTasks.incrementAndGet();
+    services
+        .tasks()
+        .start(
+            what + store.path(),
+            () -> {
+              try {
+                work.run();
+              } finally {
+                runningTasks.decrementAndGet();
+              }
+            });
   }
 
   // ---- the life of a membership ----
@@ -606,9 +623,18 @@ final class StoreMembership implements AutoCloseable {
 
   // ---- leaving ----
 
-  /** Leaves the lockspace unless a lease is held there; returns whether the host is out of it. */
+  /**
+   * Leaves the lockspace of a closed membership, unless a lease is held there.
+   *
+   * @return whether the host is out of it for good. A task that still runs may be about to join
+   */
   boolean leaveIfUnused() {
-    return leave().isEmpty();
+    boolean haveTasksEnded = runningTasks.get() == 0;
+    boolean isOut = leave().isEmpty() && haveTasksEnded;
+    if (isOut) {
+      registry.forget();
+    }
+    return isOut;
   }
 
   /** Begins to leave, and to kill the holders of leases; false if there is nothing new to do. */

@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -37,6 +38,9 @@ import java.util.stream.Stream;
 final class StoreSet implements AutoCloseable {
   /** To create a lockspace takes three steps of a minute at the most. */
   private static final Duration CREATION = Duration.ofMinutes(4);
+
+  /** The daemon's heap has room for so many additional stores, with those that it is leaving. */
+  private static final int MOST_JOINED = StoreList.MOST_USED + 4;
 
   private final ClusterServices services;
   private final Function<LeaseStore, HostRegistry> registries;
@@ -58,6 +62,9 @@ final class StoreSet implements AutoCloseable {
    * uses them.
    */
   private final Map<StoreAddress, LeaseStore> removedStores = new HashMap<>();
+
+  /** How many memberships of additional stores this daemon has begun. */
+  private final AtomicLong begun = new AtomicLong();
 
   private volatile Picture picture =
       new Picture(List.of(), Optional.empty(), Optional.empty(), Optional.empty());
@@ -197,6 +204,29 @@ final class StoreSet implements AutoCloseable {
     }
   }
 
+  /**
+   * Keeps a list that changes all the time from filling the memory. A store costs megabytes until
+   * it is left, and the engine and the metrics remember a little of it for ever.
+   *
+   * @param number counts the memberships that this daemon has begun, up to the one that asks
+   * @param listed how many additional stores are in use
+   * @param leaving how many removed stores this host has not left yet
+   */
+  static void requireRoom(long number, int listed, int leaving) throws LeaseFailure {
+    if (number > StoreList.MOST_ENTRIES) {
+      throw LeaseFailure.unavailable(
+          ("more than %d stores were added since this daemon has started, and it joins no further"
+                  + " one. Find out who changes the list of stores, then: systemctl restart leasehold")
+              .formatted(StoreList.MOST_ENTRIES));
+    }
+    if (listed + leaving > MOST_JOINED) {
+      throw LeaseFailure.unavailable(
+          ("this host is still leaving %d removed stores, and joins this store afterwards. If their"
+                  + " storage is gone for good, unmount it (umount -f)")
+              .formatted(leaving));
+    }
+  }
+
   /** A daemon never creates an additional store: an empty mount point would become one. */
   private Consumer<LockspaceView> admitToAdditional(StoreMembership member) throws LeaseFailure {
     member.requireOpen();
@@ -293,7 +323,12 @@ final class StoreSet implements AutoCloseable {
     for (StoreAddress store : stores) {
       if (kept.stream().noneMatch(member -> member.store().address().equals(store))) {
         StoreMembership member = membershipOf(store, this::hostIdForNewStore);
-        member.start(() -> admitToAdditional(member));
+        long number = begun.incrementAndGet();
+        member.start(
+            () -> {
+              requireRoom(number, stores.size(), leaving.size());
+              return admitToAdditional(member);
+            });
         kept.add(member);
       }
     }

@@ -13,6 +13,7 @@ import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.io.LinuxStorage;
+import dev.leasehold.cluster.fault.LeaseFailure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -62,6 +63,16 @@ class StoreListTest {
       Files.createFile(leases.resolve(".leasehold/store-" + store(number).lockspace()));
     }
     assertThatThrownBy(() -> StoreList.read(primary)).hasMessageContaining("names 3033 stores");
+  }
+
+  @Test
+  void aListThatChangesAllTheTimeIsNotFollowedWithoutEnd() throws LeaseFailure {
+    StoreSet.requireRoom(StoreList.MOST_ENTRIES, StoreList.MOST_USED, 1);
+
+    assertThatThrownBy(() -> StoreSet.requireRoom(64, StoreList.MOST_USED, StoreList.MOST_USED))
+        .hasMessageContaining("still leaving 32 removed stores");
+    assertThatThrownBy(() -> StoreSet.requireRoom(StoreList.MOST_ENTRIES + 1, 1, 0))
+        .hasMessageContaining("systemctl restart leasehold");
   }
 
   @Test

@@ -37,6 +37,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -183,6 +184,32 @@ class StoreMembershipTest {
       assertThat(attempts.await(2, TimeUnit.MINUTES)).as("%s", log).isTrue();
     }
     assertThat(log).anyMatch(line -> line.contains("internal error") && line.contains("a fault"));
+  }
+
+  /** A join that is under way could else leave a lockspace behind that nobody counts or leaves. */
+  @Test
+  void aRemovedStoreIsNotLeftWhileItsJoinIsUnderWay() throws Exception {
+    LeaseholdConfig config = config("disk_lease_dir = \"" + directory.resolve("none") + "\"\n");
+    CompletableFuture<Boolean> begun = new CompletableFuture<>();
+    CompletableFuture<Boolean> mayEnd = new CompletableFuture<>();
+    StoreMembership member = membership(idle(), config);
+    try (member) {
+      member.start(
+          () -> {
+            begun.complete(true);
+            boolean _ = mayEnd.join();
+            throw LeaseFailure.unavailable("not now");
+          });
+      assertThat(begun.get(2, TimeUnit.MINUTES)).isTrue();
+    }
+    boolean hasLeft = member.leaveIfUnused();
+    mayEnd.complete(true);
+    assertThat(hasLeft).isFalse();
+    long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(2);
+    while (!member.leaveIfUnused()) {
+      assertThat(System.nanoTime() - end).isNegative();
+      Thread.sleep(10);
+    }
   }
 
   /** Also through the sanlock socket: that it was about to join must not stay on record. */

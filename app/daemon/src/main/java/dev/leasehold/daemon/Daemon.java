@@ -211,6 +211,7 @@ final class Daemon {
       events.follow(manager);
       restart.goOn(manager);
       guard.follow(manager, restart, ports.tasks());
+      HeapTrimmer.start(ports.tasks());
       Troubles known = new Troubles(events);
       known.note("settings", notApplied(configuredFireTimeout, manager.config().hostName()));
       DaemonContext context =

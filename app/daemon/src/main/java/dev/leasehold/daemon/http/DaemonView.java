@@ -20,6 +20,7 @@ import dev.leasehold.lease.Clock;
 import dev.leasehold.ondisk.LeaseException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -32,6 +33,9 @@ import java.util.function.Predicate;
  * @param version of the program
  */
 record DaemonView(DaemonContext context, Path lockspace, String version) {
+  /** Each of 32 stores can have 2,000 hosts, which strangers may have written there. */
+  private static final int MOST_NAMED = 4000;
+
   LeaseManager manager() {
     return context.manager();
   }
@@ -43,6 +47,26 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
   /** The hosts of a lockspace. */
   List<SeenHost> hosts(LockspaceView view) {
     return SeenHost.all(manager(), view, clock());
+  }
+
+  /**
+   * Returns those hosts of a lockspace that the page and the metrics name one by one. If there are
+   * too many, this host and the unresponsive hosts are preferred. The primary store is shown in
+   * full, and the other lockspaces get equal shares of {@link #MOST_NAMED}.
+   *
+   * @param lockspaces how many this host has joined
+   */
+  List<SeenHost> named(LockspaceView view, List<SeenHost> hosts, int lockspaces) {
+    if (Path.of(view.spec().path()).equals(lockspace)) {
+      return hosts;
+    }
+    return hosts.stream()
+        .sorted(
+            Comparator.comparing((SeenHost host) -> host.hostId() != view.spec().hostId())
+                .thenComparing(host -> !host.isSilent()))
+        .limit(Math.max(1, MOST_NAMED / lockspaces))
+        .sorted(Comparator.comparingLong(SeenHost::hostId))
+        .toList();
   }
 
   /** Its last renewals, oldest first. */

@@ -191,7 +191,7 @@ final class Metrics implements LeaseListener {
             standing.problems().stream().filter(it -> it.kind() == ProblemKind.GUEST_DOWN).count());
     for (LockspaceView view : state.lockspaces()) {
       set(view);
-      set(view.spec().name().toString(), daemon.hosts(view));
+      setHosts(view, state.lockspaces().size());
     }
     for (LeaseSnapshot lease : state.resources().leases()) {
       String mode = lease.mode() == HoldMode.SHARED ? "shared" : "exclusive";
@@ -226,12 +226,14 @@ final class Metrics implements LeaseListener {
     }
   }
 
-  private void set(String lockspace, List<SeenHost> seen) {
+  private void setHosts(LockspaceView view, int lockspaces) {
+    String lockspace = view.spec().name().toString();
+    List<SeenHost> seen = daemon.hosts(view);
     for (State each : State.values()) {
       long count = seen.stream().filter(host -> host.state() == each).count();
       hosts.labelValues(lockspace, each.text()).set((double) count);
     }
-    seen.stream()
+    daemon.named(view, seen, lockspaces).stream()
         .filter(host -> host.isSilent() && host.successor(seen).isEmpty())
         .forEach(host -> missing.labelValues(lockspace, host.name(), host.state().text()).set(1));
   }

@@ -11,6 +11,12 @@ import java.util.function.Supplier;
 final class Recent {
   private static final long GOOD_FOR = Duration.ofMillis(250).toNanos();
 
+  /**
+   * Long answers are good for a second for each megabyte. A slow reader keeps its answer for ten
+   * seconds, so all readers together keep about ten megabytes.
+   */
+  private static final long NANOS_PER_BYTE = 1000;
+
   private final Supplier<byte[]> maker;
   private byte[] bytes = {};
   private long made;
@@ -21,7 +27,8 @@ final class Recent {
 
   /** Not to be changed by who gets them. */
   synchronized byte[] get() {
-    if (bytes.length == 0 || System.nanoTime() - made > GOOD_FOR) {
+    long goodFor = Math.max(GOOD_FOR, bytes.length * NANOS_PER_BYTE);
+    if (bytes.length == 0 || System.nanoTime() - made > goodFor) {
       bytes = maker.get();
       made = System.nanoTime();
     }

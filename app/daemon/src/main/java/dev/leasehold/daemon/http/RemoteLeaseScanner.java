@@ -24,8 +24,8 @@ import java.nio.file.Files;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -48,6 +48,9 @@ final class RemoteLeaseScanner implements AutoCloseable {
   /** At most so many leases of one store are read. */
   static final int MOST = 1000;
 
+  /** At most so many holders are kept, of all stores together. A lease can have 2,000 sharers. */
+  static final int MOST_HOLDERS = 4000;
+
   /** At most so many names are listed, so that a full directory cannot fill the memory. */
   static final int MOST_NAMES = 20_000;
 
@@ -67,6 +70,10 @@ final class RemoteLeaseScanner implements AutoCloseable {
   private Optional<Thread> thread = Optional.empty();
   private volatile boolean closed;
   private volatile int leftOut;
+
+  /** How many leases of this round had no room for their holders. Only the scan uses it. */
+  private int withoutRoom;
+
   private volatile boolean complete;
 
   /** A lease that another host holds, or has never released. */
@@ -101,7 +108,7 @@ final class RemoteLeaseScanner implements AutoCloseable {
     return complete;
   }
 
-  /** How many leases are not read because their store has more than {@link #MOST}. */
+  /** How many leases are not shown because of {@link #MOST} or {@link #MOST_HOLDERS}. */
   int leftOut() {
     return leftOut;
   }
@@ -144,8 +151,9 @@ final class RemoteLeaseScanner implements AutoCloseable {
   }
 
   private void round() throws InterruptedException {
-    List<ResourceId> seen = new ArrayList<>();
+    Set<ResourceId> gone = new HashSet<>(found.keySet());
     int tooMany = 0;
+    withoutRoom = 0;
     for (LockspaceView view : manager.lockspaces().all()) {
       Optional<Path> directory = directory(view);
       if (directory.isEmpty()) {
@@ -156,7 +164,7 @@ final class RemoteLeaseScanner implements AutoCloseable {
       Set<String> ours = ours(view.spec().name());
       for (String name : names.subList(0, Math.min(MOST, names.size()))) {
         ResourceId lease = ResourceId.of(view.spec().name().toString(), name);
-        seen.add(lease);
+        gone.remove(lease);
         if (ours.contains(name)) {
           found.remove(lease);
         } else if (!isWanted() || !read(lease, directory.get().resolve(name))) {
@@ -164,9 +172,9 @@ final class RemoteLeaseScanner implements AutoCloseable {
         }
       }
     }
-    leftOut = tooMany;
+    leftOut = tooMany + withoutRoom;
     complete = true;
-    found.keySet().retainAll(Set.copyOf(seen));
+    found.keySet().removeAll(gone);
   }
 
   /** The store of a lockspace; empty unless it is a joined store of this cluster. */
@@ -232,11 +240,7 @@ final class RemoteLeaseScanner implements AutoCloseable {
                   held ->
                       held.holding().mode() != HoldMode.SHARED || held.state() == HolderState.ALIVE)
               .toList();
-      if (others.isEmpty()) {
-        found.remove(lease);
-      } else {
-        found.put(lease, others);
-      }
+      keep(lease, others);
     } catch (LeaseException e) {
       if (e.code() == ErrorCode.AIO_TIMEOUT) {
         return false; // what was known stays the best that is known
@@ -245,6 +249,21 @@ final class RemoteLeaseScanner implements AutoCloseable {
     }
     Thread.sleep(BETWEEN_FILES);
     return true;
+  }
+
+  /** Replaces the holders of a lease, or leaves the lease out if there is no room for them. */
+  void keep(ResourceId lease, List<RemoteLease> holders) {
+    int ofOtherLeases =
+        found.values().stream().mapToInt(List::size).sum()
+            - found.getOrDefault(lease, List.of()).size();
+    if (holders.isEmpty()) {
+      found.remove(lease);
+    } else if (ofOtherLeases + holders.size() > MOST_HOLDERS) {
+      found.remove(lease);
+      withoutRoom++;
+    } else {
+      found.put(lease, holders);
+    }
   }
 
   private HolderState state(Name lockspace, LeaseHolder holding) {

@@ -48,6 +48,7 @@ final class StatusPage {
   private final DaemonStanding standing;
   private final Instant now;
   private final Map<Name, List<SeenHost>> hosts = new LinkedHashMap<>();
+  private int hostsLeftOut;
 
   /** Guests that were stopped here, and that nobody has started since. */
   private final List<LossReport> missing;
@@ -64,7 +65,12 @@ final class StatusPage {
     this.state = daemon.manager().state();
     this.standing = daemon.standing(state);
     this.now = daemon.clock().wallTime();
-    state.lockspaces().forEach(view -> hosts.put(view.spec().name(), daemon.hosts(view)));
+    for (LockspaceView view : state.lockspaces()) {
+      List<SeenHost> all = daemon.hosts(view);
+      List<SeenHost> named = daemon.named(view, all, state.lockspaces().size());
+      hosts.put(view.spec().name(), named);
+      hostsLeftOut += all.size() - named.size();
+    }
     Set<String> running = running();
     // While leases are lost here, nobody can look at those of others.
     boolean isKnown = isComplete || HostStanding.openLoss(standing.losses()).isPresent();
@@ -103,6 +109,7 @@ final class StatusPage {
             .put("watchdog", standing.disks().watchdog().words())
             .put("watchdog_protects", standing.disks().watchdog().isSound())
             .put("lockspaces", state.lockspaces(), this::lockspace)
+            .put("hosts_left_out", hostsLeftOut)
             .put("leases", leases())
             .put("leases_of_others", others, StatusPage::other)
             .put("lease_files_left_out", leftOut)

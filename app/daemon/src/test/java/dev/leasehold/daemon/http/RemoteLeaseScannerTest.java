@@ -27,6 +27,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import dev.leasehold.daemon.http.RemoteLeaseScanner.HolderState;
+import dev.leasehold.daemon.http.RemoteLeaseScanner.RemoteLease;
+import dev.leasehold.engine.resource.LeaseHolder;
+import java.util.Collections;
+import java.util.OptionalInt;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -112,6 +117,24 @@ class RemoteLeaseScannerTest {
       Files.createFile(dir.resolve("%032x".formatted(i)));
     }
     assertThat(RemoteLeaseScanner.leases(dir)).hasSize(RemoteLeaseScanner.MOST_NAMES);
+  }
+
+  @Test
+  void leasesWithThousandsOfSharersDoNotFillTheMemory() {
+    LinuxPorts ports = new LinuxPorts((task, failure) -> faults.add(task + failure));
+    managers.add(ports.engine(EngineConfig.of(Name.of("kvm1")), new NoWatchdog()));
+    RemoteLeaseScanner scanner = new RemoteLeaseScanner(managers.getFirst(), dir, List::of);
+    scanner.close(); // so that no scan replaces what this test has put in
+    LeaseHolder sharer =
+        new LeaseHolder(
+            2, 1, Optional.empty(), Optional.of(true), false, HoldMode.SHARED, OptionalInt.empty(),
+            Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty(), false);
+    for (String name : List.of("a", "b", "c", "a", "d")) {
+      ResourceId lease = ResourceId.of("LS", name);
+      scanner.keep(lease, Collections.nCopies(2000, new RemoteLease(lease, sharer, HolderState.ALIVE)));
+    }
+    assertThat(scanner.held().stream().map(held -> held.lease().resource().toString()).distinct())
+        .containsExactly("a", "b");
   }
 
   /** Every client of the sanlock socket can have a lockspace joined, at a path that he chooses. */

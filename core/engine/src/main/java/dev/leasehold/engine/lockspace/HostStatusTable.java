@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
@@ -43,7 +44,6 @@ final class HostStatusTable {
   private final long ownHostId;
   private final Timing timing;
   private final long requestIntervalNanos;
-  private final SeenArea previous;
   private final NavigableMap<Long, HostEntry> hosts = new TreeMap<>();
 
   /** What the program before this one saw last. */
@@ -74,12 +74,11 @@ final class HostStatusTable {
     this.ownHostId = ownHostId;
     this.timing = timing;
     this.requestIntervalNanos = requestIntervalNanos;
-    this.previous = new SeenArea((long) geometry.maxHosts() * geometry.sectorSize());
   }
 
   /**
-   * Evaluates a complete read of the area. Only sectors that differ from the previous read are
-   * decoded.
+   * Evaluates a complete read of the area. No copy of the area is kept, because whoever can write
+   * it could fill 8 MiB in each lockspace.
    *
    * @param started before the read: what it does not show had not happened by then
    * @param ended after the read: what it shows had happened by then
@@ -94,9 +93,7 @@ final class HostStatusTable {
     lastLookStarted = started;
     List<ReceivedEvent> events = new ArrayList<>();
     boolean examine = false;
-    long at = previous.differsFrom(area, 0);
-    while (at >= 0) {
-      long host = at / geometry.sectorSize() + 1;
+    for (long host = 1; host <= geometry.maxHosts(); host = nextToDecode(area, host)) {
       DeltaSector sector = DeltaSector.decode(area, geometry.deltaOffset(host));
       HostEntry entry = hosts.computeIfAbsent(host, HostEntry::new);
       boolean changed = entry.seen(sector.leader(), lockspace, ended);
@@ -111,17 +108,28 @@ final class HostStatusTable {
       } else if (!entry.everUsed() && entry.trusted()) {
         hosts.remove(host); // most of an area was never used: not worth keeping
       }
-      at = previous.differsFrom(area, geometry.deltaOffset(host) + geometry.sectorSize());
     }
     if (!looked) {
       noted.forEach(
           seen -> Optional.ofNullable(hosts.get(seen.hostId())).ifPresent(host -> host.goOn(seen)));
     }
-    previous.update(area);
     identity = LockspaceIdentity.decode(area, geometry.identityOffset());
     looked = true;
     missedNanos += missed;
     return new ScanResult(events, examine, changes(ended), Duration.ofNanos(missed));
+  }
+
+  /** Skips the sectors that equal a never used one before them, unless their hosts are known. */
+  private long nextToDecode(MemorySegment area, long host) {
+    if (hosts.containsKey(host)) {
+      return host + 1;
+    }
+    long known = Objects.requireNonNullElse(hosts.higherKey(host), geometry.maxHosts() + 1L);
+    int size = geometry.sectorSize();
+    long from = geometry.deltaOffset(host);
+    long to = geometry.deltaOffset(known - 1);
+    long differs = MemorySegment.mismatch(area, from, to, area, from + size, to + size);
+    return differs < 0 ? known : host + 1 + differs / size;
   }
 
   /** Time that our clocks have not counted since the first look, see {@link PauseDetector}. */
@@ -142,11 +150,6 @@ final class HostStatusTable {
       }
     }
     return changes;
-  }
-
-  /** Bytes of memory that the last look is kept in. */
-  synchronized long keptBytes() {
-    return previous.keptBytes();
   }
 
   /** Of the lockspace; empty if it had none at the last look. */

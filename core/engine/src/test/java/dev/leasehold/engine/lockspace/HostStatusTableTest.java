@@ -17,6 +17,9 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import com.sun.management.ThreadMXBean;
+import java.lang.foreign.ValueLayout;
+import java.lang.management.ManagementFactory;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
@@ -309,13 +312,38 @@ class HostStatusTableTest {
     }
   }
 
+  /** Whoever can write the lockspace can make every sector differ from its neighbours. */
   @Test
-  void aHundredLockspacesFitIntoASmallHeap() {
-    lookAt(1);
-    for (long host = 1; host <= 20; host++) {
-      renew(host, 5);
+  void noCopyOfTheAreaIsKept() {
+    Geometry sizes = Geometry.SECTOR_4K_8M;
+    MemorySegment big = MemorySegment.ofArray(new byte[sizes.alignSize()]);
+    dev.leasehold.ondisk.AreaImages.lockspace(Lab.NAME, sizes, 10).writeTo(big, 0);
+    HostStatusTable hosts =
+        new HostStatusTable(sizes, Lab.NAME, OWN, new Timing(10, 60), 60 * SECOND, List.of());
+    hosts.look(big, 0, 1);
+    for (long host = 1; host <= sizes.maxHosts(); host += 4) {
+      big.set(ValueLayout.JAVA_LONG_UNALIGNED, sizes.deltaOffset(host) + 2048, host);
     }
-    lookAt(2);
-    assertThat(table.keptBytes()).isLessThanOrEqualTo(64 << 10);
+    ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    long before = threads.getCurrentThreadAllocatedBytes();
+
+    hosts.look(big, 2, 3);
+
+    assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(6 << 20);
+    assertThat(hosts.highestUsed()).isZero();
+  }
+
+  @Test
+  void aRecordThatIsFormattedAnewAmongUnusedOnesIsSeen() {
+    LeaderRecord unused = DeltaSector.decode(area, SIZES.deltaOffset(7)).leader();
+    renew(7, 500);
+    renew(2000, 500);
+    lookAt(1000);
+    record(7, _ -> unused);
+    record(2000, _ -> unused);
+    lookAt(1020);
+    assertThat(table.views(1020 * SECOND))
+        .extracting(HostView::state)
+        .containsExactly(HostState.FREE, HostState.FREE);
   }
 }
