@@ -40,6 +40,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
+import dev.leasehold.engine.resource.LeaseSnapshot;
 
 /**
  * This host's membership of one store. It joins the store's lockspace, and joins it again whenever
@@ -319,7 +321,9 @@ final class StoreMembership implements AutoCloseable {
     } catch (LeaseException e) {
       return;
     }
-    if (!isJoined()) {
+    // Without leases a lost lockspace is left within a moment, and the next attempt joins it. A
+    // join that the end of the former daemon has interrupted is such a lockspace, and is no failure.
+    if (!isJoined() && leases().findAny().isPresent()) {
       boolean hangs = view.lastResult().filter(ErrorCode.AIO_TIMEOUT::equals).isPresent();
       throw new LeaseFailure(
           hangs ? LeaseFailure.Kind.HANGS : LeaseFailure.Kind.UNAVAILABLE,
@@ -686,8 +690,13 @@ final class StoreMembership implements AutoCloseable {
   }
 
   private boolean hasHolders() {
+    return leases().anyMatch(lease -> !lease.holders().isEmpty());
+  }
+
+  /** The leases that this host has in the store. */
+  private Stream<LeaseSnapshot> leases() {
     return services.manager().state().resources().leases().stream()
-        .anyMatch(it -> it.where().id().lockspace().sameName(name) && !it.holders().isEmpty());
+        .filter(lease -> lease.where().id().lockspace().sameName(name));
   }
 
   /** Stops joining. A lockspace that is joined stays so, and guests keep their leases. */

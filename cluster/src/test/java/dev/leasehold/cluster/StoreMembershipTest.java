@@ -212,19 +212,51 @@ class StoreMembershipTest {
     }
   }
 
+  /** The engine takes up such a join as a lost lockspace, and drops that a moment later. */
+  @Test
+  void aJoinThatTheFormerDaemonHasBegunIsNoFailure() throws Exception {
+    LeaseholdConfig config = config("disk_lease_dir = \"" + directory.resolve("none") + "\"\n");
+    LockspaceView interrupted = joining(config.lockspacePath(), 10);
+    Supplier<LockspaceView> awaited =
+        () -> {
+          attempts.countDown();
+          return interrupted;
+        };
+    Lockspaces lockspaces =
+        proxy(
+            Lockspaces.class,
+            Map.of(
+                "all", () -> List.of(interrupted),
+                "awaitLockspace", awaited,
+                "find", Optional::empty,
+                "hostsIfKnown", () -> List.of(),
+                "waitBy", () -> null));
+    LeaseManager manager =
+        proxy(
+            LeaseManager.class,
+            Map.of(
+                "lockspaces", () -> lockspaces,
+                "state", StoreMembershipTest::withoutLeases,
+                "addListener", () -> null,
+                "removeListener", () -> null));
+    try (StoreMembership member = membership(manager, config)) {
+      member.start(this::fault);
+      assertThat(attempts.await(2, TimeUnit.MINUTES)).as("%s", log).isTrue();
+      assertThat(member.obstacle()).isEmpty();
+    }
+    assertThat(log).isEmpty();
+  }
+
+  private static EngineSnapshot withoutLeases() {
+    return new EngineSnapshot(
+        Name.of("kvm1"), "boot", false, 0, List.of(), new ResourceSnapshot(List.of(), List.of()));
+  }
+
   /** Also through the sanlock socket: that it was about to join must not stay on record. */
   @Test
   void whoeverHasJoinedIsKnownAsAMemberOfThisBoot() throws Exception {
     LeaseholdConfig config = config("disk_lease_dir = \"" + directory.resolve("none") + "\"\n");
     Lockspaces none = noLockspaces();
-    EngineSnapshot state =
-        new EngineSnapshot(
-            Name.of("kvm1"),
-            "boot",
-            false,
-            0,
-            List.of(),
-            new ResourceSnapshot(List.of(), List.of()));
     List<LeaseListener> listeners = new CopyOnWriteArrayList<>();
     Object manager =
         Proxy.newProxyInstance(
@@ -234,7 +266,7 @@ class StoreMembershipTest {
                 switch (method.getName()) {
                   case "addListener" -> listeners.add((LeaseListener) arguments[0]);
                   case "config" -> EngineConfig.of(Name.of("kvm1"));
-                  case "state" -> state;
+                  case "state" -> withoutLeases();
                   default -> none;
                 });
     KnownStore known = KnownStore.at(host(), config.primary());

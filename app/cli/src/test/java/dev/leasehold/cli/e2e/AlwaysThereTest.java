@@ -49,9 +49,9 @@ class AlwaysThereTest {
         kill(daemon);
         daemon = host.daemon();
       }
-      // The event is lockspace_joined_again if one of the killed daemons has seen a join fail.
       daemon.awaitErr("event=lockspace_joined");
-      assertThat(daemon.err()).containsPattern("event=lockspace_joined\\S* \\S+ host_id=1 ");
+      // The event would be lockspace_joined_again if one of the daemons had seen a join fail.
+      assertThat(daemon.err()).containsPattern("event=lockspace_joined \\S+ host_id=1 ");
       Cli hosts = box.start("hosts", "--no-wait", "--lease-dir", "" + box.leases());
       hosts.code();
       assertThat(hosts.out()).containsPattern("(?m)^1 ").doesNotContainPattern("(?m)^2 ");
