@@ -43,6 +43,7 @@ mkdir -p root/lab root/ctl root/exp
 gcc -O2 -static -o root/lab/agent "$here/guest/agent.c"
 gcc -O2 -static -pthread -o root/lab/guest "$here/guest/guest.c"
 install -m 755 "$here"/guest/*.sh "$here"/guest/*.pl root/lab/
+install -D -m 755 "$here/guest/qemu-hook.sh" root/etc/libvirt/hooks/qemu.d/lab
 install -m 644 "$here/guest/lab.service" root/etc/systemd/system/
 cp "${deb%/*}"/leasehold-runtime_*.deb root/root/leasehold-runtime.deb; cp "$deb" root/root/leasehold.deb
 unshare --mount sh -c 'mount -t proc proc root/proc && chroot root dpkg -i /root/leasehold-runtime.deb /root/leasehold.deb'

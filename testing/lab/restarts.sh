@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# restarts.sh: restart_guests on two booted hosts with systemd, libvirt, a watchdog, and an NFS server (4.2 and 3).
+# restarts.sh: restart_guests on two booted hosts with systemd, libvirt, a watchdog, and an NFS server (4.2 and 3) that squashes root.
 . "$(dirname "$0")/scene.sh"
 
 running() { on "$1" '{ virsh list --name --state-running || echo unknown; } | sort | xargs'; }
@@ -44,7 +44,7 @@ cut_off() {
 bring_key() { must kvm2 "echo '$(on kvm1 'leasehold key export')' | leasehold key import"; } # these hosts have no ssh
 
 up; "$L" start srv 1; boot kvm1; boot kvm2
-must srv '/lab/srv.sh && chmod 777 /exp' || fail "the file server did not come up"
+must srv /lab/srv.sh || fail "the file server did not come up"
 step "kvm1 is set up, with NFS 4.2" must kvm1 '/lab/kvm-host.sh 4.2'
 step "kvm2 is set up, with NFS 3" must kvm2 '/lab/kvm-host.sh 3'
 step "kvm2 gets the cluster key" bring_key

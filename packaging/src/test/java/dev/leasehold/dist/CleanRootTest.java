@@ -3,6 +3,7 @@ package dev.leasehold.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Polling;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -178,9 +179,10 @@ class CleanRootTest {
 
   private static void until(String what, Path out, Condition condition) throws Exception {
     long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(300);
+    Polling polling = new Polling(100);
     while (!condition.holds()) {
       assertThat(System.nanoTime()).as("%s\n%s", what, Files.readString(out)).isLessThan(deadline);
-      Thread.sleep(100);
+      polling.pause();
     }
   }
 

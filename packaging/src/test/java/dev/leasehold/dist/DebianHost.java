@@ -3,6 +3,7 @@ package dev.leasehold.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Polling;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -119,12 +120,13 @@ final class DebianHost implements AutoCloseable {
   /** Waits until it succeeds; what it printed then. */
   String until(String command) throws Exception {
     long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(300);
+    Polling polling = new Polling(500);
     Tool.Result result = type(command);
     while (result.code() != 0) {
       assertThat(System.nanoTime())
           .as("%s# %s\n%s", name, command, result.out())
           .isLessThan(deadline);
-      Thread.sleep(500);
+      polling.pause();
       result = type(command);
     }
     return result.out();

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -18,6 +19,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  *
  * <p>{@code -Dtest.jvmArgs=-Dleasehold.debian=bookworm,forky} tries other releases.
  */
+@Order(2) // it takes long
 @Execution(ExecutionMode.CONCURRENT)
 class FreshDebianTest {
   static final String GUEST =

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * under a running guest and a registered client, while another host tries all the time to get the
  * guest's disk. In the end both hosts are rebooted under a running guest.
  */
+@Order(2) // it takes long
 @Execution(ExecutionMode.CONCURRENT)
 class RestartsTest {
   /** One disk by its name, a file of its own on each host: else QEMU's lock would refuse it. */
@@ -78,7 +80,7 @@ class RestartsTest {
       Path tries = test.resolve("tries");
       Process thief =
           away.begin(
-              "until [ -e /mnt/share/over ]; do virsh create /mnt/share/web1.xml; done", tries);
+              "until [ -e /mnt/share/over ]; do virsh create /mnt/share/web1.xml; sleep 0.5; done", tries);
       for (int round = 0; round < ROUNDS; round++) {
         home.ok(ENDS.get(round % ENDS.size()));
         home.until(

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * Follows docs/tutorial.md word by word, on a host with Debian 12 and one with Debian 13: what both
  * are told is tried on both, and each of them is refused the disk that the other one has.
  */
+@Order(2) // it takes long
 @Execution(ExecutionMode.CONCURRENT)
 class TutorialTest {
   private static final String GUEST =
@@ -107,6 +109,8 @@ class TutorialTest {
   private void verifyStorage(DebianHost kvm1, DebianHost kvm2) throws Exception {
     // On a busy machine a transfer may take longer than the 2 s that are usual here.
     String verify = commands("not run, it needs two hosts") + " --io-timeout 5";
+    // A longer trial repeats the same transfers, and keeps both processors busy.
+    verify = verify.replace("--seconds 60", "--seconds 15");
     Path said = Tool.TARGET.resolve("tutorial-verify");
     Process other = kvm2.begin(verify, said);
     String verdict = kvm1.ok(verify);

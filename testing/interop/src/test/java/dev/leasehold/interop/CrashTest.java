@@ -250,7 +250,12 @@ class CrashTest {
     for (Stopped step : steps) {
       SOON.holds("free: " + step.lease.name(), () -> takenBy(theirs, step.withoutFaults()) == 0);
       assertThat(step.leader().ownerId()).isEqualTo(2);
+    }
+    // A refusal waits for a renewal of the owner. In a loop of its own, one renewal serves for all.
+    for (Stopped step : steps) {
       assertThat(takenBy(ours, step.lease)).isEqualTo(HELD_BY_LIVE_HOST);
+    }
+    for (Stopped step : steps) {
       theirs.release(step.withoutFaults());
       assertThat(takenBy(ours, step.lease)).isZero();
       assertThat(held()).contains(step.lease.name());

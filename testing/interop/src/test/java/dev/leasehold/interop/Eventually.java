@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.interop;
 
+import dev.leasehold.testkit.Polling;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 
@@ -22,11 +23,12 @@ record Eventually(Duration limit) {
    */
   Duration holds(String what, Callable<Boolean> condition) throws Exception {
     long start = System.nanoTime();
+    Polling polling = new Polling(5);
     while (!condition.call()) {
       if (System.nanoTime() - start > limit.toNanos()) {
         throw new AssertionError("after " + limit + " it is still not so that " + what);
       }
-      Thread.sleep(5); // between two looks; what is waited for has no other sign
+      polling.pause();
     }
     return Duration.ofNanos(System.nanoTime() - start);
   }

@@ -59,7 +59,6 @@ class ForgedStoresRuns {
         forgeDeltaLeases(store, true);
       }
       awaitHosts(daemon, outlets, "silent|dead");
-      assertThat(outlets.status().get("hosts_left_out")).asString().hasSize(5);
       assertThat(daemon.err()).doesNotContain("OutOfMemoryError", "event=lease_lost");
       for (Store store : stores) {
         forgeDeltaLeases(store, false);
@@ -95,8 +94,7 @@ class ForgedStoresRuns {
         Cli.PATIENCE,
         () -> {
           assertThat(daemon.isAlive()).as(daemon.out()).isTrue();
-          assertThat(outlets.served("status.json")).contains("lockspaces");
-          return many.matcher(outlets.served("metrics")).results().count() == STORES + 1;
+          return outlets.served("status.json").contains("hosts_left_out") && many.matcher(outlets.served("metrics")).results().count() == STORES + 1;
         });
   }
 

@@ -95,7 +95,8 @@ record Outlets(Sandbox box, String leases, Path configuration, Path page) {
     try (SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(page))) {
       channel.write(ByteBuffer.wrap(("GET /" + name + " HTTP/1.0\r\n\r\n").getBytes(UTF_8)));
       String answer = new String(Channels.newInputStream(channel).readAllBytes(), UTF_8);
-      return answer.substring(answer.indexOf("\r\n\r\n"));
+      // A daemon on a busy machine may give up before it has an answer.
+      return answer.substring(Math.max(0, answer.indexOf("\r\n\r\n")));
     }
   }
 }

@@ -12,6 +12,7 @@ import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireDisk;
 import dev.leasehold.sanlock.wire.WireLockspace;
+import dev.leasehold.testkit.Polling;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -234,6 +235,7 @@ final class Sandbox implements AutoCloseable {
   Cli lookedUntil(Predicate<String> condition, String... args)
       throws IOException, InterruptedException {
     long end = System.nanoTime() + Cli.PATIENCE.toNanos();
+    Polling polling = new Polling(20);
     while (true) {
       Cli look = start(args);
       look.code();
@@ -243,6 +245,7 @@ final class Sandbox implements AutoCloseable {
       if (System.nanoTime() > end) {
         throw new AssertionError("waited in vain, last it said\n" + look.out() + look.err());
       }
+      polling.pause();
     }
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.e2e;
 
+import dev.leasehold.testkit.Polling;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.NoSuchFileException;
@@ -19,15 +20,12 @@ final class Waiting {
 
   static void until(String what, Duration patience, Condition condition) {
     long end = System.nanoTime() + patience.toNanos();
+    Polling polling = new Polling(POLL_MILLIS);
     while (!holds(condition)) {
       if (System.nanoTime() > end) {
         throw new AssertionError("waited in vain for " + what);
       }
-      try {
-        Thread.sleep(POLL_MILLIS);
-      } catch (InterruptedException e) {
-        throw new IllegalStateException("nobody interrupts tests", e);
-      }
+      polling.pause();
     }
   }
 

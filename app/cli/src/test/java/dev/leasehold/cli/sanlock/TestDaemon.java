@@ -4,6 +4,7 @@ package dev.leasehold.cli.sanlock;
 import dev.leasehold.linux.Account;
 import dev.leasehold.sanlockcommand.SanlockCommand;
 import dev.leasehold.testkit.OurJvm;
+import dev.leasehold.testkit.Polling;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -118,11 +119,12 @@ final class TestDaemon implements AutoCloseable {
 
   static void until(String what, BooleanSupplier condition) throws InterruptedException {
     long deadline = System.nanoTime() + PATIENCE.toNanos();
+    Polling polling = new Polling(20);
     while (!condition.getAsBoolean()) {
       if (System.nanoTime() - deadline > 0) {
         throw new AssertionError("waited in vain for " + what);
       }
-      Thread.sleep(20);
+      polling.pause();
     }
   }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.testkit.OurJvm;
+import dev.leasehold.testkit.Polling;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -287,9 +288,10 @@ final class LibvirtLab implements AutoCloseable {
 
   static void eventually(String what, Duration limit, BooleanSupplier condition) {
     long end = System.nanoTime() + limit.toNanos();
+    Polling polling = new Polling(100);
     while (!condition.getAsBoolean()) {
       assertThat(System.nanoTime()).as(what).isLessThan(end);
-      pause(100);
+      polling.pause();
     }
   }
 

@@ -44,6 +44,9 @@ final class OrdinaryDay implements AutoCloseable {
   /** Between two looks at who writes; a guest writes 18 times a second. */
   private static final long LOOK_MILLIS = 300;
 
+  /** Between two starts that must be refused. Each start takes libvirt some processor time. */
+  private static final long BETWEEN_STARTS_MILLIS = 4000;
+
   /**
    * A boot sector that writes the disk's second sector with each tick of the clock: xor ax,ax; mov
    * es,ax; L: sti; hlt; mov ax,0x301; mov bx,0x7c00; mov cx,2; mov dx,0x80; int 0x13; jmp L.
@@ -147,12 +150,21 @@ final class OrdinaryDay implements AutoCloseable {
 
   /** Nobody gets the guest's disk on that host, now or while others may just not know yet. */
   void isRefusedForLong(String host, String guest) {
+    untilHostsCountAsDead(
+        () ->
+            assertThat(lab.start(host, guest).output())
+                .as("host a says: " + lab.log("a"))
+                .contains("is in use"));
+  }
+
+  /** Repeats a check, the last time when a host that stopped renewing now would be dead. */
+  static void untilHostsCountAsDead(Runnable check) {
     long end = System.nanoTime() + DEAD.plusSeconds(5).toNanos();
-    do {
-      LibvirtLab.Result start = lab.start(host, guest);
-      assertThat(start.output()).as("host a says: " + lab.log("a")).contains("is in use");
-      LibvirtLab.pause(1000);
-    } while (System.nanoTime() < end);
+    for (long left = end - System.nanoTime(); left > 0; left = end - System.nanoTime()) {
+      check.run();
+      LibvirtLab.pause(Math.clamp((end - System.nanoTime()) / 1_000_000, 1, BETWEEN_STARTS_MILLIS));
+    }
+    check.run();
   }
 
   /** The daemon of a host is gone, as by {@code kill -9}; nobody starts it again. */

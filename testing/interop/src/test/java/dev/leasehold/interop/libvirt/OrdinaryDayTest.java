@@ -238,12 +238,10 @@ class OrdinaryDayTest {
       day.guest("web");
       day.start("a", "web");
       day.lab().on("a", "sh", "-c", "rm -f " + LEASES + "/*").succeeded();
-      long end = System.nanoTime() + OrdinaryDay.DEAD.plusSeconds(5).toNanos();
-      do {
-        assertThat(day.lab().start("b", "web").failed().output())
-            .containsAnyOf("is not there any more", "there is none now");
-        LibvirtLab.pause(1000);
-      } while (System.nanoTime() < end);
+      OrdinaryDay.untilHostsCountAsDead(
+          () ->
+              assertThat(day.lab().start("b", "web").failed().output())
+                  .containsAnyOf("is not there any more", "there is none now"));
       awaitStatus(day, "a", "NOT PROTECTED: no guest can be started: " + LEASES);
       day.awaitWrites("a", "web");
     }
