@@ -4,6 +4,7 @@ package dev.leasehold.cluster.key;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.linux.Account;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.io.InputStream;
@@ -58,7 +59,7 @@ public final class ClusterKey {
   private static final HexFormat HEX = HexFormat.of();
   private static final SecureRandom RANDOM = new SecureRandom();
 
-  /** The newest first. */
+  /** The keys of this host, the newest first. */
   private final List<SecretKeySpec> keys;
 
   private ClusterKey(List<SecretKeySpec> keys) {
@@ -135,9 +136,11 @@ public final class ClusterKey {
   public static ClusterKey read(Path file) throws ClusterKeyException {
     byte[] text;
     Set<PosixFilePermission> permissions;
+    int owner;
     try (InputStream in = Files.newInputStream(file)) {
       text = in.readNBytes(MOST_TEXT);
       permissions = Files.getPosixFilePermissions(file);
+      owner = (int) Files.getAttribute(file, "unix:uid");
     } catch (NoSuchFileException e) {
       throw new ClusterKeyException(
           ("this host has no cluster key (%s). Bring it from a host that has it: %s. If no host"
@@ -147,6 +150,12 @@ public final class ClusterKey {
       throw new ClusterKeyException(
           "the cluster key %s cannot be read: %s; only root may read it"
               .formatted(file, Reason.of(e)));
+    }
+    if (owner != 0 && owner != Account.current().uid()) {
+      throw new ClusterKeyException(
+          ("the cluster key %1$s is not used, because it belongs to user %2$s: chown root %1$s;"
+               + " then change the key, unless you trust that user: leasehold key new --stolen")
+              .formatted(file, Account.name(owner)));
     }
     if (!PosixFilePermissions.toString(permissions).endsWith("------")) {
       throw new ClusterKeyException(

@@ -5,6 +5,7 @@ import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.Serial;
 import java.nio.channels.Channels;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
@@ -37,6 +38,15 @@ public final class RecordDirectory implements Records {
   public interface PartReader<T> {
     /** Returns what the bytes mean, and leaves the stream open. */
     T read(InputStream in) throws IOException;
+  }
+
+  /** A link or a file has the name of the directory, so no host can read a record there. */
+  public static final class NoDirectoryException extends IOException {
+    @Serial private static final long serialVersionUID = 1L;
+
+    private NoDirectoryException(Path directory, NotDirectoryException cause) {
+      super(directory + " is a link, or no directory; remove it", cause);
+    }
   }
 
   private final Path directory;
@@ -113,6 +123,21 @@ public final class RecordDirectory implements Records {
     }
   }
 
+  /**
+   * Renames a record, and so replaces the record that has the new name.
+   *
+   * @return false if there is no record {@code from}
+   */
+  public boolean rename(String from, String to) throws IOException {
+    try (OpenDirectory records = open(false)) {
+      records.rename(from, to);
+      records.flush();
+      return true;
+    } catch (NoSuchFileException e) {
+      return false;
+    }
+  }
+
   @Override
   public void remove(String name) throws IOException {
     try (OpenDirectory records = open(false)) {
@@ -141,7 +166,7 @@ public final class RecordDirectory implements Records {
       try {
         return (creates ? parent.createChild(name) : parent.child(name)).asOwner();
       } catch (NotDirectoryException e) {
-        throw new IOException(directory + " is a link, or no directory; remove it", e);
+        throw new NoDirectoryException(directory, e);
       }
     }
   }

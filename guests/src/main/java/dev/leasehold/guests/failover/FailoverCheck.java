@@ -13,7 +13,6 @@ import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -24,9 +23,6 @@ import java.util.Optional;
 
 /** Says which guests would not run again if this host died now, and why. */
 public final class FailoverCheck {
-  /** A host that has not renewed its offer for so long is not counted on. */
-  private static final Duration FRESH = Duration.ofMinutes(3);
-
   private final LeaseholdConfig config;
   private final GuestStore store;
   private final ThisMachine machine;
@@ -53,7 +49,8 @@ public final class FailoverCheck {
     }
     try {
       GuestStore store = GuestStore.of(host, state, config.diskLeaseDir());
-      List<String> foreignKeys = store.foreignKeys();
+      GuestStore.Survey survey = store.survey();
+      List<String> foreignKeys = survey.foreignKeys();
       List<Finding> findings = new ArrayList<>();
       if (!foreignKeys.isEmpty()) {
         findings.add(Finding.warning(Topic.RESTARTS, store.mismatch(foreignKeys), ""));
@@ -62,7 +59,9 @@ public final class FailoverCheck {
       List<String> names = LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS);
       findings.addAll(
           new FailoverCheck(config, store, machine, now)
-              .play(names.stream().flatMap(name -> GuestFiles.of(name).stream()).toList()));
+              .play(
+                  survey.offers(),
+                  names.stream().flatMap(name -> GuestFiles.of(name).stream()).toList()));
       return findings;
     } catch (ClusterKeyException e) {
       return List.of(
@@ -76,10 +75,10 @@ public final class FailoverCheck {
     }
   }
 
-  List<Finding> play(List<GuestFiles> guests) throws IOException {
-    for (Offer offer : store.offers()) {
+  List<Finding> play(List<Offer> offers, List<GuestFiles> guests) throws IOException {
+    for (Offer offer : offers) {
       if (!offer.machine().equals(machine.id())
-          && offer.at().plus(FRESH).isAfter(now)
+          && offer.isFresh(now)
           && store.pausedUntil(now, offer.machine()).isEmpty()) {
         room.put(offer, offer.room());
       }
@@ -124,6 +123,9 @@ public final class FailoverCheck {
     }
     if (!guest.unfit().isEmpty()) {
       return stays(guest, guest.unfit(), "");
+    }
+    if (!record.get().guest().unfit().isEmpty()) {
+      return stays(guest, record.get().guest().unfit(), "\"leasehold status\" says why");
     }
     if (!record.get().isWhole()) {
       return stays(guest, "a snapshot or block job is changing its disks", "");

@@ -41,7 +41,7 @@ public final class GuestArchive {
   /** The maximum size of one zip entry before its compression, in bytes. */
   static final long MOST_PART_BYTES = 128 << 20;
 
-  /** libvirt itself passes no longer text. */
+  /** The maximum size of a domain XML, in bytes. libvirt itself accepts no longer text. */
   static final int MOST_XML_BYTES = 4 << 20;
 
   private final byte[] zip;
@@ -62,7 +62,7 @@ public final class GuestArchive {
       out.setLevel(Deflater.BEST_SPEED);
       for (Map.Entry<String, InputStream> part : new TreeMap<>(parts).entrySet()) {
         ZipEntry entry = new ZipEntry(part.getKey());
-        entry.setTimeLocal(LocalDateTime.of(2000, 1, 1, 0, 0)); // the same parts, the same digest
+        entry.setTimeLocal(LocalDateTime.of(2000, 1, 1, 0, 0)); // Equal parts give equal bytes.
         out.putNextEntry(entry);
         copy(part.getValue(), out, MOST_PART_BYTES, () -> bytes.size() > MOST_BYTES);
       }
@@ -73,7 +73,11 @@ public final class GuestArchive {
     return new GuestArchive(bytes.toByteArray());
   }
 
-  /** Copies a stream that somebody else may lengthen meanwhile. */
+  /**
+   * Copies a stream that somebody else may lengthen meanwhile.
+   *
+   * @throws IOException also after {@code most} bytes, or as soon as {@code isFull} holds
+   */
   static void copy(InputStream in, OutputStream out, long most, BooleanSupplier isFull)
       throws IOException {
     byte[] buffer = new byte[32 << 10];

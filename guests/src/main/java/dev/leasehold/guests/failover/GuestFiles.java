@@ -219,13 +219,24 @@ public record GuestFiles(String name, DomainStatus status) {
     return domain.nvram().filter(path -> VARIABLES.equals(path.getParent()));
   }
 
-  /** Changes whenever {@link #pack} may give another archive; reads no file. */
+  /** A value that changes whenever {@link #pack} may give another archive. Reads no file. */
   public List<Object> version() {
+    return List.of(this, outline(), variables(domain()).flatMap(GuestFiles::changed));
+  }
+
+  /**
+   * The part of the {@link #version} that decides whether a failover is safe. Only an administrator
+   * can change it, whereas the guest can change its variables and its balloon at any rate.
+   */
+  public List<Object> outline() {
     return List.of(
-        this,
+        pid(),
+        domain().disks(),
+        domain().networkDisks(),
+        domain().features(),
+        status.isSuspended(),
         autostart(),
-        changed(defined(name)),
-        variables(domain()).flatMap(GuestFiles::changed));
+        changed(defined(name)));
   }
 
   /**

@@ -120,7 +120,27 @@ public record GuestRecord(
         .toList();
   }
 
-  /** It lives on no host, so none starts it by itself; and any definition may be started. */
+  /** This record as it counts after {@link GuestStore#withdraw}: no host restarts the guest. */
+  public GuestRecord withdrawn() {
+    Traits unfit =
+        new Traits(
+            guest.uuid(),
+            guest.name(),
+            guest.wanted(),
+            guest.autostart(),
+            guest.memory(),
+            guest.disks(),
+            guest.network(),
+            guest.below(),
+            guest.former(),
+            guest.devices(),
+            guest.bound(),
+            "it has run on a host that could not update its record",
+            guest.digest());
+    return new GuestRecord(unfit, run, leases, restarts, tried, starter);
+  }
+
+  /** A record that names no host and no disks: no host starts the guest, and none refuses it. */
   public GuestRecord forgotten() {
     List<String> none = List.of();
     return new GuestRecord(
@@ -132,7 +152,7 @@ public record GuestRecord(
         Optional.empty());
   }
 
-  /** Whether it is such a one. */
+  /** Whether an administrator has run {@code leasehold guests --forget} for the guest. */
   public boolean isForgotten() {
     return run.machine().isEmpty();
   }

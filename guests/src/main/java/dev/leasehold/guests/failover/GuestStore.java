@@ -41,8 +41,12 @@ import java.util.function.Supplier;
  * guest has its record as the head and its {@link GuestArchive} as the body.
  *
  * <p>A file is refused if its seal is wrong, or if this host has seen a newer record of the guest.
- * A refused file counts as missing. Every method blocks for as long as the storage does, and throws
- * a {@link ClusterKeyException} if it needs the key and this host has none. Thread-safe.
+ * A refused file counts as missing. A host that cannot update the record of a running guest, for
+ * example because it lacks the key, {@linkplain #withdraw withdraws} the record and leaves its file
+ * as it is.
+ *
+ * <p>Every method blocks for as long as the storage does, and throws a {@link ClusterKeyException}
+ * if it needs the key and this host has none. Thread-safe.
  */
 public final class GuestStore {
   private static final RecordKind GUEST_KIND = new RecordKind("guest", 1);
@@ -52,9 +56,13 @@ public final class GuestStore {
   private static final String GUEST = "guest-";
   private static final String HOST = "host-";
   private static final String PAUSE = "pause-";
+  private static final String WITHDRAWN = "withdrawn-";
 
-  /** Of the files that are refused, only so many are named. */
+  /** A survey names at most this many refused files. */
   private static final int MOST_REFUSED = 20;
+
+  /** A survey names at most this many foreign keys. */
+  private static final int MOST_FOREIGN_KEYS = 3;
 
   private static final Duration CENTURY = Duration.ofDays(36_500);
 
@@ -82,7 +90,14 @@ public final class GuestStore {
       long room,
       List<String> networks,
       List<String> guests,
-      List<String> keys) {}
+      List<String> keys) {
+    private static final Duration FRESH = Duration.ofMinutes(3);
+
+    /** Whether the host has renewed this offer so recently that its daemon probably still runs. */
+    public boolean isFresh(Instant now) {
+      return at.plus(FRESH).isAfter(now);
+    }
+  }
 
   /** A record with the definitions and the UEFI variables of its guest. */
   public record Kept(GuestRecord record, GuestArchive archive) {}
@@ -93,6 +108,19 @@ public final class GuestStore {
    * @param cause what is wrong with it, in words for people
    */
   public record RefusedFile(String path, String cause) {}
+
+  /**
+   * The result of reading the files of all guests and hosts once.
+   *
+   * @param refused the first files of guests that are refused for another cause than their key
+   * @param foreignKeys the ids of a few keys that this host lacks, and with which files claim to be
+   *     sealed
+   */
+  public record Survey(
+      List<GuestRecord> records,
+      List<Offer> offers,
+      List<RefusedFile> refused,
+      List<String> foreignKeys) {}
 
   /**
    * Creates the store of a lease directory. Reads nothing yet.
@@ -110,7 +138,7 @@ public final class GuestStore {
     this.cluster = cluster;
   }
 
-  /** The store of a lease directory for a command, which goes by what this host remembers. */
+  /** Creates the store for a command, with the cluster identity that this host remembers. */
   public static GuestStore of(HostSystem host, Path state, String leaseDirectory) {
     KnownStore known = KnownStore.at(host, StoreAddress.primary(leaseDirectory));
     return new GuestStore(leaseDirectory, ClusterKey.FILE, state, known::clusterId);
@@ -128,29 +156,33 @@ public final class GuestStore {
     return all(GUEST, this::readRecord, (_, _) -> {});
   }
 
-  /**
-   * The first files of guests that are refused. Files that are sealed with a key that this host
-   * lacks are left out; {@link #foreignKeys} tells of them.
-   */
-  public List<RefusedFile> refused() throws IOException {
-    List<RefusedFile> refused = new ArrayList<>();
+  /** Reads the files of all guests and hosts, and says what is wrong with them. */
+  public Survey survey() throws IOException {
     List<String> own = keyIds();
-    var _ =
-        all(
-            GUEST,
-            this::readRecord,
-            (name, cause) -> {
-              if (refused.size() < MOST_REFUSED && foreignKeyOf(name, own).isEmpty()) {
-                refused.add(new RefusedFile(directory.describe(name), cause));
-              }
-            });
-    return refused;
+    List<RefusedFile> refused = new ArrayList<>();
+    Set<String> foreign = new TreeSet<>();
+    BiConsumer<String, String> note =
+        (name, cause) -> {
+          List<String> keys = foreignKeysOf(name, own);
+          if (!keys.isEmpty()) {
+            foreign.add(keys.getFirst());
+          } else if (name.startsWith(GUEST) && refused.size() < MOST_REFUSED) {
+            refused.add(new RefusedFile(directory.describe(name), cause));
+          }
+        };
+    List<GuestRecord> records = all(GUEST, this::readRecord, note);
+    List<Offer> offers = all(HOST, GuestStore::readOffer, note);
+    return new Survey(records, offers, refused, foreign.stream().limit(MOST_FOREIGN_KEYS).toList());
   }
 
   /** Whether a guest has a file, whatever is in it. Needs no key. */
   public boolean hasFile(UUID guest) throws IOException {
+    return exists(GUEST + guest);
+  }
+
+  private boolean exists(String name) throws IOException {
     try {
-      return directory.readPart(GUEST + guest, _ -> true).isPresent();
+      return directory.readPart(name, _ -> true).isPresent();
     } catch (DamagedRecordException e) {
       return true;
     }
@@ -166,14 +198,56 @@ public final class GuestStore {
     return one(GUEST + guest, this::readKept);
   }
 
-  /** Replaces what is kept of a guest. */
+  /**
+   * Replaces the record and the archive of a guest, and ends a withdrawal of its record.
+   *
+   * @throws ClusterKeyException also if the present record is sealed with a key that this host
+   *     lacks and another host uses
+   */
   public void keep(GuestRecord record, GuestArchive archive) throws IOException {
     SealedFiles files = files();
     String name = GUEST + record.uuid();
+    requireReplaceable(name, record.run().machine(), files.key().ids());
     // The clock makes the number higher than that of a record which this host has never seen.
     long serial = Math.max(serials.highest(files.cluster(), name) + 1, serialOf(Instant.now()));
     write(files, name, GUEST_KIND.encode(fields(record).put("serial", serial)), archive.bytes());
     serials.remember(files.cluster(), name, serial);
+    directory.remove(WITHDRAWN + record.uuid());
+  }
+
+  /**
+   * This host cannot tell whether its own key or the key of a record is the wrong one. So it leaves
+   * the record alone for as long as the offer of another host is sealed with the record's key.
+   */
+  private void requireReplaceable(String name, String machine, List<String> own)
+      throws IOException {
+    List<String> foreign = foreignKeysOf(name, own);
+    if (foreign.isEmpty()) {
+      return;
+    }
+    for (String offer : directory.names(HOST)) {
+      if (!offer.equals(HOST + machine)
+          && !Collections.disjoint(SealedFiles.keyIds(directory, offer), foreign)) {
+        throw new ClusterKeyException(mismatch(foreign));
+      }
+    }
+  }
+
+  /**
+   * Marks the record of a guest as out of date, until the next {@link #keep}. No host restarts the
+   * guest by a withdrawn record, but each still compares definitions with it.
+   *
+   * <p>This needs no key. The mark is an empty file without a seal, because whoever could forge it
+   * could also remove the record.
+   */
+  public void withdraw(UUID guest) throws IOException {
+    try {
+      if (directory.readPart(GUEST + guest, _ -> true).isPresent() && !exists(WITHDRAWN + guest)) {
+        directory.replace(WITHDRAWN + guest, new byte[0]);
+      }
+    } catch (DamagedRecordException | RecordDirectory.NoDirectoryException e) {
+      // A link or a directory is in the way, so there is no record that any host would believe.
+    }
   }
 
   private static long serialOf(Instant time) {
@@ -221,28 +295,37 @@ public final class GuestStore {
   }
 
   private Optional<GuestRecord> readRecord(SealedFiles files, String name) throws IOException {
-    long seen = serials.highest(files.cluster(), name);
+    Prior prior = prior(files, name);
     Optional<byte[]> head = files.head(name);
-    return head.isEmpty() ? Optional.empty() : Optional.of(accept(files, name, head.get(), seen));
+    return head.isEmpty() ? Optional.empty() : Optional.of(accept(files, name, head.get(), prior));
   }
 
   private Optional<Kept> readKept(SealedFiles files, String name) throws IOException {
-    long seen = serials.highest(files.cluster(), name);
+    Prior prior = prior(files, name);
     Optional<SealedFiles.Unsealed> file = files.read(name);
     if (file.isEmpty()) {
       return Optional.empty();
     }
-    GuestRecord record = accept(files, name, file.get().head(), seen);
+    GuestRecord record = accept(files, name, file.get().head(), prior);
     return Optional.of(new Kept(record, new GuestArchive(file.get().body())));
   }
 
   /**
-   * Parses the record of a guest, unless it is an old one.
+   * What was known of a record before its file was opened. A newer record may be written while the
+   * file is read. The higher serial number of that one must not make the record that was read
+   * suspicious, and the end of its withdrawal must not make it valid.
    *
-   * @param seen the highest serial number from before the file was opened. Another thread may have
-   *     written or read a newer record since, which does not make this one suspicious
+   * @param serial the highest serial number that this host had seen
    */
-  private GuestRecord accept(SealedFiles files, String name, byte[] head, long seen)
+  private record Prior(long serial, boolean isWithdrawn) {}
+
+  private Prior prior(SealedFiles files, String name) throws IOException {
+    return new Prior(
+        serials.highest(files.cluster(), name), exists(WITHDRAWN + name.substring(GUEST.length())));
+  }
+
+  /** Parses the record of a guest, and refuses it if this host has seen a newer one. */
+  private GuestRecord accept(SealedFiles files, String name, byte[] head, Prior prior)
       throws DamagedRecordException {
     Fields fields = GUEST_KIND.decode(head);
     GuestRecord record = parse(fields);
@@ -251,16 +334,16 @@ public final class GuestStore {
     if (serial > serialOf(Instant.now().plus(CENTURY))) {
       throw new DamagedRecordException("its serial number is impossible");
     }
-    if (serial < seen) {
+    if (serial < prior.serial()) {
       throw new DamagedRecordException(
           ("this host has seen a newer record of guest %s, so an old one was put back (to accept"
                   + " it, after a restore from a backup: %s)")
               .formatted(record.guest().name(), serials.forgetCommand(name)));
     }
-    if (serial > seen) {
+    if (serial > prior.serial()) {
       serials.remember(files.cluster(), name, serial);
     }
-    return record;
+    return prior.isWithdrawn() ? record.withdrawn() : record;
   }
 
   private static GuestRecord parse(Fields head) throws DamagedRecordException {
@@ -321,12 +404,12 @@ public final class GuestStore {
     return new Member(Long.parseLong(numbers[0]), Long.parseLong(numbers[1]));
   }
 
-  /** Removes what is kept of a guest. Needs no key. */
+  /** Removes the record and the archive of a guest. Needs no key. */
   public void remove(UUID guest) throws IOException {
     directory.remove(GUEST + guest);
   }
 
-  // ---- hosts, and maintenance ----
+  // ---- offers and pauses ----
 
   /** The offers of all hosts that have ever made one. */
   public List<Offer> offers() throws IOException {
@@ -374,7 +457,7 @@ public final class GuestStore {
     write(files(), PAUSE + what, PAUSE_KIND.encode(new Fields().put("until", until)), new byte[0]);
   }
 
-  /** The end of the last of these pauses that is not over. */
+  /** Until when any of these machines or guests is paused; empty if none is paused now. */
   public Optional<Instant> pausedUntil(Instant now, String... whats) throws IOException {
     List<Instant> ends = new ArrayList<>();
     for (String what : whats) {
@@ -402,40 +485,32 @@ public final class GuestStore {
     return !directory.names("").isEmpty();
   }
 
-  /** The ids of a few keys with which files claim to be sealed that this host cannot open. */
-  public List<String> foreignKeys() throws IOException {
-    List<String> own = keyIds();
-    Set<String> foreign = new TreeSet<>();
-    for (String name : directory.names("")) {
-      foreignKeyOf(name, own).ifPresent(foreign::add);
-    }
-    return foreign.stream().limit(3).toList();
-  }
-
   /** Whether the file of a guest claims to be sealed with a key that this host lacks. */
   public boolean hasForeignKey(UUID guest) throws ClusterKeyException {
-    return foreignKeyOf(GUEST + guest, keyIds()).isPresent();
+    return !foreignKeysOf(GUEST + guest, keyIds()).isEmpty();
   }
 
   /** Removes the files of all guests, hosts and pauses, because they may be forged. */
   public void removeAll() throws IOException {
     for (String name : directory.names("")) {
-      if (!SealedFiles.keyIds(directory, name).isEmpty()) { // else it is not ours
+      // Any other file was not written by Leasehold.
+      if (name.startsWith(WITHDRAWN) || !SealedFiles.keyIds(directory, name).isEmpty()) {
         directory.remove(name);
       }
     }
   }
 
-  private Optional<String> foreignKeyOf(String name, List<String> own) {
+  /** The keys with which a file claims to be sealed, if this host has none of them. */
+  private List<String> foreignKeysOf(String name, List<String> own) {
     try {
       List<String> ids = SealedFiles.keyIds(directory, name);
-      return Collections.disjoint(ids, own) ? ids.stream().findFirst() : Optional.empty();
+      return Collections.disjoint(ids, own) ? ids : List.of();
     } catch (IOException e) {
-      return Optional.empty(); // whoever reads the file says what is wrong with it
+      return List.of(); // The caller that reads the whole file reports this fault.
     }
   }
 
-  /** Says what {@link #foreignKeys} mean, and what to do. */
+  /** Explains the {@link Survey#foreignKeys} to an administrator, and says what to do. */
   public String mismatch(List<String> foreignKeys) throws ClusterKeyException {
     return ("%s has records that are sealed with the key %s, and this host has the key %s. No guest"
             + " fails over between hosts with different keys. On the host with the wrong key: %s")
@@ -444,22 +519,15 @@ public final class GuestStore {
   }
 
   /**
-   * Seals all files that this host can open with other keys. Their serial numbers stay, so a host
-   * whose newer record is overwritten by this notices it, and writes that record again.
+   * Reseals all files that this host can open with other keys. Daemons may write meanwhile, and
+   * none of their writes is undone.
    */
   public void sealAllWith(ClusterKey next) throws IOException {
     for (String name : directory.names("")) {
-      SealedFiles files = files();
       try {
-        if (!SealedFiles.keyIds(directory, name).equals(next.ids())) {
-          Optional<SealedFiles.Unsealed> file = files.read(name);
-          if (file.isPresent()) {
-            SealedFiles renewed = new SealedFiles(directory, next, files.cluster());
-            write(renewed, name, file.get().head(), file.get().body());
-          }
-        }
+        files().reseal(name, next);
       } catch (DamagedRecordException e) {
-        // What is not believed now must not be believed afterwards.
+        // The new key must not vouch for a file that is refused now.
       }
     }
   }
@@ -492,7 +560,7 @@ public final class GuestStore {
   private <T> Optional<T> one(String name, Decoder<T> decoder) throws IOException {
     try {
       return decoder.read(files(), name);
-    } catch (DamagedRecordException e) {
+    } catch (DamagedRecordException | RecordDirectory.NoDirectoryException e) {
       return Optional.empty();
     }
   }
@@ -500,7 +568,7 @@ public final class GuestStore {
   /**
    * The contents of all files whose names begin with a prefix, and that are not refused.
    *
-   * @param refused takes the name of each other file, and what is wrong with it
+   * @param refused takes the name of each refused file, and what is wrong with that file
    */
   private <T> List<T> all(String prefix, Decoder<T> decoder, BiConsumer<String, String> refused)
       throws IOException {
@@ -513,7 +581,7 @@ public final class GuestStore {
     for (String name : names) {
       try {
         decoder.read(files, name).ifPresent(all::add);
-      } catch (DamagedRecordException | AccessDeniedException e) {
+      } catch (DamagedRecordException | AccessDeniedException | RuntimeException e) {
         refused.accept(name, Reason.of(e));
       }
     }

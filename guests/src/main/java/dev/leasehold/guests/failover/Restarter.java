@@ -5,6 +5,7 @@ import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -271,12 +272,12 @@ public final class Restarter {
         } else if (life.isOver() && isDown(record, hosts, next)) {
           lost.add(record.uuid());
         }
-      } catch (IOException e) {
-        // One lease that cannot be read does not hold up the other guests.
+      } catch (IOException | RuntimeException e) {
+        // A fault in the record or the leases of one guest must not hold up the other guests.
         if (life.isOver()) {
           lost.add(record.uuid());
           Down guest = down.computeIfAbsent(record.uuid(), _ -> new Down(record, now));
-          guest.why = e.getMessage() + "; look at the storage";
+          guest.why = Reason.of(e) + "; look at the storage";
           guest.notBefore = now + AGAIN.toNanos();
         }
       }

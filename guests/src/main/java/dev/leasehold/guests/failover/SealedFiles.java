@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -18,13 +19,23 @@ import java.util.UUID;
  *
  * <p>A file has a line with its format, the length of its sealed head (four bytes, big-endian), the
  * sealed head, and the sealed body. So a poll can check and read the head alone. The head is bound
- * to the cluster and to the name of the file, and the body is bound to that very head. Thread-safe.
+ * to the cluster and to the name of the file, and the body is bound to that very head.
+ *
+ * <p>A change of the key reseals files while the daemons of all hosts may replace them. It must not
+ * undo such a write, and no daemon may have to wait for it. So the resealed copy is first staged
+ * under another name, and is renamed only if the file is still unchanged after that. Each writer
+ * removes the staged copy after its own write, which makes a later rename fail, and then checks
+ * that no earlier rename has replaced what it wrote. Thread-safe.
  *
  * @param cluster the identity of the lockspace of the primary store
  */
 record SealedFiles(RecordDirectory directory, ClusterKey key, UUID cluster) {
   private static final byte[] FORMAT = "leasehold sealed 1\n".getBytes(StandardCharsets.UTF_8);
   private static final int MOST_HEAD = 512 << 10;
+  private static final String STAGED = "resealed-";
+
+  /** How often a write is tried while other writers replace the same file. */
+  private static final int MOST_TRIES = 3;
 
   /** The longest file, in bytes. */
   static final int MOST_BYTES =
@@ -33,12 +44,16 @@ record SealedFiles(RecordDirectory directory, ClusterKey key, UUID cluster) {
           + ClusterKey.sealedLength(MOST_HEAD)
           + ClusterKey.sealedLength(GuestArchive.MOST_BYTES);
 
-  /** The checked content of a file. */
+  /**
+   * The checked content of a file.
+   *
+   * @param sealedHead differs after each write of the file, also if the content is the same
+   */
   @SuppressWarnings("ArrayRecordComponent") // it is passed on once, and never compared
-  record Unsealed(byte[] head, byte[] body) {}
+  record Unsealed(byte[] head, byte[] body, byte[] sealedHead) {}
 
   /**
-   * The head of a file; empty if the file is missing.
+   * Reads and checks the head of a file; empty if the file is missing.
    *
    * @throws DamagedRecordException if no host of this cluster has written it under this name
    */
@@ -46,7 +61,7 @@ record SealedFiles(RecordDirectory directory, ClusterKey key, UUID cluster) {
     return directory.readPart(name, in -> key.open(contextOf(name), sealedHead(in)));
   }
 
-  /** Like {@link #head}, with the body. */
+  /** Like {@link #head}, but also reads and checks the body. */
   Optional<Unsealed> read(String name) throws IOException {
     return directory.readPart(
         name,
@@ -54,7 +69,7 @@ record SealedFiles(RecordDirectory directory, ClusterKey key, UUID cluster) {
           byte[] sealedHead = sealedHead(in);
           byte[] head = key.open(contextOf(name), sealedHead);
           byte[] body = in.readNBytes(ClusterKey.sealedLength(GuestArchive.MOST_BYTES));
-          return new Unsealed(head, key.open(sealedHead, body));
+          return new Unsealed(head, key.open(sealedHead, body), sealedHead);
         });
   }
 
@@ -84,6 +99,60 @@ record SealedFiles(RecordDirectory directory, ClusterKey key, UUID cluster) {
 
   /** Creates or replaces a file, and returns when it is on stable storage. */
   void write(String name, byte[] head, byte[] body) throws IOException {
+    for (int tries = 0; tries < MOST_TRIES; tries++) {
+      byte[] sealedHead = writeAs(name, name, head, body);
+      dropStaged(name);
+      if (hasSealedHead(name, sealedHead)) {
+        return;
+      }
+    }
+    throw new IOException(directory.describe(name) + " is replaced by somebody else all the time");
+  }
+
+  /**
+   * Seals a file with other keys, unless it is missing or has those keys already.
+   *
+   * @throws DamagedRecordException if the file cannot be opened with the present keys
+   */
+  void reseal(String name, ClusterKey next) throws IOException {
+    for (int tries = 0; tries < MOST_TRIES; tries++) {
+      Optional<Unsealed> file =
+          keyIds(directory, name).equals(next.ids()) ? Optional.empty() : read(name);
+      if (file.isEmpty() || (stage(name, file.get(), next) && commit(name))) {
+        return;
+      }
+    }
+    throw new IOException(directory.describe(name) + " is replaced by somebody else all the time");
+  }
+
+  /** Stages a resealed copy of a file; false if the file was replaced since it was read. */
+  boolean stage(String name, Unsealed file, ClusterKey next) throws IOException {
+    var _ =
+        new SealedFiles(directory, next, cluster)
+            .writeAs(STAGED + name, name, file.head(), file.body());
+    if (hasSealedHead(name, file.sealedHead())) {
+      return true;
+    }
+    dropStaged(name);
+    return false;
+  }
+
+  /** Replaces a file by its staged copy; false if a writer has removed that copy. */
+  boolean commit(String name) throws IOException {
+    return directory.rename(STAGED + name, name);
+  }
+
+  private void dropStaged(String name) throws IOException {
+    directory.remove(STAGED + name);
+  }
+
+  private boolean hasSealedHead(String name, byte[] expected) throws IOException {
+    return directory.readPart(name, in -> Arrays.equals(sealedHead(in), expected)).orElse(false);
+  }
+
+  /** Writes a file that opens under the name {@code name}, and returns its sealed head. */
+  private byte[] writeAs(String fileName, String name, byte[] head, byte[] body)
+      throws IOException {
     if (head.length > MOST_HEAD) {
       throw new IOException("the record would have more than " + (MOST_HEAD >> 10) + " KiB");
     }
@@ -92,7 +161,8 @@ record SealedFiles(RecordDirectory directory, ClusterKey key, UUID cluster) {
     ByteBuffer file =
         ByteBuffer.allocate(FORMAT.length + Integer.BYTES + sealedHead.length + sealedBody.length);
     file.put(FORMAT).putInt(sealedHead.length).put(sealedHead).put(sealedBody);
-    directory.replace(name, file.array());
+    directory.replace(fileName, file.array());
+    return sealedHead;
   }
 
   private byte[] contextOf(String name) {

@@ -22,9 +22,7 @@ final class SerialMemory {
   private final Path directory;
   private final Records records;
 
-  /**
-   * @param directory on this host's own disk
-   */
+  /** Keeps the serial numbers in a directory on this host's own disk. */
   SerialMemory(Path directory) {
     this.directory = directory;
     this.records = RecordDirectory.runtime(directory, 256);

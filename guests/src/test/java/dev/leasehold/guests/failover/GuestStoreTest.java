@@ -152,7 +152,8 @@ class GuestStoreTest {
       for (byte[] bytes : List.of(damaged, Arrays.copyOf(whole, at))) {
         Files.write(file, bytes);
         assertThat(store.records()).isSubsetOf(List.of(WEB));
-        assertThat(store.records().size() + store.refused().size() + store.foreignKeys().size())
+        GuestStore.Survey survey = store.survey();
+        assertThat(survey.records().size() + survey.refused().size() + survey.foreignKeys().size())
             .isEqualTo(1);
         assertThat(store.kept(WEB.uuid())).isEmpty();
       }
@@ -171,7 +172,7 @@ class GuestStoreTest {
     assertThat(store.records()).containsExactly(db);
     assertThat(store.kept(WEB.uuid())).isEmpty();
     assertThat(store.pausedUntil(THEN, db.uuid().toString())).isEmpty();
-    assertThat(store.mismatch(store.foreignKeys()))
+    assertThat(store.mismatch(store.survey().foreignKeys()))
         .contains(forgers.ids().getFirst(), key.ids().getFirst(), ClusterKey.FETCH);
   }
 
@@ -183,7 +184,7 @@ class GuestStoreTest {
     store.keep(WEB, archive);
     Path renamed = Files.move(file, file.resolveSibling("guest-" + SampleRecords.uuid("db")));
     assertThat(store.records()).isEmpty();
-    assertThat(store.refused())
+    assertThat(store.survey().refused())
         .extracting(GuestStore.RefusedFile::path)
         .containsExactly("" + renamed);
   }
@@ -200,7 +201,8 @@ class GuestStoreTest {
     for (GuestStore restarted : List.of(host("kvm1", key, CLUSTER), host("kvm2", key, CLUSTER))) {
       assertThat(restarted.records()).isEmpty();
       assertThat(restarted.kept(WEB.uuid())).isEmpty();
-      assertThat(restarted.refused().getFirst().cause()).contains("has seen a newer record");
+      assertThat(restarted.survey().refused().getFirst().cause())
+          .contains("has seen a newer record");
     }
 
     // The newer record with the archive of the older one, which has the same length.
@@ -247,15 +249,79 @@ class GuestStoreTest {
   }
 
   @Test
-  void withoutAKeyNothingIsWrittenButARecordCanBeWithdrawn() throws IOException {
+  void aHostWithoutTheKeyWithdrawsARecordAndLeavesItsContent() throws IOException {
     store.keep(WEB, archive);
-    Files.delete(hosts.resolve("kvm1.key"));
+    GuestStore keyless = host("kvm2", key, CLUSTER);
+    Files.delete(hosts.resolve("kvm2.key"));
 
-    assertThatThrownBy(store::records).isInstanceOf(ClusterKeyException.class);
-    assertThatThrownBy(() -> store.keep(WEB, archive)).isInstanceOf(ClusterKeyException.class);
-    assertThat(store.hasFile(WEB.uuid())).isTrue();
-    store.remove(WEB.uuid());
-    assertThat(store.hasFile(WEB.uuid())).isFalse();
+    assertThatThrownBy(keyless::records).isInstanceOf(ClusterKeyException.class);
+    assertThatThrownBy(() -> keyless.keep(WEB, archive)).isInstanceOf(ClusterKeyException.class);
+    keyless.withdraw(WEB.uuid());
+
+    GuestRecord withdrawn = store.kept(WEB.uuid()).orElseThrow().record();
+    assertThat(store.records()).containsExactly(withdrawn);
+    assertThat(withdrawn.guest().unfit()).contains("could not update its record");
+    assertThat(withdrawn.guest().former()).isEqualTo(WEB.guest().former());
+    store.keep(WEB, archive);
+    assertThat(store.records()).containsExactly(WEB);
+  }
+
+  @Test
+  void aRecordWithAnotherKeyIsReplacedOnlyWhenNoOtherHostUsesThatKey() throws IOException {
+    store.keep(WEB, archive);
+    offer(store, "m1"); // The offer of the host that writes does not count.
+    offer(store, "m2");
+    ClusterKey other = ClusterKey.generate();
+    GuestStore mistaken = host("kvm3", other, CLUSTER);
+
+    assertThatThrownBy(() -> mistaken.keep(WEB, archive))
+        .isInstanceOf(ClusterKeyException.class)
+        .hasMessageContaining(key.ids().getFirst());
+    assertThat(store.records()).containsExactly(WEB);
+
+    offer(host("kvm2", other, CLUSTER), "m2");
+    mistaken.keep(WEB, archive);
+    assertThat(mistaken.records()).containsExactly(WEB);
+  }
+
+  private static void offer(GuestStore host, String machine) throws IOException {
+    host.offer(
+        new GuestStore.Offer(
+            machine, machine, SampleRecords.KVM1, THEN, 1, List.of(), List.of(), host.keyIds()));
+  }
+
+  @Test
+  void aResealingUndoesNoWriteOfADaemon() throws IOException {
+    RecordDirectory directory =
+        RecordDirectory.onStorage(store.directory(), SealedFiles.MOST_BYTES);
+    SealedFiles command = new SealedFiles(directory, key, CLUSTER);
+    ClusterKey both = key.withNewKey();
+    String name = "guest-" + WEB.uuid();
+    store.keep(WEB, archive);
+
+    SealedFiles.Unsealed read = command.read(name).orElseThrow();
+    store.keep(WEB.forgotten(), archive);
+    assertThat(command.stage(name, read, both)).as("written since it was read").isFalse();
+
+    assertThat(command.stage(name, command.read(name).orElseThrow(), both)).isTrue();
+    store.keep(WEB, archive);
+    assertThat(command.commit(name)).as("written since it was staged").isFalse();
+
+    assertThat(store.records()).containsExactly(WEB);
+    assertThat(directory.names("")).containsExactly(name);
+  }
+
+  /** A start is refused if reading or withdrawing the record of its guest fails. */
+  @Test
+  void aDirectoryOrALinkInTheWayCountsAsNoRecord() throws IOException {
+    Files.createDirectories(file);
+    assertThat(store.record(WEB.uuid())).isEmpty();
+    store.withdraw(WEB.uuid());
+
+    Files.createSymbolicLink(store.directory(), Files.move(store.directory(), hosts.resolve("x")));
+    assertThat(store.record(WEB.uuid())).isEmpty();
+    store.withdraw(WEB.uuid());
+    assertThatThrownBy(() -> store.keep(WEB, archive)).hasMessageContaining("is a link");
   }
 
   @Test
@@ -349,7 +415,9 @@ class GuestStoreTest {
             List.of(),
             List.of(),
             key.ids()));
-    assertThat(new FailoverCheck(config, store, new ThisMachine("m1", "kvm1"), THEN).play(guests))
+    assertThat(
+            new FailoverCheck(config, store, new ThisMachine("m1", "kvm1"), THEN)
+                .play(store.offers(), guests))
         .extracting(Finding::words)
         .containsExactly(
             "if this host died now, 1 of its 5 guests would run again on other hosts",

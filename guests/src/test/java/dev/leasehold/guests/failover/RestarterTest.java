@@ -70,6 +70,22 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Test
+  void anUnexpectedFaultOfOneGuestHoldsUpNoOther() throws IOException {
+    List.of("app", "broken", "web").forEach(name -> ran(SampleRecords.of(name)));
+    pass(30, Life.OFF);
+    assertThat(told)
+        .containsExactly(
+            "app runs", "web runs", "broken: its lease is impossible; look at the storage");
+  }
+
+  @Test
+  void aWithdrawnRecordRestartsNothing() throws IOException {
+    ran(SampleRecords.of("web").withdrawn());
+    pass(30, Life.OFF);
+    assertThat(told).singleElement().asString().contains("could not update its record");
+  }
+
+  @Test
   void aGuestForWhichThereIsNoRoomIsToldOfAndHoldsUpNoOther() throws IOException {
     ran(SampleRecords.of("a", 60, "", 0));
     ran(SampleRecords.of("b", 60, "", 0));
@@ -299,6 +315,9 @@ class RestarterTest implements Restarter.Site {
 
   @Override
   public Optional<Leader> leader(String lease) {
+    if (lease.equals("/broken")) {
+      throw new IllegalStateException("its lease is impossible");
+    }
     return Optional.ofNullable(leases.get(lease));
   }
 

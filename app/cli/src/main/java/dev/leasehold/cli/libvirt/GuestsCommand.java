@@ -127,8 +127,12 @@ public final class GuestsCommand implements Command {
         GuestStore.of(HostPorts.system(), StateDirectory.path(), config.diskLeaseDir());
     Instant now = HostPorts.clock().wallTime();
     Optional<String> name = arguments.operands().stream().findFirst();
+    GuestStore.Survey survey = store.survey();
+    if (!survey.foreignKeys().isEmpty()) {
+      terminal.say("guests may be missing here: " + store.mismatch(survey.foreignKeys()));
+    }
     List<GuestRecord> guests =
-        store.records().stream()
+        survey.records().stream()
             .filter(guest -> !guest.isForgotten())
             .filter(guest -> name.isEmpty() || guest.isCalled(name.get()))
             .sorted(Comparator.comparing(guest -> guest.guest().name()))

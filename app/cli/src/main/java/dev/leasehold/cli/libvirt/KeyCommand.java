@@ -2,9 +2,9 @@
 package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cli.view.Table;
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -18,21 +18,18 @@ import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.GuestStore.Offer;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.stream.Collectors;
 
-/** {@code leasehold key}. */
+/** {@code leasehold key}, which shows, copies and changes the cluster key (docs/key.md). */
 public final class KeyCommand implements Command {
-  /** A host that has not renewed its offer for so long is not waited for. */
-  private static final Duration FRESH = Duration.ofMinutes(3);
-
   private static final String PUSH = "leasehold key export | ssh HOST leasehold key import";
 
   @Override
@@ -53,6 +50,10 @@ public final class KeyCommand implements Command {
                 "stolen",
                 "With \"new\": somebody may have the old key. Drop it at once, with all records"
                     + " of guests, because they may be forged. Running guests are recorded again."),
+            Option.flag(
+                "force",
+                "With \"retire\": do not wait for hosts that are off or have left the cluster."
+                    + " Such a host needs the import when it is back."),
             Configuration.CONFIG,
             Option.JSON)
         .taking("[ACTION]")
@@ -71,6 +72,9 @@ public final class KeyCommand implements Command {
     if (arguments.flag("stolen") && !action.equals("new")) {
       throw new UsageException("--stolen goes only with the action new");
     }
+    if (arguments.flag("force") && !action.equals("retire")) {
+      throw new UsageException("--force goes only with the action retire");
+    }
     try {
       switch (action) {
         case "" -> show(store(arguments), arguments.flag("json"), terminal);
@@ -83,7 +87,7 @@ public final class KeyCommand implements Command {
             create(store(arguments), terminal);
           }
         }
-        case "retire" -> retire(store(arguments), Configuration.read(arguments).config(), terminal);
+        case "retire" -> retire(arguments, terminal);
         default ->
             throw new UsageException(
                 "there is no action \"%s\"; the actions are export, import, new and retire"
@@ -108,32 +112,54 @@ public final class KeyCommand implements Command {
 
   private static void show(GuestStore store, boolean json, Terminal terminal) throws IOException {
     List<String> own = store.keyIds();
-    Map<String, List<String>> hosts = new TreeMap<>();
-    List<String> foreign = store.foreignKeys();
-    if (store.hasRecords()) {
-      freshOffers(store).forEach(offer -> hosts.put(offer.host(), offer.keys()));
-    }
+    GuestStore.Survey survey = store.survey();
+    List<String> foreign = survey.foreignKeys();
+    Instant now = HostPorts.clock().wallTime();
+    List<Offer> hosts = current(survey.offers(), now);
     if (json) {
       List<Json> all =
-          hosts.entrySet().stream()
-              .map(it -> new Json().put("host", it.getKey()).put("keys", it.getValue()))
+          hosts.stream()
+              .map(
+                  it ->
+                      new Json()
+                          .put("host", it.host())
+                          .put("keys", it.keys())
+                          .put("last_seen", it.at().toString()))
               .toList();
       terminal.print(new Json().put("keys", own).put("hosts", all).put("foreign_keys", foreign));
       return;
     }
     terminal.print("This host has " + inWords(own) + ".\n");
     Table table = new Table("HOST", "KEY", "OLD KEY");
-    hosts.forEach(
-        (host, ids) -> table.row(host, ids.getFirst(), ids.size() > 1 ? ids.getLast() : ""));
+    for (Offer host : hosts) {
+      List<String> ids = host.keys();
+      table.row(nameOf(host, now), ids.getFirst(), ids.size() > 1 ? ids.getLast() : "");
+    }
     table.text().ifPresent(terminal::print);
     if (!foreign.isEmpty()) {
       terminal.print("Warning: " + store.mismatch(foreign) + ".\n");
     }
   }
 
-  private static List<GuestStore.Offer> freshOffers(GuestStore store) throws IOException {
-    Instant since = HostPorts.clock().wallTime().minus(FRESH);
-    return store.offers().stream().filter(offer -> offer.at().isAfter(since)).toList();
+  /**
+   * A host that was installed anew has left the offer of its former installation behind. That offer
+   * is left out if it is not fresh any more.
+   */
+  private static List<Offer> current(List<Offer> offers, Instant now) {
+    return offers.stream()
+        .filter(
+            offer ->
+                offer.isFresh(now)
+                    || offers.stream()
+                        .noneMatch(
+                            it -> it.host().equals(offer.host()) && it.at().isAfter(offer.at())))
+        .sorted(Comparator.comparing(Offer::host))
+        .toList();
+  }
+
+  private static String nameOf(Offer host, Instant now) {
+    return Printable.line(host.host())
+        + (host.isFresh(now) ? "" : " (last seen " + ClockTime.of(host.at(), now) + ")");
   }
 
   private static String inWords(List<String> ids) {
@@ -167,7 +193,7 @@ public final class KeyCommand implements Command {
     try {
       former = ClusterKey.read(ClusterKey.FILE);
     } catch (ClusterKeyException e) {
-      return; // this host has no usable key
+      return; // This host has no usable key that could be lost.
     }
     String id = former.ids().getFirst();
     if (!next.ids().contains(id)) {
@@ -179,7 +205,7 @@ public final class KeyCommand implements Command {
     }
   }
 
-  /** Seals nothing anew: the new key would else vouch for what the thief has forged. */
+  /** Removes the records instead of resealing them, because the thief may have forged some. */
   private static void replaceStolen(GuestStore store, Terminal terminal)
       throws Failure, IOException {
     ClusterKey key = ClusterKey.generate();
@@ -213,8 +239,7 @@ public final class KeyCommand implements Command {
         throw new Failure(
             ExitCode.BAD_CONFIGURATION,
             ("%1$s has records, so another host has a cluster key already\nBring it here: %2$s\nIf"
-                    + " the key is lost on all hosts, remove that directory first. Running guests"
-                    + " are then recorded again.")
+                    + " the key is lost on all hosts: leasehold key new --stolen")
                 .formatted(store.directory(), ClusterKey.FETCH));
       }
       ClusterKey first = ClusterKey.generate();
@@ -243,34 +268,50 @@ public final class KeyCommand implements Command {
             .formatted(inWords(both.ids()), PUSH));
   }
 
-  private static void retire(GuestStore store, LeaseholdConfig config, Terminal terminal)
-      throws Failure, IOException {
+  private static void retire(Arguments arguments, Terminal terminal) throws Failure, IOException {
+    GuestStore store = store(arguments);
     ClusterKey both = ClusterKey.read(ClusterKey.FILE);
     ClusterKey newest = both.withoutOldKey();
     if (both.ids().size() == 1) {
       terminal.print("This host has only " + inWords(newest.ids()) + ", so nothing was changed.\n");
       return;
     }
-    if (config.restarts().isOn() && !store.hasRecords()) {
+    List<Offer> offers = store.offers();
+    if (offers.isEmpty() && Configuration.read(arguments).config().restarts().isOn()) {
       throw new Failure(
           ExitCode.NO,
-          "%s has no records, so it is not known which hosts have the new key\nSee that the storage is mounted and the daemon runs, and try again."
+          "%s has no records of hosts, so it is not known which hosts have the new key\nSee that the storage is mounted and the daemon runs, and try again."
               .formatted(store.directory()));
     }
-    List<String> lacking =
-        (store.hasRecords() ? freshOffers(store) : List.<GuestStore.Offer>of())
-            .stream()
-                .filter(offer -> !offer.keys().containsAll(newest.ids()))
-                .map(offer -> Printable.line(offer.host()))
-                .toList();
-    if (!lacking.isEmpty()) {
-      throw new Failure(
-          ExitCode.NO,
-          "the old key is still needed, because these hosts lack the new one: %s\nBring it there, wait some seconds, and try again: %s"
-              .formatted(String.join(", ", lacking), PUSH));
-    }
+    requireOnAllHosts(
+        newest.ids().getFirst(), offers, HostPorts.clock().wallTime(), arguments.flag("force"));
     store.sealAllWith(newest);
     write(newest);
     terminal.print("This host has only " + inWords(newest.ids()) + " now.\n");
+  }
+
+  /**
+   * Fails if a host lacks a key. An offer that is not fresh counts too: its host may be rebooting,
+   * or may have a wrong clock.
+   *
+   * @param force whether only hosts with a fresh offer count
+   */
+  static void requireOnAllHosts(String keyId, List<Offer> offers, Instant now, boolean force)
+      throws Failure {
+    List<Offer> lacking =
+        current(offers, now).stream()
+            .filter(offer -> !offer.keys().contains(keyId) && (!force || offer.isFresh(now)))
+            .toList();
+    if (!lacking.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO,
+          "the old key is still needed, because these hosts lack the new one: %s\nBring it there, wait some seconds, and try again: %s%s"
+              .formatted(
+                  lacking.stream().map(it -> nameOf(it, now)).collect(Collectors.joining(", ")),
+                  PUSH,
+                  lacking.stream().allMatch(it -> it.isFresh(now))
+                      ? ""
+                      : "\nTo go on without the hosts that are off: leasehold key retire --force"));
+    }
   }
 }

@@ -58,14 +58,16 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.ObjLongConsumer;
 
 /**
- * Starts lost guests again, and at boot those that are marked for it. It serves nobody at a socket,
- * but lives as long as the other services do. Its threads are the system's: the JDK's file calls
- * hold the carrier of a virtual thread, and renewals need those. Thread-safe.
+ * Restarts lost guests, and starts the guests that have autostart enabled at boot. This service has
+ * no socket, but lives as long as the other services do. It uses platform threads, because the
+ * JDK's file calls block the carrier of a virtual thread, and renewals need those carriers.
+ * Thread-safe.
  */
 public final class FailoverService implements Service {
   static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
 
   private static final Duration LOOK = Duration.ofMillis(500);
+  private static final Duration KEY_CHECK = Duration.ofSeconds(3);
   private static final Duration OFFER = Duration.ofMinutes(1);
 
   private final DaemonContext context;
@@ -73,7 +75,7 @@ public final class FailoverService implements Service {
   private final LeaseholdConfig config;
   private final GuestStore store;
 
-  /** What keeps a thread from its work, by its name. */
+  /** The fault that keeps a thread from its work, by the name of the thread. */
   private final Map<String, Problem> faults = new ConcurrentHashMap<>();
 
   private volatile Optional<AtWork> work = Optional.empty();
@@ -82,7 +84,7 @@ public final class FailoverService implements Service {
   private volatile boolean retired;
   private volatile boolean closed;
 
-  /** Of a configuration with {@code restart_guests}. */
+  /** Creates the service for a configuration that has {@code restart_guests}. */
   public FailoverService(DaemonContext context, LeaseholdConfig config) {
     this.context = context;
     this.manager = context.manager();
@@ -128,7 +130,7 @@ public final class FailoverService implements Service {
     }
   }
 
-  /** What the leases of guests are to tell; after {@link #start}. */
+  /** The listener for starts of guests and for their new disks. Call {@link #start} first. */
   public DiskLeases.Witness witness() {
     return work.<DiskLeases.Witness>map(it -> it.keeper).orElse(DiskLeases.Witness.NONE);
   }
@@ -176,7 +178,7 @@ public final class FailoverService implements Service {
 
   @FunctionalInterface
   private interface Step {
-    /** Returns whether it is to be done again. */
+    /** Does the work once, and returns whether it is to be repeated. */
     boolean take() throws IOException;
   }
 
@@ -199,7 +201,7 @@ public final class FailoverService implements Service {
         });
   }
 
-  /** All that needs to know which machine this is. */
+  /** The parts of the service that need the identity of this machine. */
   private final class AtWork implements Restarter.Site {
     private final ThisMachine machine;
     private final LocalGuests local;
@@ -218,6 +220,11 @@ public final class FailoverService implements Service {
     /** What was wrong with the records when this host made its last offer. */
     private volatile List<Problem> refusals = List.of();
 
+    /** The ids of this host's cluster keys, when the key file was read last. */
+    private List<String> keys = List.of();
+
+    private Optional<ClusterKeyException> keyFault = Optional.empty();
+    private Optional<Long> keysReadAt = Optional.empty();
     private volatile List<String> offeredKeys = List.of();
     private volatile Optional<Long> offered = Optional.empty();
 
@@ -253,40 +260,62 @@ public final class FailoverService implements Service {
     private boolean keepRecords() throws IOException {
       Optional<Member> me = keeper.member();
       if (me.isPresent()) {
-        List<String> keys = store.keyIds();
-        keeper.follow();
-        boolean isDue =
-            !keys.equals(offeredKeys)
-                || offered.filter(at -> nanos() - at < OFFER.toNanos()).isEmpty();
-        if (isDue && !retired) {
-          if (offered.isEmpty()) {
-            store.offers().forEach(offer -> lastOffer.putIfAbsent(offer.machine(), offer.at()));
-          }
-          store.offer(
-              new GuestStore.Offer(
-                  machine.id(),
-                  machine.name(),
-                  me.get(),
-                  now(),
-                  room(),
-                  ThisMachine.networks(),
-                  ThisMachine.guests(),
-                  keys));
-          refusals = refusals();
-          offeredKeys = keys;
-          offered = Optional.of(nanos());
+        if (isDue(keysReadAt, KEY_CHECK)) {
+          readKeys();
+        }
+        keeper.follow(keys); // Without a key it withdraws the records that become stale.
+        if (keyFault.isPresent()) {
+          throw keyFault.get();
+        }
+        if ((!keys.equals(offeredKeys) || isDue(offered, OFFER)) && !retired) {
+          offer(me.get());
         }
       }
       return true;
     }
 
-    private List<Problem> refusals() throws IOException {
-      List<Problem> problems = new ArrayList<>();
-      List<String> foreignKeys = store.foreignKeys();
-      if (!foreignKeys.isEmpty()) {
-        problems.add(ProblemKind.FAILOVER_FAILS.problem().because(store.mismatch(foreignKeys)));
+    private boolean isDue(Optional<Long> last, Duration interval) {
+      return last.filter(at -> nanos() - at < interval.toNanos()).isEmpty();
+    }
+
+    private void readKeys() {
+      keysReadAt = Optional.of(nanos());
+      try {
+        keys = store.keyIds();
+        keyFault = Optional.empty();
+      } catch (ClusterKeyException e) {
+        keys = List.of();
+        keyFault = Optional.of(e);
       }
-      for (GuestStore.RefusedFile file : store.refused()) {
+    }
+
+    /** Publishes the offer of this host, and checks the files of all guests and hosts. */
+    private void offer(Member me) throws IOException {
+      if (offered.isEmpty()) {
+        store.offers().forEach(offer -> lastOffer.putIfAbsent(offer.machine(), offer.at()));
+      }
+      store.offer(
+          new GuestStore.Offer(
+              machine.id(),
+              machine.name(),
+              me,
+              now(),
+              room(),
+              ThisMachine.networks(),
+              ThisMachine.guests(),
+              keys));
+      refusals = problemsIn(store.survey());
+      offeredKeys = keys;
+      offered = Optional.of(nanos());
+    }
+
+    private List<Problem> problemsIn(GuestStore.Survey survey) throws IOException {
+      List<Problem> problems = new ArrayList<>();
+      if (!survey.foreignKeys().isEmpty()) {
+        problems.add(
+            ProblemKind.FAILOVER_FAILS.problem().because(store.mismatch(survey.foreignKeys())));
+      }
+      for (GuestStore.RefusedFile file : survey.refused()) {
         problems.add(
             ProblemKind.GUEST_RECORD_DAMAGED
                 .problem()
@@ -309,24 +338,32 @@ public final class FailoverService implements Service {
     // ---- at boot ----
 
     /**
-     * Each is tried once, as libvirt does it.
+     * Starts the guests that have autostart enabled. Each guest is tried once, as libvirt does it.
+     * A guest whose record or leases cannot be read waits, and does not hold up the others.
      *
-     * @param ran takes those that have had a process since the boot
+     * @param marked the guests that are still to be started
+     * @param ran takes the guests that have had a process since the boot
      */
     private boolean autostart(List<String> marked, Set<String> ran) throws IOException {
+      Optional<IOException> fault = Optional.empty();
       for (String name : List.copyOf(marked)) {
         local.look().forEach(guest -> ran.add(guest.name()));
         Optional<UUID> guest =
             GuestFiles.uuidOf(name).filter(_ -> !ran.contains(name) && GuestFiles.isMarked(name));
-        Restarter.AtBoot verdict =
-            guest.isPresent() ? atBoot(name, guest.get()) : Restarter.AtBoot.LOST;
+        Restarter.AtBoot verdict;
+        try {
+          verdict = guest.isPresent() ? atBoot(name, guest.get()) : Restarter.AtBoot.LOST;
+        } catch (IOException | RuntimeException e) {
+          fault = Optional.of(new IOException("guest " + name + ": " + Reason.of(e), e));
+          continue;
+        }
         if (verdict == Restarter.AtBoot.LATER || retired) {
           continue;
         }
         if (verdict == Restarter.AtBoot.STARTS) {
           ConfiguredCommand.Result result = virsh.autostart(guest.orElseThrow());
           if (result.calledOff()) {
-            return false; // the next daemon goes on
+            return false; // The next daemon resumes with this guest.
           }
           if (!result.succeeded()) {
             notAutostarted(name, guest.get(), result.said());
@@ -334,6 +371,9 @@ public final class FailoverService implements Service {
         }
         marked.remove(name);
         virsh.autostartLeaves(marked);
+      }
+      if (fault.isPresent()) {
+        throw fault.get();
       }
       return !marked.isEmpty();
     }

@@ -46,10 +46,12 @@ import java.util.stream.Collectors;
 /**
  * Keeps the records of this host's guests up to date, and refuses a start by a definition that is
  * older than the record. A record names a lease before the guest is told that it has it, so no
- * guest writes to a disk that its record does not know. Thread-safe; blocks on storage.
+ * guest writes to a disk that its record does not know. If the record cannot be updated, as on a
+ * host without the right cluster key, the guest runs all the same, and its record is withdrawn from
+ * failover. Thread-safe; blocks on storage.
  */
 final class GuestKeeper implements DiskLeases.Witness {
-  /** So often a record is read again: a late write of another host may have replaced it. */
+  /** How often a record is read again, because another host may have replaced it late. */
   private static final Duration CHECK = Duration.ofSeconds(20);
 
   private final DaemonContext context;
@@ -65,25 +67,43 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** Why the record of a guest could not be written. */
   private final Map<UUID, Problem> faults = new ConcurrentHashMap<>();
 
-  /** What the other hosts know of the guests that are here. */
+  /** The last record that this daemon has written for each guest that runs here. */
   private final Map<UUID, GuestRecord> written = new ConcurrentHashMap<>();
 
-  /** What the files of each guest came to when they were packed last. */
+  /** The result of the last packing of the files of each guest. */
   private final Map<UUID, Packing> packings = new ConcurrentHashMap<>();
+
+  private final PackingPauses pauses = new PackingPauses();
 
   /** Each archive takes some MiB of the heap, and many guests may start at once. */
   private final Semaphore archives = new Semaphore(2, true);
 
   /**
+   * The result of packing the files of a guest, without the archive itself.
+   *
    * @param version see {@link GuestFiles#version}
    * @param fault see {@link GuestFiles.Packed#fault}
    */
   private record Packing(List<Object> version, long digest, Optional<String> fault) {}
 
-  /** Of {@link #follow} alone. */
+  /** Only the thread that calls {@link #follow} uses this map. */
   private final Map<UUID, Followed> followed = new HashMap<>();
 
-  private record Followed(List<Object> version, Optional<GuestRecord> record, long at) {}
+  /**
+   * The state of a guest when {@link #follow} last compared it with its record.
+   *
+   * @param outline see {@link GuestFiles#outline}; with the guest's leases
+   * @param version see {@link GuestFiles#version}; with the ids of this host's keys
+   * @param record empty if the record could not be read or written
+   * @param isStale whether the storage may have a record with another outline that is not withdrawn
+   * @param at by the boot-time clock, in nanoseconds
+   */
+  private record Followed(
+      List<Object> outline,
+      List<Object> version,
+      Optional<GuestRecord> record,
+      boolean isStale,
+      long at) {}
 
   GuestKeeper(
       DaemonContext context,
@@ -105,8 +125,13 @@ final class GuestKeeper implements DiskLeases.Witness {
     Optional<GuestRecord> last;
     try {
       last = store.record(guest.uuid());
+      if (last.isEmpty() && store.hasForeignKey(guest.uuid())) {
+        warnUnchecked(
+            guest, "the record is sealed with another cluster key; see \"leasehold key\"");
+      }
     } catch (ClusterKeyException e) {
-      return; // disk leases need no key, and the status says that it is missing
+      warnUnchecked(guest, Reason.of(e));
+      return;
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
           "what guest %s ran with last cannot be read in %s: %s; look at the storage"
@@ -116,6 +141,15 @@ final class GuestKeeper implements DiskLeases.Witness {
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
     }
+  }
+
+  /** Disk leases need no key, so the guest starts as on a host without {@code restart_guests}. */
+  private void warnUnchecked(Guest guest, String why) {
+    context
+        .log()
+        .warn(
+            "guest %s starts without failover, and its definition is not compared with its record: %s"
+                .formatted(guest.name(), why));
   }
 
   @Override
@@ -133,81 +167,114 @@ final class GuestKeeper implements DiskLeases.Witness {
       }
     } catch (IOException e) {
       fault(guest, e);
-      withdraw(guest, disk, e);
+      if (!withdraw(guest)) {
+        throw LeaseFailure.unavailable(
+            "disk %s cannot be noted for the other hosts in %s: %s; look at the storage"
+                .formatted(disk, config.diskLeaseDir(), Reason.of(e)));
+      }
     }
   }
 
-  /** A guest may run without a record, but not with one by which another host would start it. */
-  private void withdraw(Guest guest, String disk, IOException why) throws LeaseFailure {
-    try {
-      synchronized (lock(guest.uuid())) {
-        if (mayStartByRecord(guest)) {
-          store.remove(guest.uuid());
-          written.remove(guest.uuid());
+  /**
+   * A guest may run without failover, but not with a stale record by which another host would
+   * restart it.
+   *
+   * @return false if such a record may still be there
+   */
+  private boolean withdraw(Guest guest) {
+    synchronized (lock(guest.uuid())) {
+      try {
+        store.withdraw(guest.uuid());
+      } catch (IOException e) {
+        if (!removeIfStale(guest)) {
+          return false;
         }
       }
-    } catch (IOException e) {
-      throw LeaseFailure.unavailable(
-          "disk %s cannot be noted for the other hosts in %s: %s; look at the storage"
-              .formatted(disk, config.diskLeaseDir(), Reason.of(why)));
+      written.computeIfPresent(guest.uuid(), (_, record) -> record.withdrawn());
+      return true;
     }
   }
 
-  /** Other hosts may believe a record that this host cannot read. */
-  private boolean mayStartByRecord(Guest guest) throws IOException {
-    Optional<GuestRecord> known;
+  /**
+   * On a full storage a record cannot be marked as withdrawn, but it can be removed. The record of
+   * an earlier run may stay, because its lease versions are old, unless a failover has begun with
+   * it. A record for which this host lacks the key is never removed.
+   *
+   * @return false if a stale record may still be there
+   */
+  private boolean removeIfStale(Guest guest) {
     try {
-      known = store.record(guest.uuid());
-    } catch (ClusterKeyException e) {
-      known = Optional.empty();
+      if (store.hasForeignKey(guest.uuid())) {
+        return false;
+      }
+      if (store.record(guest.uuid()).map(it -> isOf(it, guest.pid()) || it.tried()).orElse(true)) {
+        store.remove(guest.uuid());
+      }
+      return true;
+    } catch (IOException e) {
+      return false;
     }
-    return known.isPresent()
-        ? isOf(known.get(), guest.pid()) || known.get().tried()
-        : store.hasFile(guest.uuid());
   }
 
-  // ---- later ----
+  // ---- while guests run ----
 
-  /** Writes the records that have changed. By one thread, about once a second. */
-  void follow() {
+  /**
+   * Writes the records that have changed. One thread calls this about twice a second.
+   *
+   * @param keys the ids of this host's cluster keys; all records are checked when they change
+   */
+  void follow(List<String> keys) {
     List<GuestFiles> guests = local.look();
     Set<UUID> all = guests.stream().map(GuestFiles::uuid).collect(Collectors.toSet());
     followed.keySet().retainAll(all);
     faults.keySet().retainAll(all);
     written.keySet().retainAll(all);
     packings.keySet().retainAll(all);
+    pauses.retain(all);
     List<LeaseSnapshot> leases = leases();
     for (GuestFiles files : guests) {
-      if (files.status().isStarting()) {
-        continue; // it has leases, but the start may still fail
-      }
       Guest guest = new Guest(files.uuid(), files.name(), files.pid());
-      List<Object> version =
-          List.of(files.version(), held(leases, guest.pid()), context.watchdog().protects());
-      long now = context.clock().bootNanos();
-      Optional<Followed> same =
-          Optional.ofNullable(followed.get(guest.uuid()))
-              .filter(it -> it.version().equals(version));
-      if (same.isPresent() && now - same.get().at() < CHECK.toNanos()) {
-        continue;
-      }
-      Optional<GuestRecord> record = Optional.empty();
       try {
-        record = store.record(guest.uuid());
-        if (record.isEmpty() || !record.equals(same.flatMap(Followed::record))) {
-          record = keep(guest);
+        // A guest that is starting has leases, but its start may still fail.
+        if (!files.status().isStarting()) {
+          follow(guest, files, held(leases, guest.pid()), keys);
         }
-      } catch (IOException | RuntimeException e) { // one guest does not hold up the others
-        record = Optional.empty();
-        fault(guest, e);
+      } catch (RuntimeException e) {
+        fault(guest, e); // One guest must not hold up the others.
       }
-      followed.put(guest.uuid(), new Followed(version, record, now));
     }
   }
 
+  private void follow(Guest guest, GuestFiles files, List<RecordedLease> held, List<String> keys) {
+    List<Object> outline = List.of(files.outline(), held, context.watchdog().protects());
+    List<Object> version = List.of(files.version(), keys);
+    long now = context.clock().bootNanos();
+    Optional<Followed> alike =
+        Optional.ofNullable(followed.get(guest.uuid())).filter(it -> it.outline().equals(outline));
+    Optional<Followed> same = alike.filter(it -> it.version().equals(version));
+    if ((alike.isPresent() && pauses.isPaused(guest.uuid(), now))
+        || same.filter(it -> now - it.at() < CHECK.toNanos()).isPresent()) {
+      return;
+    }
+    Optional<GuestRecord> record = Optional.empty();
+    boolean isStale = alike.map(Followed::isStale).orElse(true);
+    try {
+      Optional<GuestRecord> stored = store.record(guest.uuid());
+      boolean isCurrent = stored.isPresent() && stored.equals(same.flatMap(Followed::record));
+      record = isCurrent ? stored : keep(guest);
+      isStale = false;
+    } catch (ClusterKeyException e) {
+      // The status names the fault of the key. A guest without leases may run on another host.
+      isStale = isStale && (held.isEmpty() || !withdraw(guest));
+    } catch (IOException | RuntimeException e) {
+      fault(guest, e);
+    }
+    followed.put(guest.uuid(), new Followed(outline, version, record, isStale, now));
+  }
+
   /**
-   * While this host's leases are lost: kills guests that others are going to start, and that the
-   * loss does not end because they have no lease any more. No I/O.
+   * While this host's leases are lost, kills the guests that other hosts are going to restart, but
+   * that the loss does not stop because they hold no lease any more. Does not touch the storage.
    */
   void endLeftOvers() {
     List<GuestFiles> guests = local.look();
@@ -220,7 +287,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     for (GuestFiles guest : guests) {
       boolean wasTold =
           loss.get().holders().stream().anyMatch(holder -> holder.process().pid() == guest.pid());
-      // It has moved to a disk that needs no lease, or lost its last one, unseen by other hosts.
+      // The guest has given up its last leased disk, and the other hosts have not learned of it.
       boolean runsOn =
           Optional.ofNullable(written.get(guest.uuid()))
               .filter(record -> isOf(record, guest.pid()) && record.isWhole())
@@ -237,7 +304,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
   }
 
-  /** Returns the record that the guest has afterwards. */
+  /** Brings the record of a guest up to date, and returns the record that it has afterwards. */
   private Optional<GuestRecord> keep(Guest guest) throws IOException {
     synchronized (lock(guest.uuid())) {
       Optional<GuestRecord> stored = store.record(guest.uuid());
@@ -256,7 +323,7 @@ final class GuestKeeper implements DiskLeases.Witness {
               && leases.stream().map(RecordedLease::disk).toList().containsAll(files.disks());
       Optional<GuestRecord> own = before.filter(record -> isOf(record, guest.pid()));
       Optional<GuestRecord> sameDisks = own.filter(it -> it.guest().disks().equals(files.disks()));
-      // Without its leases a guest may be somebody else's. But a paused one can get a snapshot.
+      // A guest without its leases may run on another host. But a paused guest can get a snapshot.
       if (!hasAll && (own.isEmpty() || sameDisks.isPresent() || files.status().migrates())) {
         return stored;
       }
@@ -312,6 +379,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       return last;
     }
     archives.acquireUninterruptibly();
+    long begunAt = context.clock().bootNanos();
     try {
       GuestFiles.Packed packed = files.pack();
       Packing packing = new Packing(version, packed.archive().digest(), packed.fault());
@@ -325,6 +393,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       packings.put(files.uuid(), packing);
       return packing;
     } finally {
+      pauses.packed(files.uuid(), begunAt, context.clock().bootNanos());
       archives.release();
     }
   }
@@ -377,17 +446,17 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
   }
 
-  /** The next start of this guest is that of a lost one, by this record. */
+  /** Announces that the next start of a guest is its failover by this record. */
   void expect(GuestRecord record) {
     begun.put(record.uuid(), record);
   }
 
-  /** libvirt has answered. */
+  /** Ends what {@link #expect} has announced, because libvirt has answered. */
   void expectNoMore(GuestRecord record) {
     begun.remove(record.uuid(), record);
   }
 
-  /** Which guests would not run again, because their records are missing. */
+  /** One problem for each guest that has no failover because its record cannot be written. */
   List<Problem> problems() {
     return faults.values().stream()
         .sorted(Comparator.comparing(it -> it.get(Field.GUEST)))
@@ -395,7 +464,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   private void fault(Guest guest, Exception why) {
-    if (!(why instanceof ClusterKeyException)) { // that is reported once, and not for each guest
+    if (!(why instanceof ClusterKeyException)) { // A fault of the key is reported only once.
       fault(guest, Reason.of(why));
     }
   }
@@ -425,7 +494,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     return record.run().machine().equals(machine.id()) && record.run().pid() == pid;
   }
 
-  /** What this host is in the lease directory, while its leases there are good. */
+  /** The host id and generation of this host; empty unless its delta lease is valid. */
   Optional<Member> member() {
     try {
       Lockspaces lockspaces = context.manager().lockspaces();

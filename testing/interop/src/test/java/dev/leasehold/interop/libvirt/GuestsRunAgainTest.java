@@ -5,6 +5,7 @@ import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.interop.FaultFs;
 import dev.leasehold.interop.Programs;
 import java.nio.charset.StandardCharsets;
@@ -35,6 +36,7 @@ class GuestsRunAgainTest {
   private static final Duration LONG = Duration.ofMinutes(8);
   private static final String FAULT = "/var/lib/libvirt/sanlock/.fault";
   private static final String VARIABLES = "/var/lib/libvirt/qemu/nvram/ofa_VARS.fd";
+  private static final String WITHDRAWN = "could not update its record";
   private static final String CONF =
       """
       restart_guests = "all"
@@ -100,7 +102,10 @@ class GuestsRunAgainTest {
   }
 
   private static void bringKey(LibvirtLab lab, String from, String to) {
-    String key = lab.leasehold(from, "key", "export").succeeded().output();
+    importKey(lab, to, lab.leasehold(from, "key", "export").succeeded().output());
+  }
+
+  private static void importKey(LibvirtLab lab, String to, String key) {
     lab.on(to, "sh", "-c", "echo '%s' | %s key import".formatted(key, lab.leasehold())).succeeded();
   }
 
@@ -287,7 +292,18 @@ class GuestsRunAgainTest {
     awaitLog(lab, "b", "this host has no cluster key");
     assertThat(lab.leasehold("b", "key", "new").failed().output()).contains("has a cluster key");
     virsh(lab, "b", "destroy ofb; start ofb");
+    assertThat(lab.log("b")).contains("guest ofb starts without failover");
+    assertThat(lab.leasehold("a", "guests", "ofb").succeeded().output()).contains(WITHDRAWN);
+
+    String wrongKey = ClusterKey.generate().text();
+    importKey(lab, "b", wrongKey);
+    virsh(lab, "b", "destroy ofb; start ofb");
+    assertThat(lab.leasehold("a", "guests", "ofb").succeeded().output())
+        .contains(WITHDRAWN, "labb");
+    assertThat(lab.leasehold("b", "guests").output()).contains("are sealed with the key");
     bringKey(lab, "a", "b");
+    await(() -> !lab.leasehold("a", "guests", "ofb").succeeded().output().contains(WITHDRAWN));
+    await(() -> lab.leasehold("a", "key").output().contains("labb"));
 
     lab.leasehold("a", "key", "new").succeeded();
     assertThat(lab.leasehold("a", "key", "retire").failed().output()).contains("labb");
@@ -295,12 +311,13 @@ class GuestsRunAgainTest {
     for (String host : List.of("a", "b")) {
       await(() -> lab.leasehold(host, "key", "retire").code() == 0);
     }
-    await(() -> lab.leasehold("a", "guests", "ofb").code() == 0);
+    lab.leasehold("a", "guests", "ofb").succeeded();
     assertThat(running(lab, "b")).containsExactly("ofb");
 
     lab.leasehold("a", "key", "new", "--stolen").succeeded();
     bringKey(lab, "a", "b");
-    lab.on("b", "sh", "-c", "ls /etc/leasehold/cluster.key.replaced-*").succeeded();
+    assertThat(lab.on("b", "sh", "-c", "ls /etc/leasehold/cluster.key.replaced-*").output())
+        .hasLineCount(2);
     await(() -> lab.leasehold("a", "guests", "ofb").code() == 0);
     await(() -> lab.leasehold("b", "guests", "ofa").code() == 0);
   }

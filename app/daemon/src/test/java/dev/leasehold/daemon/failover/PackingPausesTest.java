@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+
+class PackingPausesTest {
+  private static final long MILLISECOND = 1_000_000;
+  private static final UUID GUEST = new UUID(0, 1);
+
+  private final PackingPauses pauses = new PackingPauses();
+
+  /** How often a guest that changes all the time is packed in 600 polls, two a second. */
+  private int packings(long milliseconds) {
+    int packings = 0;
+    for (long poll = 0; poll < 600; poll++) {
+      long now = poll * 500 * MILLISECOND;
+      if (!pauses.isPaused(GUEST, now)) {
+        pauses.packed(GUEST, now, now + milliseconds * MILLISECOND);
+        packings++;
+      }
+    }
+    return packings;
+  }
+
+  @Test
+  void smallVariablesAreRecordedAtEachPoll() {
+    assertThat(packings(10)).isEqualTo(600);
+  }
+
+  @Test
+  void hugeVariablesTakeASmallShareOfTheTimeAndDelayNoOtherGuest() {
+    assertThat(packings(1000)).isEqualTo(10);
+    assertThat(pauses.isPaused(new UUID(0, 2), 0)).isFalse();
+  }
+
+  @Test
+  void aStallOfTheStorageCausesNoLongPause() {
+    assertThat(packings(40_000)).isEqualTo(3);
+  }
+}
