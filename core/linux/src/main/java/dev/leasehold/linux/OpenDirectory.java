@@ -41,7 +41,7 @@ import java.util.function.Supplier;
  * <ul>
  *   <li>every name is looked up in the open directory, wherever that directory is moved meanwhile;
  *   <li>no symbolic link is followed, and only regular files are opened;
- *   <li>attributes are changed only through the descriptor of what was just created;
+ *   <li>attributes are changed only through the descriptor of a file that was just created or checked;
  *   <li>a removal takes one name, and never a tree;
  *   <li>{@link #asOwner} gives up root's rights in a directory that belongs to another user.
  * </ul>
@@ -175,8 +175,8 @@ public final class OpenDirectory implements Closeable {
     }
   }
 
-  private static boolean isOfAnotherUser(DirectoryEntry directory) {
-    return directory.uid() != 0 && AccountCalls.effectiveUser() == 0;
+  private static boolean isOfAnotherUser(DirectoryEntry entry) {
+    return entry.uid() != 0 && AccountCalls.effectiveUser() == 0;
   }
 
   /**
@@ -349,6 +349,47 @@ public final class OpenDirectory implements Closeable {
         throw new NotRegularFileException(path.resolve(name));
       }
       return channelOf(opened, StandardOpenOption.READ);
+    } finally {
+      FileSystemCalls.close(opened);
+    }
+  }
+
+  /**
+   * Like {@link #read}, but a file that belongs to a given user is opened with the rights of that
+   * user. The name is still looked up with the rights of this directory.
+   *
+   * @param uid root counts for nothing here, because the directory's owner could else have root's
+   *     files read by renaming them
+   */
+  public FileChannel readAlsoAs(String name, int uid) throws IOException {
+    int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);
+    try {
+      Path handle = handleOf(opened);
+      DirectoryEntry file = describe(handle);
+      if (!file.isRegularFile() || file.uid() != uid || !isOfAnotherUser(file)) {
+        return read(name);
+      }
+      Optional<FileRights> rights = Optional.of(new FileRights(uid, file.gid(), List.of()));
+      return with(rights, () -> FileChannel.open(handle, StandardOpenOption.READ));
+    } finally {
+      FileSystemCalls.close(opened);
+    }
+  }
+
+  /**
+   * Gives a file of this directory's owner to another user, with the rights of the process.
+   *
+   * @throws IOException also if the name is anything else by now, or if the file has a second name
+   */
+  public void giveAway(String name, int uid) throws IOException {
+    int flags = OpenFlags.NO_FOLLOW | OpenFlags.NON_BLOCKING | OpenFlags.NO_CTTY;
+    int opened = openName(name, OpenFlags.READ_ONLY | flags, 0);
+    try {
+      DirectoryEntry file = describe(handleOf(opened));
+      if (!file.isRegularFile() || file.uid() != self().uid() || file.links() != 1) {
+        throw new FileSystemException(path.resolve(name) + "", null, "somebody has replaced it");
+      }
+      checked(FileSystemCalls.fchown(opened, uid, -1), path.resolve(name));
     } finally {
       FileSystemCalls.close(opened);
     }

@@ -21,6 +21,8 @@ import java.util.stream.Stream;
  * @param leases the {@code <lease>} elements
  * @param networks what the interfaces need, such as {@code network default} or {@code bridge br0}
  * @param nvram the file with the UEFI variables
+ * @param paths every path that the definition names, such as those of images, kernels and logs
+ * @param ownUser the user of a static DAC {@code <seclabel>}, such as {@code web} or {@code +1001}
  */
 public record Domain(
     UUID uuid,
@@ -33,6 +35,8 @@ public record Domain(
     long memoryKiB,
     List<String> networks,
     Optional<Path> nvram,
+    List<String> paths,
+    Optional<String> ownUser,
     Set<Feature> features) {
 
   /** libvirt puts this between the name of a transient disk's image and the guest's name. */
@@ -40,6 +44,9 @@ public record Domain(
 
   private static final Pattern LIBGUESTFS_OVERLAY =
       Pattern.compile(".*/libguestfs\\w{6}/overlay\\d+\\.qcow2");
+
+  /** The elements of a definition whose content libvirt does not interpret. */
+  private static final Set<String> FREE_TEXT = Set.of("title", "description", "metadata");
 
   /** Things that matter when a guest is to be started on another host. */
   public enum Feature {
@@ -100,6 +107,8 @@ public record Domain(
               domain.first("memory").map(it -> Long.parseLong(it.text().strip())).orElse(0L),
               domain.all("devices", "interface").flatMap(it -> network(it).stream()).toList(),
               domain.first("os", "nvram").flatMap(nvram -> nvram(nvram, sources)),
+              paths(domain, sources),
+              ownUser(domain),
               features(domain)));
     } catch (IllegalArgumentException e) {
       return Optional.empty(); // libvirt writes no such UUID, number or path
@@ -147,6 +156,32 @@ public record Domain(
         .or(() -> Optional.of(nvram.text().strip()))
         .filter(path -> path.startsWith("/"))
         .map(path -> Path.of(path).normalize());
+  }
+
+  /** libvirt keeps adding elements with paths, so every value that looks like a path counts. */
+  private static List<String> paths(XmlElement domain, DiskSources sources) {
+    return domain.children().stream()
+        .filter(part -> !FREE_TEXT.contains(part.name()))
+        .flatMap(XmlElement::withDescendants)
+        .flatMap(
+            element ->
+                Stream.concat(
+                    sources.path(element).stream(),
+                    Stream.concat(
+                            element.attributes().values().stream(),
+                            Stream.of(element.text().strip()))
+                        .filter(value -> value.startsWith("/"))))
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  private static Optional<String> ownUser(XmlElement domain) {
+    return domain
+        .all("seclabel")
+        .filter(it -> it.attribute("model").equals("dac") && it.attribute("type").equals("static"))
+        .map(it -> it.textOf("label").strip().split(":", -1)[0])
+        .findFirst();
   }
 
   private static Set<Feature> features(XmlElement domain) {

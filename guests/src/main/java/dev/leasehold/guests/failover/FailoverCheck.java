@@ -133,6 +133,12 @@ public final class FailoverCheck {
     if (!record.get().guest().bound().isEmpty()) {
       return stays(guest, "it has " + record.get().guest().bound(), "");
     }
+    Optional<String> link =
+        PathLinks.refusal(
+            guest.domain(), record.get().guest().paths(), Path.of(config.diskLeaseDir()));
+    if (link.isPresent()) {
+      return stays(guest, link.get(), "");
+    }
     if (record.get().recentRestarts(now).size() >= Restarter.MOST_RESTARTS) {
       return stays(guest, "it has had its restarts for this hour", "");
     }

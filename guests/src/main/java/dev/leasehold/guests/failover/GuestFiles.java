@@ -251,7 +251,7 @@ public record GuestFiles(String name, DomainStatus status) {
     Optional<Path> file = variables(domain());
     Optional<String> fault = Optional.empty();
     if (file.isPresent()) {
-      try (InputStream variables = new UefiVariables(file.get()).open()) {
+      try (InputStream variables = UefiVariables.of(file.get(), domain()).open()) {
         Map<String, InputStream> parts = definitions();
         parts.put(GuestArchive.VARIABLES, variables);
         return new Packed(GuestArchive.of(parts), fault);

@@ -16,13 +16,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What all hosts know of the last run of a guest. It does not say whether the guest runs: its
- * leases do. So a record that is out of date starts nothing, since its lease versions are old.
+ * What all hosts know of the last run of a guest. The leases say whether the guest is lost, so a
+ * record of an earlier run starts nothing: its lease versions are old. Leases can be forged,
+ * however. That is why the record also says when the run has {@linkplain Run#ended ended}.
  *
- * @param leases those of its disks that it had for itself
- * @param restarts when it was started again, the last few times
+ * @param leases the exclusive leases of the guest's disks
+ * @param restarts the times of the last few failovers of the guest
  * @param tried whether a host has found it lost, and has tried to start it; it has not run since
- * @param starter who is trying just now, or has died at it
+ * @param starter the host that is trying to start the guest, or that has died in that attempt
  */
 public record GuestRecord(
     Traits guest,
@@ -41,7 +42,7 @@ public record GuestRecord(
   }
 
   /**
-   * What its definition says.
+   * What the definition of the guest says.
    *
    * @param wanted whether it is to be started again: {@code restart_guests} of its host says so,
    *     and no person has suspended it
@@ -51,6 +52,7 @@ public record GuestRecord(
    * @param below the images that its disks are based on
    * @param former disks that it had before these, the latest first
    * @param devices see {@link GuestFiles#devices}
+   * @param paths where each path of the definition led when libvirt opened it
    * @param bound what it has that no other host has; empty if there is nothing
    * @param unfit why no host can know what to start it with; empty if they can
    * @param digest of the definition that is kept with this record
@@ -66,12 +68,13 @@ public record GuestRecord(
       List<String> below,
       List<String> former,
       List<String> devices,
+      List<PathLinks> paths,
       String bound,
       String unfit,
       long digest) {}
 
   /**
-   * Where it ran.
+   * Where the guest ran.
    *
    * @param machine the same at every boot of that host, and another one on each host
    * @param host its name for people
@@ -79,6 +82,7 @@ public record GuestRecord(
    * @param fireTimeout seconds: its {@code watchdog_fire_timeout}
    * @param since when the guest came to that host
    * @param noted since when it has had these disks in this run
+   * @param ended whether its host has seen the process end for another cause than lost leases
    */
   public record Run(
       String machine,
@@ -88,12 +92,13 @@ public record GuestRecord(
       int fireTimeout,
       int pid,
       Instant since,
-      Instant noted) {}
+      Instant noted,
+      boolean ended) {}
 
   /** The lease of a disk, in the version that the guest had. */
   public record RecordedLease(String name, String disk, long lver) {}
 
-  /** Of the guest. */
+  /** The UUID of the guest. */
   public UUID uuid() {
     return guest.uuid();
   }
@@ -120,6 +125,27 @@ public record GuestRecord(
         .toList();
   }
 
+  /** Whether the guest is to be restarted if its leases say that it is lost. */
+  boolean wantsFailover() {
+    return guest.wanted() && !run.ended();
+  }
+
+  /** This record after the guest was shut down, destroyed or saved, or after its QEMU crashed. */
+  public GuestRecord ended() {
+    Run over =
+        new Run(
+            run.machine(),
+            run.host(),
+            run.member(),
+            run.watchdog(),
+            run.fireTimeout(),
+            run.pid(),
+            run.since(),
+            run.noted(),
+            true);
+    return new GuestRecord(guest, over, leases, restarts, tried, starter);
+  }
+
   /** This record as it counts after {@link GuestStore#withdraw}: no host restarts the guest. */
   public GuestRecord withdrawn() {
     Traits unfit =
@@ -134,6 +160,7 @@ public record GuestRecord(
             guest.below(),
             guest.former(),
             guest.devices(),
+            guest.paths(),
             guest.bound(),
             "it has run on a host that could not update its record",
             guest.digest());
@@ -144,8 +171,8 @@ public record GuestRecord(
   public GuestRecord forgotten() {
     List<String> none = List.of();
     return new GuestRecord(
-        new Traits(uuid(), guest.name(), false, false, 0, none, none, none, none, none, "", "", 0),
-        new Run("", "", run.member(), false, 0, 0, run.since(), run.noted()),
+        new Traits(uuid(), guest.name(), false, false, 0, none, none, none, none, none, List.of(), "", "", 0),
+        new Run("", "", run.member(), false, 0, 0, run.since(), run.noted(), true),
         List.of(),
         List.of(),
         false,

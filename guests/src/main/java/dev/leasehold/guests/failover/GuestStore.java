@@ -269,6 +269,7 @@ public final class GuestStore {
             .putAll("below", guest.below())
             .putAll("former", guest.former())
             .putAll("devices", guest.devices())
+            .putItems("path", guest.paths().stream().map(GuestStore::fields).toList())
             .put("bound", guest.bound())
             .put("unfit", guest.unfit())
             .put("digest", guest.digest())
@@ -280,11 +281,16 @@ public final class GuestStore {
             .put("pid", run.pid())
             .put("since", run.since())
             .put("noted", run.noted())
+            .put("ended", run.ended())
             .putItems("lease", record.leases().stream().map(GuestStore::fields).toList())
             .putAll("restarts", record.restarts())
             .put("tried", record.tried());
     record.starter().ifPresent(starter -> head.put("starter", text(starter)));
     return head;
+  }
+
+  private static Fields fields(PathLinks path) {
+    return new Fields().put("name", path.path()).putAll("links", path.links());
   }
 
   private static Fields fields(RecordedLease lease) {
@@ -355,6 +361,10 @@ public final class GuestStore {
               lease.text("disk"),
               lease.get("lver", Long::parseLong)));
     }
+    List<PathLinks> paths = new ArrayList<>();
+    for (Fields path : head.items("path")) {
+      paths.add(new PathLinks(path.text("name"), path.all("links")));
+    }
     return new GuestRecord(
         new Traits(
             head.get("uuid", UUID::fromString),
@@ -367,6 +377,7 @@ public final class GuestStore {
             head.all("below"),
             head.all("former"),
             head.all("devices"),
+            paths,
             head.text("bound"),
             head.text("unfit"),
             head.get("digest", Long::parseLong)),
@@ -378,7 +389,8 @@ public final class GuestStore {
             head.get("fire_timeout", Integer::parseInt),
             head.get("pid", Integer::parseInt),
             head.get("since", StoredTime::parse),
-            head.get("noted", StoredTime::parse)),
+            head.get("noted", StoredTime::parse),
+ head.find("ended", Boolean::parseBoolean).orElse(false)),
         held,
         head.all("restarts", StoredTime::parse),
         head.get("tried", Boolean::parseBoolean),

@@ -263,7 +263,7 @@ public final class Restarter {
       Member host = record.run().member();
       Life life = hosts.life(host);
       try {
-        if (over.contains(record) || !record.guest().wanted()) {
+        if (over.contains(record) || !record.wantsFailover()) {
           continue;
         }
         if (life == Life.SILENT && asks && !wanted.contains(host) && isWaitedFor(record)) {
@@ -594,7 +594,7 @@ public final class Restarter {
     if (member.equals(hosts.me())) {
       return AtBoot.STARTS;
     }
-    if (!record.guest().wanted() || found(record, hosts).untouched().isEmpty()) {
+    if (!record.wantsFailover() || found(record, hosts).untouched().isEmpty()) {
       // It may have run elsewhere with another UUID, or on a host that keeps no records.
       for (RecordedLease lease : record.leases()) {
         if (site.leader(lease.name())

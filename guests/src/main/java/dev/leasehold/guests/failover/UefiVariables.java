@@ -16,14 +16,40 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
+import dev.leasehold.linux.Account;
+import dev.leasehold.guests.domain.Domain;
 
 /**
  * The file with the UEFI variables of a guest. The file, its directory and the directory above
  * belong to the user as whom QEMU runs, and a guest that has broken out of QEMU is that user. So
  * root reads and writes there with that user's rights alone, follows no link in the place of the
  * file, and streams the content.
+ *
+ * @param ownUser the user id of a guest that has a user of its own. The file then belongs to that
+ *     user, although the directory does not. This is never root
  */
-public record UefiVariables(Path file) {
+public record UefiVariables(Path file, OptionalInt ownUser) {
+  /** The variables of the guest of a definition. May ask a name service for the guest's user. */
+  public static UefiVariables of(Path file, Domain domain) {
+    return new UefiVariables(
+        file,
+        domain.ownUser().flatMap(UefiVariables::uidOf).stream()
+            .mapToInt(uid -> uid)
+            .filter(uid -> uid != 0)
+            .findFirst());
+  }
+
+  /** libvirt takes the user of a label for a name first, unless it begins with a plus sign. */
+  private static Optional<Integer> uidOf(String user) {
+    Optional<Account> named = user.startsWith("+") ? Optional.empty() : Account.ofUser(user);
+    try {
+      return Optional.of(named.map(Account::uid).orElseGet(() -> Integer.parseUnsignedInt(user)));
+    } catch (NumberFormatException e) {
+      return Optional.empty(); // This host has no such user, so libvirt will refuse the guest.
+    }
+  }
+
   /**
    * Opens the file for reading.
    *
@@ -40,7 +66,7 @@ public record UefiVariables(Path file) {
     if (directory.find(name()).filter(it -> it.size() > GuestArchive.MOST_PART_BYTES).isPresent()) {
       throw new IOException("it has more than " + (GuestArchive.MOST_PART_BYTES >> 20) + " MiB");
     }
-    return Channels.newInputStream(directory.read(name()));
+    return Channels.newInputStream(ownUser.isPresent() ? directory.readAlsoAs(name(), ownUser.getAsInt()) : directory.read(name()));
   }
 
   /** Whether an archive has UEFI variables. */
@@ -66,6 +92,9 @@ public record UefiVariables(Path file) {
       }
       try {
         AtomicFile.replace(directory, name(), out -> unpack(archive, out), 0600);
+        if (ownUser.isPresent()) {
+          directory.giveAway(name(), ownUser.getAsInt()); // With relabel='no' libvirt does not.
+        }
       } catch (IOException e) {
         if (aside.isPresent()) {
           directory.rename(aside.get(), name());
@@ -86,7 +115,7 @@ public record UefiVariables(Path file) {
     try (InputStream in = open(directory)) {
       GuestArchive.copy(in, here, GuestArchive.MOST_PART_BYTES, () -> false);
     } catch (IOException e) {
-      return false; // what cannot be read is put aside
+      return false; // A file that cannot be read is put aside.
     }
     return Arrays.equals(kept.getMessageDigest().digest(), here.getMessageDigest().digest());
   }

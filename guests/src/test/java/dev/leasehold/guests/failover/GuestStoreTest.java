@@ -352,6 +352,7 @@ class GuestStoreTest {
                 none,
                 List.of("/web"),
                 none,
+                List.of(),
                 "",
                 "",
                 0),

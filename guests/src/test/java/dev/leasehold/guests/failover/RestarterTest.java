@@ -79,6 +79,14 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Test
+  void forgedLeasesRestartNoGuestThatHasEnded() throws IOException {
+    ran(SampleRecords.of("ended").ended());
+    ran(SampleRecords.of("web"));
+    pass(30, Life.OFF);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  @Test
   void aWithdrawnRecordRestartsNothing() throws IOException {
     ran(SampleRecords.of("web").withdrawn());
     pass(30, Life.OFF);

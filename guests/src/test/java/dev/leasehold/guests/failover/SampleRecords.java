@@ -34,10 +34,11 @@ final class SampleRecords {
             List.of("/base"),
             List.of("/left"),
             List.of(),
+            List.of(new PathLinks("/base", List.of("/base -> a", "/a -> b"))),
             bound,
             "",
             digest),
-        new GuestRecord.Run("m1", "kvm1", KVM1, true, 60, 42, THEN, THEN),
+        new GuestRecord.Run("m1", "kvm1", KVM1, true, 60, 42, THEN, THEN, false),
         (leases.length == 0 ? disks : List.of(leases))
             .stream().map(disk -> new GuestRecord.RecordedLease(disk, disk, 5)).toList(),
         List.of(),

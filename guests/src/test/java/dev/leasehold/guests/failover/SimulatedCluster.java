@@ -290,10 +290,11 @@ final class SimulatedCluster {
                   List.of(),
                   List.of(),
                   List.of(),
+                  List.of(),
                   "",
                   "",
                   0),
-              new GuestRecord.Run("m" + id, "h" + id, member(), watchdog, 60, 1, now, now),
+              new GuestRecord.Run("m" + id, "h" + id, member(), watchdog, 60, 1, now, now, false),
               got,
               Optional.ofNullable(records.get(guest.uuid))
                   .map(GuestRecord::restarts)

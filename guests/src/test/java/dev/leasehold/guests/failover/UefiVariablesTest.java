@@ -37,8 +37,21 @@ class UefiVariablesTest {
     file = Files.createDirectories(top.resolve("qemu/nvram")).resolve("web_VARS.fd");
   }
 
+  /** The variables of a guest that runs as a user of its own, unless that name is empty. */
+  private static UefiVariables variables(Path file, String user) {
+    String label = "<seclabel type='static' model='dac'><label>%s:+1</label></seclabel>";
+    String xml =
+        "<domain><uuid>%s</uuid>%s</domain>"
+            .formatted(new UUID(1, 1), user.isEmpty() ? "" : label.formatted(user));
+    return UefiVariables.of(file, GuestFiles.parse(xml.getBytes(UTF_8)).orElseThrow());
+  }
+
   private static GuestArchive pack(Path file) throws IOException {
-    try (InputStream in = new UefiVariables(file).open()) {
+    return pack(variables(file, ""));
+  }
+
+  private static GuestArchive pack(UefiVariables variables) throws IOException {
+    try (InputStream in = variables.open()) {
       return GuestArchive.of(Map.of(GuestArchive.VARIABLES, in));
     }
   }
@@ -57,12 +70,12 @@ class UefiVariablesTest {
     Files.createSymbolicLink(file, victim);
 
     assertThatThrownBy(() -> pack(file)).hasMessageContaining("it is a link");
-    Optional<Path> aside = new UefiVariables(file).restoreFrom(archive, SampleRecords.THEN);
+    Optional<Path> aside = variables(file, "").restoreFrom(archive, SampleRecords.THEN);
 
     assertThat(victim).hasContent("root's own");
     assertThat(aside.orElseThrow()).isSymbolicLink();
     assertThat(file).hasContent("the attacker's text");
-    assertThat(new UefiVariables(file).restoreFrom(archive, SampleRecords.THEN)).isEmpty();
+    assertThat(variables(file, "").restoreFrom(archive, SampleRecords.THEN)).isEmpty();
   }
 
   @Test
@@ -79,10 +92,33 @@ class UefiVariablesTest {
     Files.setAttribute(top.resolve("qemu"), "unix:gid", QEMU);
 
     assertThatThrownBy(() -> pack(file)).isInstanceOf(AccessDeniedException.class);
-    assertThatThrownBy(() -> new UefiVariables(file).restoreFrom(archive, SampleRecords.THEN))
+    assertThatThrownBy(() -> variables(file, "").restoreFrom(archive, SampleRecords.THEN))
         .hasMessageContaining("permission denied");
     assertThat(system.toFile().list()).containsExactly("web_VARS.fd");
     assertThat(victim).hasContent("root's own");
+  }
+
+  @Test
+  void theVariablesOfAGuestWithItsOwnUserAreReadAndRestoredForThatUserAlone() throws IOException {
+    assumeTrue(Account.current().uid() == 0, "needs root, to act as another user");
+    int user = Account.ofUser("nobody").orElseThrow().uid();
+    for (Path directory : List.of(top.resolve("qemu"), top.resolve("qemu/nvram"))) {
+      Files.setAttribute(directory, "unix:uid", QEMU);
+      Files.setAttribute(directory, "unix:mode", 0700);
+    }
+    Files.setAttribute(Files.writeString(file, "boot order"), "unix:mode", 0600);
+    assertThatThrownBy(() -> pack(variables(file, "root"))).isInstanceOf(AccessDeniedException.class);
+    Files.setAttribute(file, "unix:uid", user);
+    assertThatThrownBy(() -> pack(variables(file, "+12345")))
+        .isInstanceOf(AccessDeniedException.class);
+
+    GuestArchive archive = pack(variables(file, "nobody"));
+    assertThat(variables(file, "+" + user).restoreFrom(archive, SampleRecords.THEN)).isEmpty();
+    Files.delete(file);
+    assertThat(variables(file, "+" + user).restoreFrom(archive, SampleRecords.THEN)).isEmpty();
+
+    assertThat(file).hasContent("boot order");
+    assertThat(Files.getAttribute(file, "unix:uid")).isEqualTo(user);
   }
 
   @Test
@@ -128,7 +164,7 @@ class UefiVariablesTest {
       store.keep(web, pack(Path.of(paths[1])));
       GuestArchive archive = store.kept(web.uuid()).orElseThrow().archive();
       System.out.println(
-          new UefiVariables(Path.of(paths[2])).restoreFrom(archive, SampleRecords.THEN));
+          variables(Path.of(paths[2]), "").restoreFrom(archive, SampleRecords.THEN));
     }
   }
 }

@@ -230,6 +230,9 @@ public final class GuestsCommand implements Command {
     if (!guest.guest().unfit().isEmpty()) {
       return "stays down: " + guest.guest().unfit();
     }
+    if (guest.run().ended()) {
+      return "stays down: shut off";
+    }
     if (!guest.guest().bound().isEmpty()) {
       return "waits for it: has " + guest.guest().bound();
     }

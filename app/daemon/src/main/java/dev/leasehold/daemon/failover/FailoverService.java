@@ -304,7 +304,9 @@ public final class FailoverService implements Service {
               ThisMachine.networks(),
               ThisMachine.guests(),
               keys));
-      refusals = problemsIn(store.survey());
+      GuestStore.Survey survey = store.survey();
+      refusals = problemsIn(survey);
+      keeper.recordEnds(survey.records());
       offeredKeys = keys;
       offered = Optional.of(nanos());
     }

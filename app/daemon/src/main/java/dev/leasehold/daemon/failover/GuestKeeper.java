@@ -13,7 +13,11 @@ import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.failover.PathLinks;
+import java.nio.file.Path;
+import java.util.stream.Stream;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
@@ -63,6 +67,9 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   /** The records by which this host is starting lost guests. */
   private final Map<UUID, GuestRecord> begun = new ConcurrentHashMap<>();
+
+  /** The links with which each process was started, for as long as that process lives. */
+  private final Map<Guest, List<PathLinks>> startedWith = new ConcurrentHashMap<>();
 
   /** Why the record of a guest could not be written. */
   private final Map<UUID, Problem> faults = new ConcurrentHashMap<>();
@@ -122,6 +129,7 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   @Override
   public void starts(Guest guest, DomainStatus status) throws LeaseFailure {
+    noteLinks(guest, status.domain());
     Optional<GuestRecord> last;
     try {
       last = store.record(guest.uuid());
@@ -141,6 +149,28 @@ final class GuestKeeper implements DiskLeases.Witness {
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
     }
+  }
+
+  /**
+   * Notes the links of a new process for its record. A failover has checked them before it called
+   * libvirt. They are checked again here, at the last moment before libvirt changes the owners of
+   * the files.
+   */
+  private void noteLinks(Guest guest, Domain domain) throws LeaseFailure {
+    GuestRecord lost = begun.get(guest.uuid());
+    if (lost == null) {
+      startedWith.put(guest, PathLinks.of(domain, List.of(), leaseDirectory()));
+      return;
+    }
+    Optional<String> refusal = PathLinks.refusal(domain, lost.guest().paths(), leaseDirectory());
+    if (refusal.isPresent()) {
+      throw LeaseFailure.unavailable(refusal.get());
+    }
+    startedWith.put(guest, PathLinks.onlyKnown(domain, lost.guest().paths()));
+  }
+
+  private Path leaseDirectory() {
+    return Path.of(config.diskLeaseDir());
   }
 
   /** Disk leases need no key, so the guest starts as on a host without {@code restart_guests}. */
@@ -226,6 +256,9 @@ final class GuestKeeper implements DiskLeases.Witness {
   void follow(List<String> keys) {
     List<GuestFiles> guests = local.look();
     Set<UUID> all = guests.stream().map(GuestFiles::uuid).collect(Collectors.toSet());
+    List<GuestRecord> gone =
+        written.values().stream().filter(record -> !all.contains(record.uuid())).toList();
+    startedWith.keySet().removeIf(guest -> ProcessHandle.of(guest.pid()).isEmpty());
     followed.keySet().retainAll(all);
     faults.keySet().retainAll(all);
     written.keySet().retainAll(all);
@@ -243,6 +276,35 @@ final class GuestKeeper implements DiskLeases.Witness {
         fault(guest, e); // One guest must not hold up the others.
       }
     }
+    recordEnds(gone);
+  }
+
+  /**
+   * Marks those records as ended whose guests have ended on this host, unless that was for lost
+   * leases. Forged leases then cannot make another host start such a guest.
+   */
+  void recordEnds(List<GuestRecord> records) {
+    for (GuestRecord record : records) {
+      try {
+        if (!record.run().ended() && hasEnded(record.uuid(), record.run())) {
+          boolean _ = replace(record, record.ended());
+        }
+      } catch (IOException | RuntimeException e) {
+        // The next survey of all records tries again.
+        context.log().debug("the end of " + record.guest().name() + " is not recorded: " + Reason.of(e));
+      }
+    }
+  }
+
+  /**
+   * A process that has ended while this host's delta lease was still valid was not stopped for lost
+   * leases. So the delta lease is checked after the process.
+   */
+  private boolean hasEnded(UUID guest, Run run) {
+    return run.machine().equals(machine.id())
+        && !DomainStatus.isQemuOf(guest, run.pid())
+        && local.look().stream().noneMatch(files -> files.uuid().equals(guest))
+        && (member().equals(Optional.of(run.member())) || local.endedOnPurpose(guest, run.pid()));
   }
 
   private void follow(Guest guest, GuestFiles files, List<RecordedLease> held, List<String> keys) {
@@ -328,10 +390,11 @@ final class GuestKeeper implements DiskLeases.Witness {
         return stored;
       }
       Instant now = context.clock().wallTime();
+      List<PathLinks> paths = pathsOf(guest, files.domain(), before);
       Function<Packing, GuestRecord> recordOf =
           packing ->
               new GuestRecord(
-                  traits(files, before, packing),
+                  traits(files, before, paths, packing),
                   new Run(
                       machine.id(),
                       machine.name(),
@@ -344,7 +407,7 @@ final class GuestKeeper implements DiskLeases.Witness {
                           .filter(run -> run.machine().equals(machine.id()))
                           .map(Run::since)
                           .orElse(now),
-                      sameDisks.map(it -> it.run().noted()).orElse(now)),
+                      sameDisks.map(it -> it.run().noted()).orElse(now), false),
                   hasAll ? leases : own.orElseThrow().leases(),
                   before.map(GuestRecord::restarts).orElse(List.of()),
                   false,
@@ -398,7 +461,25 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
   }
 
-  private Traits traits(GuestFiles files, Optional<GuestRecord> before, Packing packing) {
+  /**
+   * The links for the next record of a guest. A path is traced only if it is known to be new in this
+   * process, because an administrator has just given it to libvirt then.
+   */
+  private List<PathLinks> pathsOf(Guest guest, Domain domain, Optional<GuestRecord> before) {
+    Optional<List<PathLinks>> atStart = Optional.ofNullable(startedWith.get(guest));
+    Optional<List<PathLinks>> own =
+        before.filter(record -> isOf(record, guest.pid())).map(record -> record.guest().paths());
+    if (atStart.isEmpty() && own.isEmpty()) {
+      // The guest has migrated here, or it is older than this daemon.
+      return PathLinks.onlyKnown(domain, before.map(it -> it.guest().paths()).orElse(List.of()));
+    }
+    List<PathLinks> known =
+        Stream.concat(atStart.stream(), own.stream()).flatMap(List::stream).toList();
+    return PathLinks.of(domain, known, leaseDirectory());
+  }
+
+  private Traits traits(
+      GuestFiles files, Optional<GuestRecord> before, List<PathLinks> paths, Packing packing) {
     return new Traits(
         files.uuid(),
         files.name(),
@@ -410,6 +491,7 @@ final class GuestKeeper implements DiskLeases.Witness {
         files.below(),
         before.map(record -> record.leftFor(files.disks())).orElse(List.of()),
         GuestFiles.devices(files.disks()),
+        paths,
         packing.fault().orElseGet(() -> files.bound(config)),
         files.unfit(),
         packing.digest());

@@ -13,6 +13,7 @@ import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.PathLinks;
 import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.failover.UefiVariables;
 import dev.leasehold.linux.SystemProgram;
@@ -111,6 +112,14 @@ record VirshStarts(
               .formatted(String.join(", ", record.guest().disks()), record.run().host()));
     }
     byte[] running = archive.xml(GuestArchive.RUNNING).orElse(new byte[0]);
+    Domain domain =
+        GuestFiles.parse(running)
+            .orElseThrow(() -> new IOException("its kept definition is damaged; start it by hand"));
+    Optional<String> link =
+        PathLinks.refusal(domain, record.guest().paths(), Path.of(config.diskLeaseDir()));
+    if (link.isPresent()) {
+      throw new IOException(link.get());
+    }
     Files.write(files.resolve(GuestArchive.RUNNING), running);
     if (isHome) {
       return;
@@ -138,12 +147,12 @@ record VirshStarts(
         Files.createFile(files.resolve("autostart"));
       }
     }
-    Optional<Path> file = GuestFiles.parse(running).flatMap(GuestFiles::variables);
+    Optional<Path> file = GuestFiles.variables(domain);
     if (file.isPresent()
         && UefiVariables.areIn(archive)
         && Sharing.ofFile(file.get().toString()) != Sharing.SHARED) {
       requireUnused(file.get(), name);
-      new UefiVariables(file.get())
+      UefiVariables.of(file.get(), domain)
           .restoreFrom(archive, context.clock().wallTime())
           .ifPresent(copy -> logReplaced(file.get(), copy));
     }

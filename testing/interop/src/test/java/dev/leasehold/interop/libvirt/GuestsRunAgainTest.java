@@ -159,7 +159,7 @@ class GuestsRunAgainTest {
     virsh(lab, "a", "start snap; autostart snap; start off; destroy off; start held");
     guest(lab, "asleep", "", "a", "b");
     virsh(lab, "a", "start asleep; suspend asleep");
-    guest(lab, "stalled", "", "a");
+    behindLink(lab, guest(lab, "stalled", "", "a")); // This link stays as it is.
     virsh(lab, "a", "start stalled; qemu-monitor-command stalled --hmp stop"); // as on an I/O error
     lab.leasehold("a", "guests", "held", "--pause", "1h").succeeded();
     assertThat(lab.leasehold("a", "check").output())
@@ -170,6 +170,12 @@ class GuestsRunAgainTest {
         lab, "a", "snapshot-create-as snap --disk-only --no-metadata --diskspec vda,file=" + newer);
     virsh(lab, "a", "attach-disk snap " + plugged + " vdb --live");
     await(() -> lab.leasehold("b", "guests", "snap", "--xml").output().contains(plugged));
+    await(() -> lab.leasehold("b", "guests", "off").output().contains("stays down: shut off"));
+    String linked = behindLink(lab, guest(lab, "linked", "", "a"));
+    virsh(lab, "a", "start linked");
+    lab.on("a", "ln", "-sf", "/no/such/file", linked).succeeded();
+    virsh(lab, "a", "desc linked --live recorded-again");
+    await(() -> lab.leasehold("b", "guests", "linked", "--xml").output().contains("recorded-again"));
 
     lab.run("cut", "a").succeeded();
     awaitLog(lab, "b", "guest snap runs again, on host labb; it was lost with host laba, and down");
@@ -201,11 +207,17 @@ class GuestsRunAgainTest {
             lab.leasehold("b", "why", "held").output().contains("cannot be started on this host"));
     lab.destroy("b", "blocks");
     awaitLog(lab, "b", "guest held runs again");
+    await(() -> lab.leasehold("b", "status").output().contains(linked + " -> /no/such/file"));
     // The suspended guest was not restarted, and counts as down until a person starts it.
     assertThat(running(lab, "b")).doesNotContain("asleep");
     lab.startSoon("b", "asleep");
     lab.destroy("b", "asleep");
-    await(() -> !lab.leasehold("b", "status").output().contains("DOWN"));
+    await(
+        () ->
+            lab.leasehold("b", "status")
+                .output()
+                .lines()
+                .noneMatch(line -> line.contains("DOWN") && !line.contains("guest linked")));
 
     lab.destroy("b", "snap");
     lab.run("boot", "a").succeeded();
@@ -233,6 +245,12 @@ class GuestsRunAgainTest {
     lab.on("a", "sh", "-c", lab.leasehold() + " guests snap --xml | virsh define /dev/stdin")
         .succeeded();
     lab.startSoon("a", "snap");
+  }
+
+  /** Moves an image away, puts a link to it in its place, and returns the path of the link. */
+  private static String behindLink(LibvirtLab lab, String image) {
+    lab.on("a", "sh", "-ec", "mv %1$s %1$s.real; ln -s %1$s.real %1$s".formatted(image)).succeeded();
+    return image;
   }
 
   private static void power(LibvirtLab lab) {

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.guests.domain.Domain;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The symbolic links through which one path of a guest's definition led when libvirt opened it.
+ * libvirt follows links as root, and gives the file that it finds to QEMU's user. Whoever can write
+ * to the shared storage can replace an image by a link, and can also provoke a failover. So the
+ * sealed record of a guest lists the links, and a failover refuses any others.
+ *
+ * <p>Links that root has made on a host's own file systems are followed but not listed. Nobody else
+ * can forge them, and they may differ between hosts, as {@code /dev/vg0/web} does.
+ *
+ * <p>The methods block for as long as the storage of the paths does.
+ *
+ * @param links each as {@code LINK -> TARGET}, in the order in which the kernel follows them
+ */
+public record PathLinks(String path, List<String> links) {
+  private static final Path ROOT = Path.of("/");
+
+  /** The kernel follows no more links in one path. */
+  private static final int MOST_LINKS = 40;
+
+  /** Copies the list. */
+  public PathLinks {
+    links = List.copyOf(links);
+  }
+
+  /**
+   * The links of all paths of a definition. A path that is known keeps the links that it had, so a
+   * link that is planted under a running guest never gets into its record.
+   *
+   * @param leases the lease directory
+   */
+  public static List<PathLinks> of(Domain domain, List<PathLinks> known, Path leases) {
+    return domain.paths().stream()
+        .map(path -> find(path, known).orElseGet(() -> trace(path, leases)))
+        .toList();
+  }
+
+  /**
+   * Like {@link #of}, for a guest whose start this host has not seen. Its paths may have been
+   * changed since that start, so only the links that are known count.
+   */
+  public static List<PathLinks> onlyKnown(Domain domain, List<PathLinks> known) {
+    return domain.paths().stream()
+        .map(path -> find(path, known).orElseGet(() -> new PathLinks(path, List.of())))
+        .toList();
+  }
+
+  /**
+   * Why a failover must not start a definition; empty if each of its paths has no links, or exactly
+   * the recorded ones.
+   */
+  public static Optional<String> refusal(Domain domain, List<PathLinks> recorded, Path leases) {
+    return domain.paths().stream()
+        .map(path -> trace(path, leases))
+        .filter(now -> !now.links().isEmpty() && !recorded.contains(now))
+        .findFirst()
+        .map(
+            now ->
+                ("%s leads through a link that the guest is not known to have been started with"
+                        + " (%s); if that link is right, start the guest by hand, else find out who"
+                        + " has made it")
+                    .formatted(now.path(), String.join(", ", now.links())));
+  }
+
+  private static Optional<PathLinks> find(String path, List<PathLinks> known) {
+    return known.stream().filter(it -> it.path().equals(path)).findFirst();
+  }
+
+  private static PathLinks trace(String path, Path leases) {
+    List<String> links = new ArrayList<>();
+    try {
+      List<Path> rest = namesOf(Path.of(path));
+      Path reached = ROOT; // This path has no links, so ".." in it can be resolved as text.
+      for (int followed = 0; !rest.isEmpty() && followed < MOST_LINKS; ) {
+        Path next = reached.resolve(rest.removeFirst()).normalize();
+        if (Files.isSymbolicLink(next)) {
+          Path target = Files.readSymbolicLink(next);
+          if (!isHostsOwn(reached, next, leases)) {
+            links.add(next + " -> " + target);
+          }
+          rest.addAll(0, namesOf(target));
+          reached = target.isAbsolute() ? ROOT : reached;
+          followed++;
+        } else {
+          reached = next;
+        }
+      }
+    } catch (IOException e) {
+      links.add("a link that cannot be read");
+    } catch (InvalidPathException e) {
+      // The text only looks like a path.
+    }
+    return new PathLinks(path, links);
+  }
+
+  private static List<Path> namesOf(Path path) {
+    List<Path> names = new ArrayList<>();
+    path.forEach(names::add);
+    return names;
+  }
+
+  /** The file system of the leases counts as shared whatever its type, as on its file server. */
+  private static boolean isHostsOwn(Path directory, Path link, Path leases) throws IOException {
+    if ((int) Files.getAttribute(link, "unix:uid", LinkOption.NOFOLLOW_LINKS) != 0) {
+      return false;
+    }
+    return Stream.of("/dev", "/proc", "/sys").anyMatch(directory::startsWith)
+        || (Sharing.ofFile(directory.toString()) == Sharing.LOCAL
+            && !Files.getAttribute(directory, "unix:dev")
+                .equals(Files.getAttribute(leases, "unix:dev")));
+  }
+}
