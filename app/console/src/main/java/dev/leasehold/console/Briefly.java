@@ -8,7 +8,10 @@ import java.util.function.Supplier;
 
 /** Looks at files that may lie on storage which does not answer. */
 public final class Briefly {
-  private static final TimedCalls LOOKS = new TimedCalls(Duration.ofSeconds(2));
+  /** How long a look is waited for. */
+  public static final Duration LIMIT = Duration.ofSeconds(2);
+
+  private static final TimedCalls LOOKS = new TimedCalls(LIMIT);
 
   private Briefly() {}
 

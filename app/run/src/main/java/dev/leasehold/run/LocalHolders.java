@@ -79,7 +79,7 @@ record LocalHolders(RunOptions options, Terminal terminal) {
   }
 
   private static Optional<Use> inTheWay(RunRecord own) throws Failure {
-    return LocalRuns.HERE.all().stream()
+    return LocalRuns.HERE.allWithNewDisks().stream()
         .filter(run -> !run.owner().equals(own.owner()))
         .flatMap(run -> uses(run, own))
         .filter(use -> isSameLease(use, own) || !isAroundUs(use))
@@ -93,7 +93,7 @@ record LocalHolders(RunOptions options, Terminal terminal) {
             use ->
                 use.held().mode() == DiskMode.EXCLUSIVE
                     || use.wanted().mode() == DiskMode.EXCLUSIVE)
-        .filter(use -> use.wanted().isSameAs(use.held().seenAgain()));
+        .filter(use -> use.wanted().isSameAs(use.held()));
   }
 
   /** Whether both want one lease, or one lock, which nobody has twice. */

@@ -50,6 +50,9 @@ import java.util.stream.Stream;
 record Subject(LeaseDirectory directory, String operand, String lease, Optional<String> disk) {
   static final String OPERAND = "DISK|GUEST";
 
+  /** At most this many subjects are taken from run records, which any user can write. */
+  private static final int MOST_OF_RUNS = 4;
+
   /** A question about one name of what was asked about. */
   interface Question<T> {
     T ask(Subject subject) throws Failure;
@@ -83,8 +86,11 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
           .filter(disk::isSameAs)
           .forEach(held -> all.add(ofDisk(its, operand, held.path())));
     }
-    names.forEach(name -> all.add(ofDisk(named, operand, name)));
-    return all.stream().distinct().toList();
+    return Stream.concat(
+            all.stream().distinct().limit(MOST_OF_RUNS),
+            names.stream().map(name -> ofDisk(named, operand, name)))
+        .distinct()
+        .toList();
   }
 
   /**
@@ -100,8 +106,8 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         if (isEnough.test(answer)) {
           return answer;
         }
-      } catch (Failure _) {
-        // What was asked for comes last.
+      } catch (Failure | IllegalArgumentException _) {
+        // What was asked for comes last. A run record may name an invalid path.
       }
     }
     return question.ask(subjects.getLast());

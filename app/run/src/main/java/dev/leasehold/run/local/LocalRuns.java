@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run.local;
 
+import dev.leasehold.console.Briefly;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
@@ -13,17 +14,17 @@ import dev.leasehold.linux.process.InheritedLock;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
 
 /**
  * The runs of all users of this machine: for each a file that says what it uses, and that the
@@ -34,10 +35,8 @@ public final class LocalRuns {
   /** Those of this machine. */
   public static final LocalRuns HERE = new LocalRuns(LeaseDirectories.ofMachine());
 
-  private static final String KIND = "leasehold-run.";
   private static final int RANDOM_BYTES = 8;
-  private static final int LONGEST = 1 << 20;
-  private static final int USUAL_BYTES = 1 << 10;
+  private static final Duration SCAN_LIMIT = Duration.ofSeconds(30);
 
   private final List<Path> places;
 
@@ -57,7 +56,7 @@ public final class LocalRuns {
     List<String> faults = new ArrayList<>();
     for (Path place : places) {
       try {
-        Path file = place.resolve(KIND + OwnName.random(RANDOM_BYTES));
+        Path file = place.resolve(RecordFiles.PREFIX + OwnName.random(RANDOM_BYTES));
         return new RunEntry(this, InheritedLock.create(file, text), run);
       } catch (IOException e) {
         faults.add(Printable.line(Reason.of(e)));
@@ -72,20 +71,57 @@ public final class LocalRuns {
 
   /**
    * All that live. What the others have left is removed, as far as this user may do that, but for
-   * what a {@link Reaper} needs.
+   * what a {@link Reaper} needs. The runs of root and of this user come first.
    */
   public List<RunRecord> all() throws Failure {
-    List<RunRecord> runs = new ArrayList<>();
-    for (Path file : files()) {
-      try {
-        Optional<RunRecord> run = read(file);
-        if (InheritedLock.isHeld(file) || run.filter(LocalRuns::lives).isPresent()) {
-          run.ifPresent(runs::add);
-        } else if (run.filter(RunRecord::isToBeReaped).isEmpty()) {
-          Files.delete(file);
+    return living(new RecordFiles(places, SCAN_LIMIT)).values().stream()
+        .flatMap(List::stream)
+        .toList();
+  }
+
+  /** Like {@link #all}, but also looks up the disks that were created after their run started. */
+  public List<RunRecord> allWithNewDisks() throws Failure {
+    RecordFiles scan = new RecordFiles(places, SCAN_LIMIT);
+    List<RunRecord> all = new ArrayList<>();
+    for (Map.Entry<Integer, List<RunRecord>> ofUser : living(scan).entrySet()) {
+      List<RunRecord> runs = ofUser.getValue();
+      Supplier<List<RunRecord>> look = () -> runs.stream().map(RunRecord::withNewDisks).toList();
+      if (scan.isStranger(ofUser.getKey())) {
+        scan.requireTime();
+        all.addAll(Briefly.look(look, runs)); // a stranger may name paths on storage that hangs
+      } else {
+        all.addAll(look.get());
+      }
+    }
+    return all;
+  }
+
+  /** The living runs by their users. */
+  private static Map<Integer, List<RunRecord>> living(RecordFiles scan) throws Failure {
+    List<RecordFiles.Entry> entries = scan.read(_ -> true);
+    Set<Path> dead = new HashSet<>();
+    Set<String> mayHaveOrphans = new HashSet<>();
+    for (RecordFiles.Entry entry : entries) {
+      Optional<RunRecord> visible = entry.run().filter(LocalRuns::isVisible);
+      if (!InheritedLock.isHeld(entry.file()) && visible.filter(LocalRuns::lives).isEmpty()) {
+        dead.add(entry.file());
+        visible.filter(run -> !run.isLocal()).ifPresent(run -> mayHaveOrphans.add(run.owner()));
+      }
+    }
+    Set<String> withOrphans =
+        new RunProcesses(HostPorts.processes()).ownersWithProcesses(mayHaveOrphans);
+    Map<Integer, List<RunRecord>> runs = new LinkedHashMap<>();
+    for (RecordFiles.Entry entry : entries) {
+      Optional<RunRecord> run = entry.run();
+      if (!dead.contains(entry.file())
+          || run.map(RunRecord::owner).filter(withOrphans::contains).isPresent()) {
+        run.ifPresent(runs.computeIfAbsent(entry.user(), _ -> new ArrayList<>())::add);
+      } else if (run.filter(RunRecord::isToBeReaped).isEmpty()) {
+        try {
+          Files.delete(entry.file());
+        } catch (IOException e) {
+          // The file has just been removed, or it belongs to another user.
         }
-      } catch (IOException e) {
-        // It has just ended, or it is somebody else's.
       }
     }
     return runs;
@@ -104,16 +140,11 @@ public final class LocalRuns {
   Map<Path, RunRecord> own(String leaseDirectory) throws Failure {
     Map<Path, RunRecord> own = new LinkedHashMap<>();
     int user = OwnDirectory.userId();
-    for (Path file : files()) {
-      try {
-        if (Files.getAttribute(file, "unix:uid", LinkOption.NOFOLLOW_LINKS).equals(user)) {
-          read(file)
-              .filter(run -> run.leaseDirectory().equals(leaseDirectory))
-              .ifPresent(run -> own.put(file, run));
-        }
-      } catch (IOException e) {
-        // It has just ended.
-      }
+    for (RecordFiles.Entry entry : new RecordFiles(places, SCAN_LIMIT).read(uid -> uid == user)) {
+      entry
+          .run()
+          .filter(run -> run.leaseDirectory().equals(leaseDirectory))
+          .ifPresent(run -> own.put(entry.file(), run));
     }
     return own;
   }
@@ -127,49 +158,9 @@ public final class LocalRuns {
     }
   }
 
-  private List<Path> files() throws Failure {
-    List<Path> found = new ArrayList<>();
-    Map<Integer, Long> bytes = new HashMap<>();
-    for (Path place : places) {
-      try (DirectoryStream<Path> files = Files.newDirectoryStream(place, KIND + "*")) {
-        for (Path file : files) {
-          if (fits(file, bytes)) {
-            found.add(file);
-          }
-        }
-      } catch (NoSuchFileException e) {
-        // Nobody can have made one there.
-      } catch (IOException e) {
-        throw new Failure(
-            ExitCode.IO_ERROR, "runs of this machine cannot be looked at: " + Reason.of(e), e);
-      }
-    }
-    return found;
-  }
-
-  /**
-   * Another user has room for a thousand runs: he could use up the memory of whoever looks. With
-   * more he hides none but his own.
-   *
-   * @param bytes that each user has taken so far
-   */
-  private static boolean fits(Path file, Map<Integer, Long> bytes) {
-    try {
-      int user = (int) Files.getAttribute(file, "unix:uid", LinkOption.NOFOLLOW_LINKS);
-      long size = (long) Files.getAttribute(file, "size", LinkOption.NOFOLLOW_LINKS);
-      return user == 0
-          || user == OwnDirectory.userId()
-          || bytes.merge(user, (long) Math.clamp(size, USUAL_BYTES, LONGEST), Long::sum) <= LONGEST;
-    } catch (IOException e) {
-      return false; // it has just ended
-    }
-  }
-
-  /** Files of others may be anything: what is no record keeps nobody off a disk. */
-  private static Optional<RunRecord> read(Path file) throws IOException {
-    // A disk that was made may have a name in another character set.
-    return RunRecordText.decode(
-        new String(InheritedLock.read(file, LONGEST), StandardCharsets.UTF_8));
+  /** Whether the pids in a record mean anything to this process. */
+  private static boolean isVisible(RunRecord run) {
+    return run.origin().isThisBoot() && run.origin().isThisPidNamespace();
   }
 
   /**
@@ -177,17 +168,7 @@ public final class LocalRuns {
    * back.
    */
   private static boolean lives(RunRecord run) {
-    if (!run.origin().isThisBoot() || !run.origin().isThisPidNamespace()) {
-      return false;
-    }
-    if (HostPorts.processes().lives(run.supervisor())) {
-      return true;
-    }
-    if (run.isLocal()) {
-      return false;
-    }
-    try (RunProcesses.Found found = new RunProcesses(HostPorts.processes()).of(run)) {
-      return !found.alive().isEmpty();
-    }
+    return HostPorts.processes().lives(run.supervisor())
+        || run.command().filter(HostPorts.processes()::lives).isPresent();
   }
 }

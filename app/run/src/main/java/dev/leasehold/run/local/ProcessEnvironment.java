@@ -33,42 +33,54 @@ final class ProcessEnvironment {
   private ProcessEnvironment() {}
 
   /**
-   * Whether it has a line that begins so. One that may not be looked at has not, nor has one that
-   * is gone, nor one of another user that cannot be read: he could keep root's runs from ending.
+   * The value of a variable of a process. A process has no variables if it is gone or may not be
+   * read. Neither has another user's process whose environment cannot be read: that user could
+   * otherwise keep root's runs from ending.
    *
    * @param process its directory in /proc
-   * @throws IOException if that cannot be told
+   * @throws IOException if it cannot be told whether the process has the variable
    */
-  static boolean has(Path process, byte[] line) throws IOException {
+  static Optional<String> value(Path process, String variable) throws IOException {
     try {
-      return has(process, line, false);
+      String all = "\0" + new String(of(process, false), StandardCharsets.ISO_8859_1) + "\0";
+      String name = "\0" + variable + "=";
+      int at = all.indexOf(name);
+      if (at < 0) {
+        return Optional.empty();
+      }
+      String value = all.substring(at + name.length(), all.indexOf('\0', at + 1));
+      return Optional.of(
+          new String(value.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8));
     } catch (IOException e) {
       int user = ProcFile.id(process, "Uid:", ProcFile.REAL).orElse(0);
       if (user == 0 || user == Account.starter()) {
         throw e;
       }
-      return false;
+      return Optional.empty();
     }
   }
 
-  private static boolean has(Path task, byte[] line, boolean isThread) throws IOException {
+  private static byte[] of(Path task, boolean isThread) throws IOException {
     try {
       for (int i = 0; i < TRIES; i++) {
         byte[] environment = read(task);
         if (environment.length > 0) {
-          return contains(environment, line);
+          return environment;
         }
-        Optional<Boolean> answer = without(task, line, isThread);
-        if (answer.isPresent()) {
-          return answer.get();
+        ProcFile.Stat state = ProcFile.Stat.of(task);
+        if (state.isKernel() || state.hasEmptyEnvironment()) {
+          return new byte[0];
+        }
+        if (state.isDead() || waitsForItsContainer(task)) {
+          return !isThread && state.threads() > 1 ? ofAnyThread(task) : new byte[0];
         }
         Threads.sleep(TRY_MILLIS);
       }
     } catch (NoSuchFileException | AccessDeniedException e) {
-      return false;
+      return new byte[0];
     } catch (IOException e) {
       if (Files.notExists(task)) {
-        return false;
+        return new byte[0];
       }
       throw e;
     }
@@ -86,19 +98,6 @@ final class ProcessEnvironment {
     }
   }
 
-  /** The answer when nothing could be read; empty if it is open. */
-  private static Optional<Boolean> without(Path task, byte[] line, boolean isThread)
-      throws IOException {
-    ProcFile.Stat state = ProcFile.Stat.of(task);
-    if (state.isKernel() || state.hasEmptyEnvironment()) {
-      return Optional.of(false);
-    }
-    if (!state.isDead() && !waitsForItsContainer(task)) {
-      return Optional.empty();
-    }
-    return Optional.of(!isThread && state.threads() > 1 && anyThreadHas(task, line));
-  }
-
   /**
    * The first process of a container has closed its files, and may wait for the others for ever.
    */
@@ -111,19 +110,15 @@ final class ProcessEnvironment {
   }
 
   /** A thread that hangs in the kernel outlives the first one, which is that of the process. */
-  private static boolean anyThreadHas(Path process, byte[] line) throws IOException {
+  private static byte[] ofAnyThread(Path process) throws IOException {
     try (DirectoryStream<Path> threads = Files.newDirectoryStream(process.resolve("task"))) {
       for (Path thread : threads) {
-        if (has(thread, line, true)) {
-          return true;
+        byte[] environment = of(thread, true);
+        if (environment.length > 0) {
+          return environment;
         }
       }
     }
-    return false;
-  }
-
-  private static boolean contains(byte[] environment, byte[] line) {
-    String all = "\0" + new String(environment, StandardCharsets.ISO_8859_1);
-    return all.contains("\0" + new String(line, StandardCharsets.ISO_8859_1));
+    return new byte[0];
   }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run.local;
 
+import dev.leasehold.console.Briefly;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.daemon.OwnName;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
@@ -8,13 +10,18 @@ import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /**
  * Finds the processes that belong to a run: its command, and every one that has the run's mark in
@@ -30,6 +37,9 @@ public final class RunProcesses {
   public static final String GUARDED = "LEASEHOLD_GUARDED";
 
   private static final int SECRET_BYTES = 16;
+
+  /** No run makes a longer mark, and longer values of other users must not fill the memory. */
+  private static final int LONGEST_MARK = 256;
 
   private static final long PAUSE_MILLIS = 50;
 
@@ -116,14 +126,73 @@ public final class RunProcesses {
     return find(run.owner() + ":", run.command());
   }
 
+  /**
+   * Those of the given owner names whose runs may still have a process with their mark. One search
+   * serves all runs. Other users can make a search slow, so all names are returned if the search
+   * does not finish within {@link Briefly#LIMIT}.
+   */
+  Set<String> ownersWithProcesses(Set<String> owners) {
+    if (owners.isEmpty()) {
+      return owners;
+    }
+    return searchBriefly(mark -> owners.contains(ownerOf(mark)))
+        .map(
+            found -> found.values().stream().map(RunProcesses::ownerOf).collect(Collectors.toSet()))
+        .orElse(owners);
+  }
+
+  private static String ownerOf(String mark) {
+    return mark.substring(0, Math.max(0, mark.lastIndexOf(':')));
+  }
+
+  /** The wanted marks by the pids that have them; empty if the search took too long or failed. */
+  private Optional<Map<Integer, String>> searchBriefly(Predicate<String> isWanted) {
+    long end = HostPorts.clock().bootNanos() + Briefly.LIMIT.toNanos();
+    // Even one read of an environment can block, so the search needs a thread of its own.
+    return Briefly.look(() -> searchUntil(end, isWanted), Optional.empty());
+  }
+
+  /** Searches twice, for the same reason as {@link #find}. */
+  private Optional<Map<Integer, String>> searchUntil(long end, Predicate<String> isWanted) {
+    Map<Integer, String> found = new HashMap<>();
+    for (int pass = 0; pass < 2; pass++) {
+      if (pass > 0) {
+        pause.run();
+      }
+      try (DirectoryStream<Path> entries = Files.newDirectoryStream(proc, "[1-9]*")) {
+        for (Path entry : entries) {
+          if (HostPorts.clock().bootNanos() > end) {
+            return Optional.empty();
+          }
+          markIfReadable(entry).filter(isWanted).ifPresent(mark -> found.put(pid(entry), mark));
+        }
+      } catch (IOException | DirectoryIteratorException e) {
+        return Optional.empty();
+      }
+    }
+    return Optional.of(found);
+  }
+
+  private static Optional<String> markIfReadable(Path entry) {
+    try {
+      return ProcessEnvironment.value(entry, VARIABLE)
+          .filter(mark -> mark.length() <= LONGEST_MARK);
+    } catch (IOException e) {
+      return Optional.empty(); // the process is just starting or ending
+    }
+  }
+
+  private static int pid(Path entry) {
+    return Integer.parseInt(entry.getFileName().toString());
+  }
+
   private Found look(String mark, Optional<ProcessId> command) {
-    byte[] line = line(mark).getBytes(StandardCharsets.UTF_8);
     List<Handle> alive = new ArrayList<>();
     Optional<String> doubt = Optional.empty();
     try (DirectoryStream<Path> entries = Files.newDirectoryStream(proc, "[1-9]*")) {
       for (Path entry : entries) {
         try {
-          marked(entry, line).ifPresent(alive::add);
+          marked(entry, mark).ifPresent(alive::add);
         } catch (IOException | RuntimeException e) {
           doubt = Optional.of(Reason.of(e)); // and on: whoever can be found can be ended
         }
@@ -138,15 +207,21 @@ public final class RunProcesses {
     return new Found(alive, doubt);
   }
 
+  private static boolean hasMark(Path entry, String mark) throws IOException {
+    return ProcessEnvironment.value(entry, VARIABLE)
+        .filter(its -> its.startsWith(mark))
+        .isPresent();
+  }
+
   /** Looks again once the process is pinned: before, its number may have gone to another. */
-  private Optional<Handle> marked(Path entry, byte[] line) throws IOException {
-    if (!ProcessEnvironment.has(entry, line)) {
+  private Optional<Handle> marked(Path entry, String mark) throws IOException {
+    if (!hasMark(entry, mark)) {
       return Optional.empty();
     }
-    Optional<Handle> handle = processes.find(Integer.parseInt(entry.getFileName().toString()));
+    Optional<Handle> handle = processes.find(pid(entry));
     boolean kept = false;
     try {
-      kept = ProcessEnvironment.has(entry, line);
+      kept = hasMark(entry, mark);
       if (kept && handle.isEmpty()) {
         throw new IOException("process " + entry.getFileName() + " cannot be pinned");
       }

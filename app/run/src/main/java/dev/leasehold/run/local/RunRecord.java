@@ -128,6 +128,24 @@ public record RunRecord(
     return with(id, from, Phase.HELD, command, peer);
   }
 
+  /** This record with the present files of the disks that did not exist when the run started. */
+  RunRecord withNewDisks() {
+    List<Disk> seen = disks.stream().map(Disk::seenAgain).toList();
+    return new RunRecord(
+        origin,
+        supervisor,
+        owner,
+        leaseDirectory,
+        hostId,
+        ioTimeout,
+        since,
+        phase,
+        command,
+        commandLine,
+        seen,
+        peer);
+  }
+
   private RunRecord with(long id, long from, Phase now, Optional<ProcessId> process, Peer other) {
     return new RunRecord(
         origin,

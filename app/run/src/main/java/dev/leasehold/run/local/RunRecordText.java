@@ -68,7 +68,8 @@ final class RunRecordText {
 
   /**
    * The last whole record of a file, to which each change was added. Empty if there is none, or it
-   * is of a later version.
+   * is of a later version. The time that this takes grows no faster than the text, which anybody
+   * may have written.
    */
   static Optional<RunRecord> decode(String text) {
     int last = text.lastIndexOf(LAST_LINE);
@@ -84,8 +85,11 @@ final class RunRecordText {
     List<Disk> disks = new ArrayList<>();
     try {
       for (String line : lines.subList(1, lines.size())) {
-        String[] pair = line.translateEscapes().split(" ", 2);
-        if (pair[0].equals("disk")) {
+        String plain = line.translateEscapes();
+        String[] pair = plain.split(" ", 2);
+        if (plain.indexOf('\0') >= 0) {
+          return Optional.empty(); // no path and no command line can contain a NUL
+        } else if (pair[0].equals("disk")) {
           String[] modeAndPath = pair[1].split(" ", 2);
           disks.add(new Disk(modeAndPath[1], DiskMode.valueOf(modeAndPath[0]), Optional.empty()));
         } else if (pair[0].equals("file")) {
@@ -97,9 +101,13 @@ final class RunRecordText {
         }
       }
       // Behind it stands which files the disks are that the command has made (disks.sh).
-      for (String line : text.substring(last + LAST_LINE.length()).lines().toList()) {
-        disks.replaceAll(disk -> seen(disk, line.split(" ", 4)));
-      }
+      Map<String, String[]> made = new HashMap<>();
+      text.substring(last + LAST_LINE.length())
+          .lines()
+          .map(line -> line.split(" ", 4))
+          .filter(words -> words.length == 4)
+          .forEach(words -> made.put(words[3], words));
+      disks.replaceAll(disk -> seen(disk, made));
       return Optional.of(record(values, disks));
     } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
       return Optional.empty();
@@ -149,9 +157,9 @@ final class RunRecordText {
     return new ProcessId(pid, Long.parseLong(text.substring(space + 1)));
   }
 
-  private static Disk seen(Disk disk, String[] made) {
-    return made.length == 4 && made[3].equals(disk.path())
-        ? disk.madeAs(Long.parseLong(made[1]), Long.parseLong(made[2]))
-        : disk;
+  /** The disk with the device and the inode of its line "made DEVICE INODE PATH", if it has one. */
+  private static Disk seen(Disk disk, Map<String, String[]> made) {
+    String[] words = made.get(disk.path());
+    return words == null ? disk : disk.madeAs(Long.parseLong(words[1]), Long.parseLong(words[2]));
   }
 }

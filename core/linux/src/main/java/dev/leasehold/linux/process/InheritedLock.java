@@ -79,16 +79,18 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
    * a FIFO that was put there a moment ago, nor an owner who has the kernel ask him first whenever
    * somebody opens it (F_SETLEASE, fcntl(2)).
    *
+   * @param owner the user whom it must belong to
    * @param most bytes that it may have
    * @throws IOException if it is no plain file, too long, or cannot be read at once
    */
-  public static byte[] read(Path file, int most) throws IOException {
+  public static byte[] read(Path file, int owner, int most) throws IOException {
 
     int fd = Errno.check(FileSystemCalls.open("" + file, AT_ONCE, 0), "" + file);
     try (Arena arena = Arena.ofConfined()) {
       if (!(Statx.ofDescriptor(fd, Freshness.CACHED) instanceof StatResult.Ok(FileStatus status))
           || !status.isRegularFile()
-          || status.size() > most) {
+          || status.size() > most
+          || !Files.getAttribute(Path.of("/proc/self/fd/" + fd), "unix:uid").equals(owner)) {
         throw new IOException(file + " is no run's");
       }
       MemorySegment bytes = arena.allocate(status.size());

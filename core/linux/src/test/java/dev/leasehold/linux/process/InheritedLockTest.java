@@ -4,6 +4,7 @@ package dev.leasehold.linux.process;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,14 +34,23 @@ class InheritedLockTest {
   void nobodyWaitsForTheOtherEndOfAFifo() throws Exception {
     Path fifo = dir.resolve("fifo");
     assertThat(new ProcessBuilder("mkfifo", fifo.toString()).start().waitFor()).isZero();
-    assertThatThrownBy(() -> InheritedLock.read(fifo, 100)).hasMessageContaining("is no run's");
+    assertThatThrownBy(() -> InheritedLock.read(fifo, owner(), 100))
+        .hasMessageContaining("is no run's");
   }
 
   @Test
   void readsWhatIsNotTooLong() throws Exception {
     Path file = Files.writeString(dir.resolve("run"), "text");
-    assertThat(new String(InheritedLock.read(file, 4), StandardCharsets.UTF_8)).isEqualTo("text");
-    assertThatThrownBy(() -> InheritedLock.read(file, 3)).hasMessageContaining("is no run's");
-    assertThat(InheritedLock.read(Files.createFile(dir.resolve("empty")), 4)).isEmpty();
+    assertThat(new String(InheritedLock.read(file, owner(), 4), StandardCharsets.UTF_8))
+        .isEqualTo("text");
+    assertThatThrownBy(() -> InheritedLock.read(file, owner(), 3))
+        .hasMessageContaining("is no run's");
+    assertThatThrownBy(() -> InheritedLock.read(file, owner() + 1, 4))
+        .hasMessageContaining("is no run's");
+    assertThat(InheritedLock.read(Files.createFile(dir.resolve("empty")), owner(), 4)).isEmpty();
+  }
+
+  private int owner() throws IOException {
+    return (int) Files.getAttribute(dir, "unix:uid");
   }
 }
