@@ -201,7 +201,9 @@ final class HostRegistry implements FireTimeouts {
     return SafeText.start(SafeText.escaped(text), MOST_SHOWN);
   }
 
-  /** Drops the records of a store that this host has left for good. The engine keeps this object. */
+  /**
+   * Drops the records of a store that this host has left for good. The engine keeps this object.
+   */
   void forget() {
     last = NOTHING;
     asked.clear();

@@ -18,6 +18,7 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Predecessor;
 import dev.leasehold.lease.Timing;
@@ -41,7 +42,6 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import dev.leasehold.engine.resource.LeaseSnapshot;
 
 /**
  * This host's membership of one store. It joins the store's lockspace, and joins it again whenever
@@ -322,7 +322,8 @@ final class StoreMembership implements AutoCloseable {
       return;
     }
     // Without leases a lost lockspace is left within a moment, and the next attempt joins it. A
-    // join that the end of the former daemon has interrupted is such a lockspace, and is no failure.
+    // join that the end of the former daemon has interrupted is such a lockspace, and is no
+    // failure.
     if (!isJoined() && leases().findAny().isPresent()) {
       boolean hangs = view.lastResult().filter(ErrorCode.AIO_TIMEOUT::equals).isPresent();
       throw new LeaseFailure(

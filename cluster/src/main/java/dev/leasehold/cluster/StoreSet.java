@@ -216,7 +216,7 @@ final class StoreSet implements AutoCloseable {
     if (number > StoreList.MOST_ENTRIES) {
       throw LeaseFailure.unavailable(
           ("more than %d stores were added since this daemon has started, and it joins no further"
-                  + " one. Find out who changes the list of stores, then: systemctl restart leasehold")
+               + " one. Find out who changes the list of stores, then: systemctl restart leasehold")
               .formatted(StoreList.MOST_ENTRIES));
     }
     if (listed + leaving > MOST_JOINED) {

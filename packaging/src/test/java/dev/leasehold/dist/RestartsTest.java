@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
@@ -80,7 +80,8 @@ class RestartsTest {
       Path tries = test.resolve("tries");
       Process thief =
           away.begin(
-              "until [ -e /mnt/share/over ]; do virsh create /mnt/share/web1.xml; sleep 0.5; done", tries);
+              "until [ -e /mnt/share/over ]; do virsh create /mnt/share/web1.xml; sleep 0.5; done",
+              tries);
       for (int round = 0; round < ROUNDS; round++) {
         home.ok(ENDS.get(round % ENDS.size()));
         home.until(

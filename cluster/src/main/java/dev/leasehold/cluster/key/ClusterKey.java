@@ -154,7 +154,7 @@ public final class ClusterKey {
     if (owner != 0 && owner != Account.current().uid()) {
       throw new ClusterKeyException(
           ("the cluster key %1$s is not used, because it belongs to user %2$s: chown root %1$s;"
-               + " then change the key, unless you trust that user: leasehold key new --stolen")
+                  + " then change the key, unless you trust that user: leasehold key new --stolen")
               .formatted(file, Account.name(owner)));
     }
     if (!PosixFilePermissions.toString(permissions).endsWith("------")) {

@@ -41,7 +41,8 @@ import java.util.function.Supplier;
  * <ul>
  *   <li>every name is looked up in the open directory, wherever that directory is moved meanwhile;
  *   <li>no symbolic link is followed, and only regular files are opened;
- *   <li>attributes are changed only through the descriptor of a file that was just created or checked;
+ *   <li>attributes are changed only through the descriptor of a file that was just created or
+ *       checked;
  *   <li>a removal takes one name, and never a tree;
  *   <li>{@link #asOwner} gives up root's rights in a directory that belongs to another user.
  * </ul>

@@ -171,7 +171,21 @@ public record GuestRecord(
   public GuestRecord forgotten() {
     List<String> none = List.of();
     return new GuestRecord(
-        new Traits(uuid(), guest.name(), false, false, 0, none, none, none, none, none, List.of(), "", "", 0),
+        new Traits(
+            uuid(),
+            guest.name(),
+            false,
+            false,
+            0,
+            none,
+            none,
+            none,
+            none,
+            none,
+            List.of(),
+            "",
+            "",
+            0),
         new Run("", "", run.member(), false, 0, 0, run.since(), run.noted(), true),
         List.of(),
         List.of(),

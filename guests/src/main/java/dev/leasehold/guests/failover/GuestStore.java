@@ -390,7 +390,7 @@ public final class GuestStore {
             head.get("pid", Integer::parseInt),
             head.get("since", StoredTime::parse),
             head.get("noted", StoredTime::parse),
- head.find("ended", Boolean::parseBoolean).orElse(false)),
+            head.find("ended", Boolean::parseBoolean).orElse(false)),
         held,
         head.all("restarts", StoredTime::parse),
         head.get("tried", Boolean::parseBoolean),

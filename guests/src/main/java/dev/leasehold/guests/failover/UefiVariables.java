@@ -2,6 +2,8 @@
 package dev.leasehold.guests.failover;
 
 import dev.leasehold.cluster.state.AtomicFile;
+import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.linux.Account;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -17,8 +19,6 @@ import java.util.Arrays;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
-import dev.leasehold.linux.Account;
-import dev.leasehold.guests.domain.Domain;
 
 /**
  * The file with the UEFI variables of a guest. The file, its directory and the directory above
@@ -66,7 +66,10 @@ public record UefiVariables(Path file, OptionalInt ownUser) {
     if (directory.find(name()).filter(it -> it.size() > GuestArchive.MOST_PART_BYTES).isPresent()) {
       throw new IOException("it has more than " + (GuestArchive.MOST_PART_BYTES >> 20) + " MiB");
     }
-    return Channels.newInputStream(ownUser.isPresent() ? directory.readAlsoAs(name(), ownUser.getAsInt()) : directory.read(name()));
+    return Channels.newInputStream(
+        ownUser.isPresent()
+            ? directory.readAlsoAs(name(), ownUser.getAsInt())
+            : directory.read(name()));
   }
 
   /** Whether an archive has UEFI variables. */

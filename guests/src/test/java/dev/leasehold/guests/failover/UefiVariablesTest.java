@@ -107,7 +107,8 @@ class UefiVariablesTest {
       Files.setAttribute(directory, "unix:mode", 0700);
     }
     Files.setAttribute(Files.writeString(file, "boot order"), "unix:mode", 0600);
-    assertThatThrownBy(() -> pack(variables(file, "root"))).isInstanceOf(AccessDeniedException.class);
+    assertThatThrownBy(() -> pack(variables(file, "root")))
+        .isInstanceOf(AccessDeniedException.class);
     Files.setAttribute(file, "unix:uid", user);
     assertThatThrownBy(() -> pack(variables(file, "+12345")))
         .isInstanceOf(AccessDeniedException.class);
@@ -163,8 +164,7 @@ class UefiVariablesTest {
       GuestRecord web = SampleRecords.of("web");
       store.keep(web, pack(Path.of(paths[1])));
       GuestArchive archive = store.kept(web.uuid()).orElseThrow().archive();
-      System.out.println(
-          variables(Path.of(paths[2]), "").restoreFrom(archive, SampleRecords.THEN));
+      System.out.println(variables(Path.of(paths[2]), "").restoreFrom(archive, SampleRecords.THEN));
     }
   }
 }

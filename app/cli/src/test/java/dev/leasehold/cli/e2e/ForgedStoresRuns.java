@@ -44,7 +44,10 @@ class ForgedStoresRuns {
       Path page = box.newFile("page");
       GuestHost host =
           GuestHost.of(
-              box, "watchdog = \"none\"", "io_timeout = 5", "metrics_listen = \"unix:" + page + "\"");
+              box,
+              "watchdog = \"none\"",
+              "io_timeout = 5",
+              "metrics_listen = \"unix:" + page + "\"");
       List<String> withHeap = List.of("env", "_JAVA_OPTIONS=" + heapOfThePackages());
       Cli daemon = host.daemonOf(withHeap);
       Process guest = host.process("sleep", "3000");
@@ -94,7 +97,8 @@ class ForgedStoresRuns {
         Cli.PATIENCE,
         () -> {
           assertThat(daemon.isAlive()).as(daemon.out()).isTrue();
-          return outlets.served("status.json").contains("hosts_left_out") && many.matcher(outlets.served("metrics")).results().count() == STORES + 1;
+          return outlets.served("status.json").contains("hosts_left_out")
+              && many.matcher(outlets.served("metrics")).results().count() == STORES + 1;
         });
   }
 

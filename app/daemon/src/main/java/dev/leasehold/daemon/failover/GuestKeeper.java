@@ -15,15 +15,13 @@ import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
-import dev.leasehold.guests.failover.PathLinks;
-import java.nio.file.Path;
-import java.util.stream.Stream;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.PathLinks;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.leases.DiskLeases;
@@ -33,6 +31,7 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
@@ -46,6 +45,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Keeps the records of this host's guests up to date, and refuses a start by a definition that is
@@ -291,7 +291,9 @@ final class GuestKeeper implements DiskLeases.Witness {
         }
       } catch (IOException | RuntimeException e) {
         // The next survey of all records tries again.
-        context.log().debug("the end of " + record.guest().name() + " is not recorded: " + Reason.of(e));
+        context
+            .log()
+            .debug("the end of " + record.guest().name() + " is not recorded: " + Reason.of(e));
       }
     }
   }
@@ -407,7 +409,8 @@ final class GuestKeeper implements DiskLeases.Witness {
                           .filter(run -> run.machine().equals(machine.id()))
                           .map(Run::since)
                           .orElse(now),
-                      sameDisks.map(it -> it.run().noted()).orElse(now), false),
+                      sameDisks.map(it -> it.run().noted()).orElse(now),
+                      false),
                   hasAll ? leases : own.orElseThrow().leases(),
                   before.map(GuestRecord::restarts).orElse(List.of()),
                   false,
@@ -462,8 +465,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * The links for the next record of a guest. A path is traced only if it is known to be new in this
-   * process, because an administrator has just given it to libvirt then.
+   * The links for the next record of a guest. A path is traced only if it is known to be new in
+   * this process, because an administrator has just given it to libvirt then.
    */
   private List<PathLinks> pathsOf(Guest guest, Domain domain, Optional<GuestRecord> before) {
     Optional<List<PathLinks>> atStart = Optional.ofNullable(startedWith.get(guest));

@@ -4,6 +4,8 @@ package dev.leasehold.daemon.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.daemon.http.RemoteLeaseScanner.HolderState;
+import dev.leasehold.daemon.http.RemoteLeaseScanner.RemoteLease;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LeaseManager;
@@ -14,6 +16,7 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.engine.resource.DiskLocation;
+import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
@@ -27,13 +30,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import dev.leasehold.daemon.http.RemoteLeaseScanner.HolderState;
-import dev.leasehold.daemon.http.RemoteLeaseScanner.RemoteLease;
-import dev.leasehold.engine.resource.LeaseHolder;
 import java.util.Collections;
-import java.util.OptionalInt;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
@@ -127,11 +127,22 @@ class RemoteLeaseScannerTest {
     scanner.close(); // so that no scan replaces what this test has put in
     LeaseHolder sharer =
         new LeaseHolder(
-            2, 1, Optional.empty(), Optional.of(true), false, HoldMode.SHARED, OptionalInt.empty(),
-            Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty(), false);
+            2,
+            1,
+            Optional.empty(),
+            Optional.of(true),
+            false,
+            HoldMode.SHARED,
+            OptionalInt.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            Optional.empty(),
+            false);
     for (String name : List.of("a", "b", "c", "a", "d")) {
       ResourceId lease = ResourceId.of("LS", name);
-      scanner.keep(lease, Collections.nCopies(2000, new RemoteLease(lease, sharer, HolderState.ALIVE)));
+      scanner.keep(
+          lease, Collections.nCopies(2000, new RemoteLease(lease, sharer, HolderState.ALIVE)));
     }
     assertThat(scanner.held().stream().map(held -> held.lease().resource().toString()).distinct())
         .containsExactly("a", "b");

@@ -3,6 +3,7 @@ package dev.leasehold.engine.lockspace;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.management.ThreadMXBean;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.ReceivedEvent;
@@ -16,8 +17,6 @@ import dev.leasehold.ondisk.HostEvent;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
-import com.sun.management.ThreadMXBean;
 import java.lang.foreign.ValueLayout;
 import java.lang.management.ManagementFactory;
 import java.util.List;

@@ -175,7 +175,8 @@ class GuestsRunAgainTest {
     virsh(lab, "a", "start linked");
     lab.on("a", "ln", "-sf", "/no/such/file", linked).succeeded();
     virsh(lab, "a", "desc linked --live recorded-again");
-    await(() -> lab.leasehold("b", "guests", "linked", "--xml").output().contains("recorded-again"));
+    await(
+        () -> lab.leasehold("b", "guests", "linked", "--xml").output().contains("recorded-again"));
 
     lab.run("cut", "a").succeeded();
     awaitLog(lab, "b", "guest snap runs again, on host labb; it was lost with host laba, and down");
@@ -249,7 +250,8 @@ class GuestsRunAgainTest {
 
   /** Moves an image away, puts a link to it in its place, and returns the path of the link. */
   private static String behindLink(LibvirtLab lab, String image) {
-    lab.on("a", "sh", "-ec", "mv %1$s %1$s.real; ln -s %1$s.real %1$s".formatted(image)).succeeded();
+    lab.on("a", "sh", "-ec", "mv %1$s %1$s.real; ln -s %1$s.real %1$s".formatted(image))
+        .succeeded();
     return image;
   }
 
