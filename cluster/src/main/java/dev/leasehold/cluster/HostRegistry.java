@@ -202,7 +202,8 @@ final class HostRegistry implements FireTimeouts {
   }
 
   /**
-   * Drops the records of a store that this host has left for good. The engine keeps this object.
+   * Drops the records of a store that this host has left for good. They would else stay in memory,
+   * because the engine keeps a reference to this registry.
    */
   void forget() {
     last = NOTHING;

@@ -321,9 +321,8 @@ final class StoreMembership implements AutoCloseable {
     } catch (LeaseException e) {
       return;
     }
-    // Without leases a lost lockspace is left within a moment, and the next attempt joins it. A
-    // join that the end of the former daemon has interrupted is such a lockspace, and is no
-    // failure.
+    // A lost lockspace without leases is left within a moment, and the next attempt joins it. So a
+    // join that the end of the former daemon has interrupted is not reported as a failure.
     if (!isJoined() && leases().findAny().isPresent()) {
       boolean hangs = view.lastResult().filter(ErrorCode.AIO_TIMEOUT::equals).isPresent();
       throw new LeaseFailure(
@@ -631,7 +630,8 @@ final class StoreMembership implements AutoCloseable {
   /**
    * Leaves the lockspace of a closed membership, unless a lease is held there.
    *
-   * @return whether the host is out of it for good. A task that still runs may be about to join
+   * @return whether the host has left for good; false while a task still runs, because that task
+   *     may be about to join
    */
   boolean leaveIfUnused() {
     boolean haveTasksEnded = runningTasks.get() == 0;

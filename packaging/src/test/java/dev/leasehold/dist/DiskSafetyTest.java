@@ -26,7 +26,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  * <p>All tests share one {@link HostPair} and run one after the other, each with guests of its own.
  * docs/testing.md says how to run them against other packages.
  */
-@Order(1) // it takes long
+@Order(1) // This class takes long, so it begins first.
 @Execution(ExecutionMode.CONCURRENT)
 @ResourceLock("disk-safety") // The class runs beside other classes, but its methods run in turn.
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

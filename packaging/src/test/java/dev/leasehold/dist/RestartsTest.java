@@ -16,7 +16,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * under a running guest and a registered client, while another host tries all the time to get the
  * guest's disk. In the end both hosts are rebooted under a running guest.
  */
-@Order(2) // it takes long
+@Order(2) // This class takes long, so it begins early.
 @Execution(ExecutionMode.CONCURRENT)
 class RestartsTest {
   /** One disk by its name, a file of its own on each host: else QEMU's lock would refuse it. */

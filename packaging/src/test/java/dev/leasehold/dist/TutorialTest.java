@@ -16,7 +16,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * Follows docs/tutorial.md word by word, on a host with Debian 12 and one with Debian 13: what both
  * are told is tried on both, and each of them is refused the disk that the other one has.
  */
-@Order(2) // it takes long
+@Order(2) // This class takes long, so it begins early.
 @Execution(ExecutionMode.CONCURRENT)
 class TutorialTest {
   private static final String GUEST =

@@ -8,7 +8,7 @@ import java.util.function.Supplier;
 
 /** Looks at files that may lie on storage which does not answer. */
 public final class Briefly {
-  /** How long a look is waited for. */
+  /** How long the caller waits for one access to a file. */
   public static final Duration LIMIT = Duration.ofSeconds(2);
 
   private static final TimedCalls LOOKS = new TimedCalls(LIMIT);

@@ -25,9 +25,10 @@ import java.util.stream.Stream;
 public record Mounts(Map<Integer, Mount> byId) {
   private static final Pattern ESCAPED = Pattern.compile("\\\\([0-7]{3})");
 
-  /** Bytes of a path in which each byte is escaped. */
+  /** The maximum size of a field, in bytes. It fits a path in which each byte is escaped. */
   private static final int MOST_FIELD = 4 * 4096;
 
+  /** The maximum length of a field of a FUSE mount that another user than root has made. */
   private static final int MOST_FIELD_OF_USER = 255;
 
   /**
@@ -56,7 +57,7 @@ public record Mounts(Map<Integer, Mount> byId) {
     }
   }
 
-  /** Those that this process sees; none if that is not known. */
+  /** The mounts that this process sees; none if its mount table cannot be read. */
   public static Mounts own() {
     return below(Path.of("/"));
   }
@@ -79,7 +80,7 @@ public record Mounts(Map<Integer, Mount> byId) {
         .type();
   }
 
-  /** Like {@link #lines(Path, long)}, for the mounts of this host. */
+  /** Like {@link #lines(Path, long)}, but reads all lines. */
   public static List<String> lines(Path table) throws IOException {
     return lines(table, Long.MAX_VALUE);
   }
@@ -124,7 +125,7 @@ public record Mounts(Map<Integer, Mount> byId) {
         .collect(Collectors.joining(" "));
   }
 
-  /** Understands the lines of that file. */
+  /** Parses the lines of a mountinfo file. */
   public static Mounts parse(List<String> lines) {
     Map<Integer, Mount> byId = new HashMap<>();
     for (String line : lines) {

@@ -359,8 +359,8 @@ public final class OpenDirectory implements Closeable {
    * Like {@link #read}, but a file that belongs to a given user is opened with the rights of that
    * user. The name is still looked up with the rights of this directory.
    *
-   * @param uid root counts for nothing here, because the directory's owner could else have root's
-   *     files read by renaming them
+   * @param uid the user who may own the file. Root's id has no effect, because the directory's
+   *     owner could else have root's files read by renaming them
    */
   public FileChannel readAlsoAs(String name, int uid) throws IOException {
     int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);

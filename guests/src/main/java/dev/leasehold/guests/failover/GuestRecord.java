@@ -44,18 +44,18 @@ public record GuestRecord(
   /**
    * What the definition of the guest says.
    *
-   * @param wanted whether it is to be started again: {@code restart_guests} of its host says so,
+   * @param wanted whether the guest is to be restarted: {@code restart_guests} of its host says so,
    *     and no person has suspended it
-   * @param memory MiB that it takes of a host's free memory
-   * @param disks that it alone writes to
-   * @param network disks that it writes to, and that have no leases
+   * @param memory the MiB that the guest takes of a host's free memory
+   * @param disks the disks that only this guest writes to
+   * @param network the writable network disks, which have no leases
    * @param below the images that its disks are based on
    * @param former disks that it had before these, the latest first
    * @param devices see {@link GuestFiles#devices}
    * @param paths where each path of the definition led when libvirt opened it
-   * @param bound what it has that no other host has; empty if there is nothing
-   * @param unfit why no host can know what to start it with; empty if they can
-   * @param digest of the definition that is kept with this record
+   * @param bound what binds the guest to its host, such as a local disk; empty if nothing does
+   * @param unfit why no host can know which disks to restart the guest with; empty if they can
+   * @param digest the digest of the archive that is kept with this record
    */
   public record Traits(
       UUID uuid,
@@ -76,12 +76,12 @@ public record GuestRecord(
   /**
    * Where the guest ran.
    *
-   * @param machine the same at every boot of that host, and another one on each host
-   * @param host its name for people
-   * @param watchdog whether one resets that host before its leases are free
-   * @param fireTimeout seconds: its {@code watchdog_fire_timeout}
+   * @param machine an id of the host that stays the same at every boot
+   * @param host the name of the host, for people
+   * @param watchdog whether a watchdog resets that host before its leases are free
+   * @param fireTimeout the {@code watchdog_fire_timeout} of that host, in seconds
    * @param since when the guest came to that host
-   * @param noted since when it has had these disks in this run
+   * @param noted since when the guest has had these disks in this run
    * @param ended whether its host has seen the process end for another cause than lost leases
    */
   public record Run(

@@ -113,14 +113,24 @@ public record PathLinks(String path, List<String> links) {
     return names;
   }
 
-  /** The file system of the leases counts as shared whatever its type, as on its file server. */
+  /**
+   * Whether only this host's root can have made a link. The file system of the leases counts as
+   * shared whatever its type, because this host may be its file server.
+   */
   private static boolean isHostsOwn(Path directory, Path link, Path leases) throws IOException {
     if ((int) Files.getAttribute(link, "unix:uid", LinkOption.NOFOLLOW_LINKS) != 0) {
       return false;
     }
     return Stream.of("/dev", "/proc", "/sys").anyMatch(directory::startsWith)
         || (Sharing.ofFile(directory.toString()) == Sharing.LOCAL
-            && !Files.getAttribute(directory, "unix:dev")
-                .equals(Files.getAttribute(leases, "unix:dev")));
+            && (isOfTheSystem(directory)
+                || !Files.getAttribute(directory, "unix:dev")
+                    .equals(Files.getAttribute(leases, "unix:dev"))));
+  }
+
+  /** These directories have links such as {@code /usr/bin/kvm}. Whoever can write them is root. */
+  private static boolean isOfTheSystem(Path directory) {
+    return Stream.of("/usr", "/etc").anyMatch(directory::startsWith)
+        || List.of(ROOT, Path.of("/var")).contains(directory);
   }
 }

@@ -2,7 +2,9 @@
 package dev.leasehold.guests.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.guests.domain.Domain;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -84,6 +86,16 @@ class PathLinksTest {
 
     assertThat(refusal(PathLinks.of(domain, recorded, share))).isPresent();
     assertThat(refusal(PathLinks.onlyKnown(domain, List.of()))).isPresent();
+  }
+
+  @Test
+  void aFileServerTakesAGuestWhoseEmulatorIsALinkOfTheSystem() {
+    assumeTrue(Sharing.ofFile("/") == Sharing.LOCAL, "needs a local root file system");
+    String xml = "<domain><uuid>%s</uuid><devices><emulator>/bin/sh</emulator></devices></domain>";
+    Domain guest = Domain.parse(xml.formatted(new UUID(1, 1)), share).orElseThrow();
+
+    assertThat(guest.paths()).containsExactly("/bin/sh");
+    assertThat(PathLinks.refusal(guest, List.of(), Path.of("/"))).isEmpty();
   }
 
   @Test

@@ -299,14 +299,16 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * A process that has ended while this host's delta lease was still valid was not stopped for lost
-   * leases. So the delta lease is checked after the process.
+   * Whether the process of a run has ended on this host, for another cause than lost leases. No
+   * daemon may have seen that end. It then counts if the run's delta lease is still valid, which is
+   * why that lease is checked after the process, and if no other store was lost under the guest.
    */
   private boolean hasEnded(UUID guest, Run run) {
     return run.machine().equals(machine.id())
         && !DomainStatus.isQemuOf(guest, run.pid())
         && local.look().stream().noneMatch(files -> files.uuid().equals(guest))
-        && (member().equals(Optional.of(run.member())) || local.endedOnPurpose(guest, run.pid()));
+        && (local.endedOnPurpose(guest, run.pid())
+            || (member().equals(Optional.of(run.member())) && !local.hasLostLeases(run.pid())));
   }
 
   private void follow(Guest guest, GuestFiles files, List<RecordedLease> held, List<String> keys) {

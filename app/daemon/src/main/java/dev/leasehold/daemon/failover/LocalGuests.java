@@ -3,6 +3,7 @@ package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.storage.Reason;
@@ -18,6 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * The guests that have a process on this host, and which of them have ended on purpose. While the
@@ -42,7 +44,7 @@ final class LocalGuests {
     this.ended = ended;
   }
 
-  /** Looks now, and returns those that there are. */
+  /** Notes which guests have ended since the last call, and returns the guests that run now. */
   synchronized List<GuestFiles> look() {
     for (Seen seen : List.copyOf(guests.values())) {
       if (!seen.guest().lives()) {
@@ -68,12 +70,19 @@ final class LocalGuests {
     }
   }
 
-  /** For a loss that is not over: after that its end has other reasons. */
+  /** Whether a process was ever told to stop because its leases in any store were lost. */
+  boolean hasLostLeases(int pid) {
+    return lossesOf(pid).findAny().isPresent();
+  }
+
+  /** Only a loss that is not over counts, because a later end of the guest has another cause. */
   private boolean wasToldToStop(GuestFiles guest) {
+    return lossesOf(guest.pid()).anyMatch(loss -> loss.over().isEmpty());
+  }
+
+  private Stream<LossReport> lossesOf(int pid) {
     return context.restart().losses().stream()
-        .filter(loss -> loss.over().isEmpty())
-        .flatMap(loss -> loss.holders().stream())
-        .anyMatch(holder -> holder.process().pid() == guest.pid());
+        .filter(loss -> loss.holders().stream().anyMatch(holder -> holder.process().pid() == pid));
   }
 
   private void hasEnded(GuestFiles guest) {

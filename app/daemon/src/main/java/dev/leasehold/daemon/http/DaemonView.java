@@ -33,7 +33,10 @@ import java.util.function.Predicate;
  * @param version of the program
  */
 record DaemonView(DaemonContext context, Path lockspace, String version) {
-  /** Each of 32 stores can have 2,000 hosts, which strangers may have written there. */
+  /**
+   * The most hosts that are listed outside the primary store. Each of 32 stores can have 2,000
+   * forged hosts.
+   */
   private static final int MOST_NAMED = 4000;
 
   LeaseManager manager() {
@@ -54,7 +57,7 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
    * too many, this host and the unresponsive hosts are preferred. The primary store is shown in
    * full, and the other lockspaces get equal shares of {@link #MOST_NAMED}.
    *
-   * @param lockspaces how many this host has joined
+   * @param lockspaces how many lockspaces this host has joined
    */
   List<SeenHost> named(LockspaceView view, List<SeenHost> hosts, int lockspaces) {
     if (Path.of(view.spec().path()).equals(lockspace)) {

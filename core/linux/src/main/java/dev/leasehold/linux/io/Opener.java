@@ -91,7 +91,7 @@ final class Opener {
     }
   }
 
-  /** Whether we may open more than who has made a link. */
+  /** Whether this thread has root's rights, and so may open more than the maker of a link. */
   static boolean mayOpenMore() {
     return FileRights.usualUser() == 0 && FileRights.current().isEmpty();
   }

@@ -38,7 +38,8 @@ record Publisher(
   /**
    * A file under its temporary name, open for reading and writing, direct but not synchronous.
    *
-   * @param finalName in the same directory, wherever the path leads by then
+   * @param finalName the path that the file is to get. It stays in the directory of the draft, even
+   *     if the original path leads elsewhere by then
    */
   private record Draft(String name, String finalName, int fd) {}
 

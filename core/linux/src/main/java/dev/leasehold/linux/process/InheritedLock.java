@@ -79,9 +79,10 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
    * a FIFO that was put there a moment ago, nor an owner who has the kernel ask him first whenever
    * somebody opens it (F_SETLEASE, fcntl(2)).
    *
-   * @param owner the user whom it must belong to
-   * @param most bytes that it may have
-   * @throws IOException if it is no plain file, too long, or cannot be read at once
+   * @param owner the user to whom the file must belong
+   * @param most the maximum size of the file, in bytes
+   * @throws IOException if the file is no regular file, has another owner, is too long, or cannot
+   *     be read at once
    */
   public static byte[] read(Path file, int owner, int most) throws IOException {
 

@@ -43,7 +43,8 @@ public final class LateWrites {
   }
 
   /**
-   * Watches a process from now on, until {@link Writer#close}. Takes less than a millisecond.
+   * Watches a process from now on, until {@link Writer#close}. Usually takes a millisecond, and
+   * never more than a second.
    *
    * @param pid of a process that lives
    * @param alive whether that very process still runs; must not wait

@@ -93,6 +93,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   private long currentSince;
 
+  /** Null until the first {@link #look}. */
   private @Nullable Scan scan;
 
   /**

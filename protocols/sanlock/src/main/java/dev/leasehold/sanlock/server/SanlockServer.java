@@ -43,7 +43,7 @@ public final class SanlockServer implements AutoCloseable {
   /** Of theirs, whose connections have been closed to make room. */
   private static final int ENDING_THREADS = 100;
 
-  /** Of all clients together who may only look. */
+  /** The limit for all clients together that are neither root nor operators. */
   private static final int MESSAGES_PER_SECOND = 200;
 
   private static final int STACK_BYTES = 256 << 10;

@@ -13,7 +13,7 @@ import java.util.concurrent.Semaphore;
  *
  * @param linesOfOthers what may be said of those who may only look
  * @param longAnswers to them, under way at the same time: each may have a MiB that nobody reads
- * @param messagesOfOthers the budget that all of them share
+ * @param messagesOfOthers the budget that all clients share who are no operators
  */
 record ServerContext(
     LeaseManager manager,
