@@ -242,7 +242,7 @@ class RestarterTest implements Restarter.Site {
             List.of("/web", "/plugged"),
             List.of(),
             base,
-            List.of(),
+            base,
             List.of(),
             List.of(),
             "",
