@@ -8,7 +8,7 @@ import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.GuardProcess;
 import dev.leasehold.linux.writes.KeptFiles;
-import dev.leasehold.run.local.RunProcesses;
+import dev.leasehold.run.local.MarkedProcesses;
 import dev.leasehold.run.local.RunRecord.Peer;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -33,11 +33,13 @@ final class Guard {
    * Starts it.
    *
    * @param mark that the run's processes bear
+   * @param record the file of the run, in which the keeper notes that all processes have ended
    * @param options of the run, for {@link Reap}, which it runs when this process was killed
    * @param kept is the guard's too
    * @param onLoss called when the guard itself was killed and another one took its place
    */
-  Guard(String mark, RunOptions options, KeptConnection kept, Runnable onLoss) throws Failure {
+  Guard(String mark, Path record, RunOptions options, KeptConnection kept, Runnable onLoss)
+      throws Failure {
     // With bash a wait costs no process; any other shell will do.
     // Without --norc, bash runs ~/.bashrc when its input is a socket, and that may take any time.
     List<String> line =
@@ -54,11 +56,11 @@ final class Guard {
     line.addAll(Reap.commandLine(options, kept.peer()));
     Map<String, String> environment = new HashMap<>(System.getenv());
     // The mark of a run in which this one is nested: its guard must not kill this guard.
-    environment.remove(RunProcesses.VARIABLE);
+    environment.remove(MarkedProcesses.VARIABLE);
     environment.remove("BASH_ENV"); // names another file that bash would run first
     // Its command line is everybody's to read.
-    environment.put(RunProcesses.GUARDED, RunProcesses.line(mark));
-    environment.remove("BASH_ENV");
+    environment.put(MarkedProcesses.GUARDED, MarkedProcesses.line(mark));
+    environment.put("LEASEHOLD_GUARD_RECORD", record.toString());
     environment.remove("ENV");
     try {
       this.uptime = new Uptime(Path.of("/proc/uptime"), HostPorts.clock());
@@ -92,8 +94,9 @@ final class Guard {
     process.tell("good", Long.toString(bootNanos));
   }
 
-  /** Tells it which process is the command. */
-  void child(ProcessId id) {
+  /** Tells it which process is the command, and which is the keeper. */
+  void watch(ProcessId id, ProcessId keeper) {
+    process.tell("keeper", keeper.pid() + " " + keeper.startTicks());
     process.tell("child", id.pid() + " " + id.startTicks());
   }
 

@@ -10,6 +10,7 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonReader;
 import dev.leasehold.console.hostdaemon.DaemonSocket;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
@@ -21,16 +22,19 @@ import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.Wdmd;
 import dev.leasehold.linux.writes.LateWrites;
 import dev.leasehold.run.local.LocalRuns;
+import dev.leasehold.run.local.MarkedProcesses;
 import dev.leasehold.run.local.Reaper;
 import dev.leasehold.run.local.RunProcesses;
 import dev.leasehold.run.local.RunRecord.Peer;
 import dev.leasehold.sanlock.client.SanlockException;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -43,10 +47,17 @@ import java.util.function.BooleanSupplier;
  * socket of {@link dev.leasehold.linux.writes.KeptFiles}.
  */
 public final class Reap {
-  /** From the guard: the command's pid and start, and until when the leases were good at last. */
+  /**
+   * From the guard: the command's pid and start, until when the leases were good at last, and the
+   * keeper's pid and start.
+   */
   private static final String TOLD = "LEASEHOLD_GUARD_TOLD";
 
+  /** The file of the run, which the guard has opened. */
+  private static final Path RECORD = Path.of("/proc/self/fd/7");
+
   private static final Duration DAEMON_LIMIT = Duration.ofSeconds(3);
+  private static final int SIGKILL = 9;
   private static final long POLL_MILLIS = 200;
   private static final int MOST_ATTEMPTS = 20;
 
@@ -60,11 +71,8 @@ public final class Reap {
 
   /** How to start it from outside of this process, when that has ended. */
   static List<String> commandLine(RunOptions options, Peer peer) {
-    List<String> line = new ArrayList<>();
-    line.add(System.getProperty("java.home") + "/bin/java");
-    line.addAll(List.of("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"));
-    line.addAll(List.of("-Xmx64m", "--enable-native-access=ALL-UNNAMED"));
-    line.addAll(List.of("-cp", System.getProperty("java.class.path"), Reap.class.getName()));
+    List<String> line = new ArrayList<>(HelperJvm.commandLine());
+    line.add(Reap.class.getName());
     line.add(options.directory().path());
     line.add(peer.name().toLowerCase(Locale.ROOT));
     line.addAll(options.leasedPaths());
@@ -75,18 +83,21 @@ public final class Reap {
     Peer peer = Peer.valueOf(args.get(1).toUpperCase(Locale.ROOT));
     LeaseDirectory directory = new LeaseDirectory(args.getFirst(), false);
     List<String> disks = args.subList(2, args.size());
-    String[] told = Optional.ofNullable(System.getenv(TOLD)).orElse("0 0 0").split(" ", -1);
+    // The guard of a run that was started before an upgrade may know no keeper.
+    String[] told = (System.getenv().getOrDefault(TOLD, "0 0 0") + " 0 0").split(" ", -1);
     ProcessId command = new ProcessId(Integer.parseInt(told[0]), Long.parseLong(told[1]));
     long goodUntil = Long.parseLong(told[2]);
+    ProcessId keeper = new ProcessId(Integer.parseInt(told[3]), Long.parseLong(told[4]));
+    BooleanSupplier lives = () -> killRest(keeper, command);
     try (Announcer announcer = new Announcer(terminal)) {
       if (peer == Peer.DAEMON) {
         DaemonReader daemon = new DaemonReader(DaemonSocket.of(System.getenv()), DAEMON_LIMIT);
-        awaitNobodyAndWrites(command, disks, () -> hasLost(daemon, directory), announcer);
+        awaitNobodyAndWrites(lives, disks, () -> hasLost(daemon, directory), announcer);
         return ExitCode.OK.number(); // the guard closes the connection: that gives the leases back
       }
       if (peer == Peer.WDMD) {
         BooleanSupplier isLost = () -> goodUntil > 0 && HostPorts.clock().bootNanos() > goodUntil;
-        awaitNobodyAndWrites(command, disks, isLost, announcer);
+        awaitNobodyAndWrites(lives, disks, isLost, announcer);
         disarm(terminal); // before anything that may hang: the test has not much time left
       }
     }
@@ -99,13 +110,32 @@ public final class Reap {
    * watchdog's test runs on, and if it expires this host is reset, as it must be.
    */
   private static void awaitNobodyAndWrites(
-      ProcessId command, List<String> disks, BooleanSupplier isLost, Announcer announcer) {
-    String mark = RunProcesses.guarded().orElseThrow();
-    RunProcesses marked = new RunProcesses(HostPorts.processes());
+      BooleanSupplier lives, List<String> disks, BooleanSupplier isLost, Announcer announcer) {
     LateWrites writes = new LateWrites();
     writes.tellCuts(announcer::say);
     new KilledRun(disks, alive -> writes.kept(ChildProgram.INHERITED + 1, alive))
-        .await(() -> !marked.nobodyLives(mark, command), isLost);
+        .await(lives, isLost);
+  }
+
+  /** Kills the processes that the guard has missed, and tells whether any may still live. */
+  private static boolean killRest(ProcessId keeper, ProcessId command) {
+    Processes processes = HostPorts.processes();
+    boolean keeperLives = processes.lives(keeper);
+    boolean anyFound = kill(new RunProcesses(processes).find(keeper, command, Set.of()));
+    if (keeperLives || RunProcesses.haveAllEnded(RECORD)) {
+      return keeperLives || anyFound;
+    }
+    // The keeper was killed, so its orphans are known only by their mark.
+    String mark = MarkedProcesses.guarded().orElseThrow();
+    return kill(new MarkedProcesses(processes).find(mark, Optional.of(command))) || anyFound;
+  }
+
+  /** Kills the processes, closes their handles, and tells whether any may have lived. */
+  private static boolean kill(RunProcesses.Found found) {
+    try (found) {
+      found.alive().forEach(process -> process.signal(SIGKILL));
+      return !found.nobody();
+    }
   }
 
   /** As long as the daemon may renew the leases, nobody is cut off. */

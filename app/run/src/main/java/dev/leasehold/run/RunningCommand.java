@@ -11,15 +11,19 @@ import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.run.local.RunProcesses;
 import dev.leasehold.run.local.RunRecord.Peer;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
 
 /**
  * The command of a run with everything it starts, and the guard beside it. Thread-safe.
  *
- * <p>Every process with the run's mark counts, so that a shell script's children and a program that
- * went into the background are ended with the command, and keep the leases held.
+ * <p>Every descendant of the run's keeper counts, so that a shell script's children and a program
+ * that went into the background are ended with the command, and keep the leases held.
  */
 final class RunningCommand implements AutoCloseable {
   private static final int SIGINT = 2;
@@ -36,12 +40,12 @@ final class RunningCommand implements AutoCloseable {
   /** So long nobody need be told what is waited for. */
   private static final Duration PATIENCE = Duration.ofSeconds(2);
 
-  private final String mark;
   private final Announcer announcer;
   private final RunOptions options;
   private final Clock clock = HostPorts.clock();
 
-  private final RunProcesses marked;
+  private final RunProcesses tree;
+  private final ProcessId self;
   private final Gate gate;
   private final Guard guard;
   private final KeptConnection kept;
@@ -55,48 +59,56 @@ final class RunningCommand implements AutoCloseable {
   /**
    * Starts the process that is to become the command, and its guard.
    *
+   * @param mark for the environment of its processes
+   * @param record the file of the run
    * @param kept while the command may write
    * @param descriptors what the command inherits, by number
    */
   RunningCommand(
       String mark,
+      Path record,
       RunOptions options,
       KeptConnection kept,
       Map<Integer, Integer> descriptors,
       Announcer announcer,
       Processes processes)
       throws Failure {
-    this.mark = mark;
     this.options = options;
     this.announcer = announcer;
-    this.marked = new RunProcesses(processes);
+    this.tree = new RunProcesses(processes);
+    this.self = processes.self();
     this.kept = kept;
     this.writes = new RunWrites(processes, options.leasedPaths());
     Runnable onLoss = () -> announcer.say("the guard was killed; another one took its place");
-    this.guard = new Guard(mark, options, kept, onLoss);
+    this.guard = new Guard(mark, record, options, kept, onLoss);
     boolean started = false;
     try {
-      this.gate = new Gate(mark, options.command(), descriptors);
-      this.id = identity(gate, processes);
-      guard.child(id);
+      this.gate = new Gate(mark, options.command(), descriptors, processes);
+      this.id = gate.id();
+      guard.watch(id, gate.keeperId());
       started = true;
     } finally {
       if (!started) {
         guard.done();
       }
     }
+    Threads.start("keeper", this::killIfKeeperIsKilled);
   }
 
-  private static ProcessId identity(Gate gate, Processes processes) throws Failure {
-    var handle = processes.find(gate.process().pid());
-    if (handle.isEmpty()) {
-      gate.close();
-      throw new Failure(
-          ExitCode.CANNOT_EXECUTE, "the command's process ended before it was started");
+  /**
+   * Without the keeper the guard could not find all processes of the run if this process died, so
+   * the run must not go on.
+   */
+  private void killIfKeeperIsKilled() {
+    if (gate.keeperEnded().join() == 0) {
+      return;
     }
-    ProcessId id = handle.get().id();
-    handle.get().close();
-    return id;
+    announcer.say(
+        "the keeper of this run (pid %d) was killed, so the command is killed too. Start it again."
+            .formatted(gate.keeperId().pid()));
+    while (!signalAll(SIGKILL)) {
+      Threads.sleep(POLL_MILLIS);
+    }
   }
 
   /** The command's process. */
@@ -127,7 +139,7 @@ final class RunningCommand implements AutoCloseable {
 
   /** Lets the process become the command. */
   void open() throws Failure {
-    if (!gate.process().isAlive()) {
+    if (!gate.isAlive()) {
       throw new Failure(
           ExitCode.CANNOT_EXECUTE, "the command's process was killed before it was started");
     }
@@ -152,7 +164,7 @@ final class RunningCommand implements AutoCloseable {
 
   /** Waits for the end of the command; its exit code, or 128 and the signal that killed it. */
   int awaitEnd() {
-    return gate.process().ended().join();
+    return gate.ended().join();
   }
 
   /** Passes a signal on, unless the terminal has sent it to the command too. */
@@ -163,15 +175,41 @@ final class RunningCommand implements AutoCloseable {
     if (signal == SIGTERM && ending) {
       return; // Everybody has had it; a daemon that has lost the leases goes on sending it.
     }
-    if (gate.process().isAlive()) {
-      gate.process().signal(signal);
+    if (gate.isAlive()) {
+      gate.signal(signal);
     } else {
       signalAll(signal);
     }
   }
 
   private RunProcesses.Found found() {
-    return marked.find(mark, Optional.of(id));
+    Set<Integer> spared = Set.of(gate.reporterPid());
+    if (!gate.keeperEnded().isDone()) {
+      RunProcesses.Found found = tree.find(gate.keeperId(), id, spared);
+      String waits = "its keeper, pid " + gate.keeperId().pid() + ", has not ended";
+      return new RunProcesses.Found(found.alive(), found.doubt().or(() -> Optional.of(waits)));
+    }
+    if (gate.keeperEnded().join() == 0) {
+      return new RunProcesses.Found(List.of(), Optional.empty());
+    }
+    // This process has adopted the keeper's children. One walk may miss a process whose parent
+    // ends meanwhile.
+    RunProcesses.Found first = tree.find(self, id, spared);
+    if (!first.nobody()) {
+      return first;
+    }
+    Threads.sleep(POLL_MILLIS);
+    return tree.find(self, id, spared);
+  }
+
+  /** Waits for a moment, or until the keeper ends. */
+  private void pause() {
+    if (gate.keeperEnded().isDone()) {
+      Threads.sleep(POLL_MILLIS);
+    } else {
+      int _ =
+          gate.keeperEnded().copy().completeOnTimeout(0, POLL_MILLIS, TimeUnit.MILLISECONDS).join();
+    }
   }
 
   /** Whether it is certain that nothing of it was alive. */
@@ -202,14 +240,14 @@ final class RunningCommand implements AutoCloseable {
           return;
         }
         writes.note(found);
-        // A process of somebody else that is about to end cannot be looked at for a moment.
+        // The keeper ends a moment after the last process.
         boolean isSure = !found.alive().isEmpty();
         if (!said && !ending && (isSure || clock.bootNanos() - since > PATIENCE.toNanos())) {
           announcer.say(words(found));
           said = true;
         }
       }
-      Threads.sleep(POLL_MILLIS);
+      pause();
     }
   }
 
@@ -244,7 +282,7 @@ final class RunningCommand implements AutoCloseable {
           + found.doubt().orElse("")
           + "): the leases stay held until it can";
     }
-    return (gate.process().isAlive()
+    return (gate.isAlive()
             ? "the command still runs ("
             : "the command has ended but left processes behind (")
         + String.join(", ", found.alive().stream().map(left -> "pid " + left.id().pid()).toList())
@@ -268,7 +306,9 @@ final class RunningCommand implements AutoCloseable {
     while (!nobody && clock.bootNanos() < killAt) {
       writes.cutOff(false);
       Threads.sleep(POLL_MILLIS);
-      nobody = marked.nobodyLives(mark, id);
+      try (RunProcesses.Found found = found()) {
+        nobody = found.nobody();
+      }
     }
     while (!nobody) {
       nobody = signalAll(SIGKILL);

@@ -7,8 +7,8 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.linux.Signals;
 import dev.leasehold.run.RunLeases.Needs;
+import dev.leasehold.run.local.MarkedProcesses;
 import dev.leasehold.run.local.RunEntry;
-import dev.leasehold.run.local.RunProcesses;
 import dev.leasehold.run.local.RunRecord.Peer;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -25,7 +25,9 @@ final class Supervision {
   /** Above what scripts and shells use, and below what their own descriptors begin with. */
   private static final int KEPT = 30;
 
+  /** keeper.sh knows this number too. */
   private static final int LOCK = 31;
+
   private static final int KILLED = ExitCode.SIGNALLED + 9;
 
   private final RunOptions options;
@@ -71,7 +73,7 @@ final class Supervision {
       KeptConnection kept,
       Function<Needs, RunLeases> keeper)
       throws Failure {
-    String mark = RunProcesses.newMark(entry.run().owner());
+    String mark = MarkedProcesses.newMark(entry.run().owner());
     int lock = entry.lock().descriptor();
     Map<Integer, Integer> inherited =
         kept.peer() == Peer.DAEMON
@@ -79,7 +81,14 @@ final class Supervision {
             : Map.of(LOCK, lock);
     try (Announcer announcer = new Announcer(terminal);
         RunningCommand command =
-            new RunningCommand(mark, options, kept, inherited, announcer, HostPorts.processes())) {
+            new RunningCommand(
+                mark,
+                entry.lock().file(),
+                options,
+                kept,
+                inherited,
+                announcer,
+                HostPorts.processes())) {
       HostPorts.processes().tellCuts(announcer::say);
       entry.change(run -> run.running(command.id(), kept.peer()));
       return new Supervision(options, terminal, announcer, entry, command, keeper).supervise();

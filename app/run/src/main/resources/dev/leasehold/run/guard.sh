@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # guard.sh KEPT COMMAND [ARG...]: sees to it that no process of a run outlives the run's leases.
-# $LEASEHOLD_GUARDED is the line that all of them have in their environment; nobody else may know it,
-# so it must not stand on a command line. KEPT is "kept" if descriptor 3 is a copy of a connection of
-# the run that must not end before its processes have: to wdmd, or to the daemon that holds the
-# leases. Else it is empty. With it comes descriptor 4, in which the disks wait for COMMAND.
+# KEPT is "kept" if descriptor 3 is a copy of a connection of the run that must not end before its
+# processes have: to wdmd, or to the daemon that holds the leases. Else it is empty. With it comes
+# descriptor 4, in which the disks wait for COMMAND.
+# $LEASEHOLD_GUARDED is the mark that the processes of the run have in their environment; nobody else
+# may know it, so it must not stand on a command line. $LEASEHOLD_GUARD_RECORD is the file of the run,
+# which COMMAND gets as descriptor 7.
 #
 # The supervisor (the JVM that renews the leases) says on standard input:
 #   child PID START   the command's process: /proc/PID/stat field 22 tells it from a later one
+#   keeper PID START  the ancestor of all processes of the run (keeper.sh)
 #   until TIME        the command may live until TIME: hundredths of a second of /proc/uptime,
 #                     which counts suspended time as CLOCK_BOOTTIME does, in an LXC container from
 #                     the container's start
@@ -24,6 +27,9 @@ trap '' HUP INT QUIT TERM PIPE USR1 USR2 TSTP TTIN TTOU
 # The last close of a disk may hang, and must keep nothing else open.
 trap 'exec 2>&- 3<&-' EXIT
 cd / && exec >/dev/null
+# By this name a run around this one knows that it must not kill this process.
+printf lease-guard 2>/dev/null >/proc/$$/comm
+{ command exec 7<"${LEASEHOLD_GUARD_RECORD-}"; } 2>/dev/null || exec 7</dev/null
 kept=$1
 shift
 
@@ -34,7 +40,7 @@ if [ -n "$kept" ]; then
     [ -w $tree/cgroup.procs ] && echo $$ 2>/dev/null >$tree/cgroup.procs
   done
 fi
-pid='' start='' until='' good='' leaving=''
+child='0 0' keeper='0 0' until='' good='' leaving=''
 
 # Sets now, in hundredths of a second.
 read_clock() {
@@ -60,14 +66,63 @@ next_line() {
 # A wait must be short: the timers of a shell stand still while the host is suspended.
 if [ -n "${BASH_VERSION-}" ]; then nap=100; else nap=300; fi
 
-# Whether the command's process lives: a dead one that nobody has waited for does not count.
-child_lives() {
-  [ -n "$pid" ] && stat=$(cat "/proc/$pid/stat" 2>/dev/null) || return 1
+# Sets name, state, session and started of process $1; fails if there is no such process.
+read_stat() {
+  stat=''
+  { while IFS= read -r part; do stat=$stat$part; done <"/proc/$1/stat"; } 2>/dev/null
+  [ -n "$stat" ] || return 1
+  name=${stat#*(}
+  name=${name%)*}
   # shellcheck disable=SC2086 # the fields after the name in parentheses
   set -- ${stat##*) }
-  [ "$1" != Z ] && [ "$1" != X ] && [ "${20}" = "$start" ]
+  state=$1 session=$4 started=${20}
 }
 
+# Whether the process "PID START" still exists, perhaps as a zombie.
+exists() {
+  read_stat "${1% *}" && [ "$started" = "${1#* }" ]
+}
+
+# With KEPT it is COMMAND that waits for the end of a process: one that hangs on a silent server
+# ends only when that is cut off.
+kill_one() {
+  case $killed in *" $1 "*) ;; *) clear=0 killed="$killed$1 " ;; esac
+  kill -KILL "$1" 2>/dev/null
+}
+
+# Kills the given processes and their descendants, one generation after the other. It reads the
+# kernel's lists of children and looks at no other process, so other users cannot slow it down.
+# Keepers are spared with the programs in their sessions, and so are the guards of nested runs.
+kill_trees() {
+  keepers=' '
+  while [ $# -gt 0 ]; do
+    next=''
+    for one; do
+      read_stat "$one" || continue
+      [ "$name" != lease-guard ] || continue
+      case $keepers in *" $session "*) continue ;; esac
+      for list in "/proc/$one/task/"*/children; do
+        children=''
+        { read -r children <"$list"; } 2>/dev/null
+        next="$next $children"
+      done
+      if [ "$name" = lease-keeper ] || [ "$one" = "${keeper% *}" ]; then
+        keepers="$keepers$one "
+      else
+        kill_one "$one"
+      fi
+    done
+    # shellcheck disable=SC2086 # pids
+    set -- $next
+  done
+}
+
+# Whether the keeper, which is gone, may have left processes behind.
+keeper_was_killed() {
+  [ "$child" != '0 0' ] && ! grep -qsx all-ended /proc/$$/fd/7
+}
+
+# Lists the environments that have the mark. Any user can make this search slow.
 marked() {
   printf '%s\n' "$LEASEHOLD_GUARDED" | timeout 2 grep -lsxzF -f - /proc/[0-9]*/environ 2>/dev/null
   [ $? -gt 2 ] || return 0
@@ -78,23 +133,27 @@ marked() {
   done
 }
 
-# With KEPT it is COMMAND that waits for the end of a process: one that hangs on a silent server
-# ends only when that is cut off.
-kill_one() {
-  case $killed in *" $1 "*) ;; *) clear=0 ;; esac
-  if kill -KILL "$1" 2>/dev/null && [ -n "$kept" ]; then killed="$killed$1 "; fi
-}
-
-# Kills until nothing is found twice in a row: a process that is just being made may be missed once.
+# Kills until nothing new is found twice in a row: a process that is just being made may be missed
+# once. Without KEPT it goes on until no process is left.
 kill_all() {
   clear=0 rounds=0 killed=' '
   while [ $clear -lt 2 ]; do
     clear=$((clear + 1))
-    child_lives && kill_one "$pid"
-    for environ in $(marked); do
-      victim=${environ#/proc/}
-      kill_one "${victim%/environ}"
-    done
+    if exists "$keeper" && [ "$state" != Z ]; then
+      [ -n "$kept" ] || clear=0
+      kill_trees "${keeper% *}"
+    elif keeper_was_killed; then
+      # First the processes that are known without a search.
+      if exists "$child"; then
+        [ -n "$kept" ] || [ "$state" = Z ] || clear=0
+        kill_trees "${child% *}"
+      fi
+      for environ in $(marked); do
+        [ -n "$kept" ] || clear=0
+        victim=${environ#/proc/}
+        kill_one "${victim%/environ}"
+      done
+    fi
     rounds=$((rounds + 1))
     if [ $rounds -lt 50 ]; then sleep 0.05 2>/dev/null || sleep 1; else sleep 1; fi
   done
@@ -116,11 +175,8 @@ hear() {
     2) if supervisor_ends; then return 1; else return 2; fi ;;
   esac
   case $line in
-    'child '*)
-      line=${line#child }
-      pid=${line% *}
-      start=${line#* }
-      ;;
+    'child '*) child=${line#child } ;;
+    'keeper '*) keeper=${line#keeper } ;;
     'until '*) until=${line#until } ;;
     'good '*) good=${line#good } ;;
     leaving) leaving=yes ;;
@@ -167,7 +223,7 @@ if [ $why = died ] && [ -z "$leaving" ]; then
   echo 'leasehold: the supervisor of this command was killed, so the command was killed too' >&2
 fi
 if [ -n "$kept" ]; then
-  export LEASEHOLD_GUARD_TOLD="${pid:-0} ${start:-0} ${good:-0}"
+  export LEASEHOLD_GUARD_TOLD="$child ${good:-0} $keeper"
   # Again if it was killed: this shell still has the connection.
   while "$@"; [ $? -gt 128 ]; do sleep 1; done
 elif [ $why = died ]; then

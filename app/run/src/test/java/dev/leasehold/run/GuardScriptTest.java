@@ -4,7 +4,7 @@ package dev.leasehold.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.linux.ProcFile;
-import dev.leasehold.run.local.RunProcesses;
+import dev.leasehold.run.local.MarkedProcesses;
 import java.io.BufferedReader;
 import java.io.Writer;
 import java.util.List;
@@ -30,7 +30,9 @@ class GuardScriptTest {
     ProcessBuilder builder =
         new ProcessBuilder(
             "sh", "-c", FAMILY, "sh", shell, "-c", script, "guard", "kept", "sh", "-c", reap);
-    builder.environment().put(RunProcesses.GUARDED, RunProcesses.line(RunProcesses.newMark("x")));
+    builder
+        .environment()
+        .put(MarkedProcesses.GUARDED, MarkedProcesses.line(MarkedProcesses.newMark("x")));
     Process family = builder.start();
     List<ProcessHandle> all = List.of();
     try {
@@ -45,7 +47,7 @@ class GuardScriptTest {
       ProcessHandle.of(supervisor).orElseThrow().destroyForcibly();
       CompletableFuture<String> told =
           CompletableFuture.supplyAsync(() -> said.lines().findFirst().orElse(""));
-      assertThat(told.get(2, TimeUnit.MINUTES)).isEqualTo(command + " 4711");
+      assertThat(told.get(2, TimeUnit.MINUTES)).isEqualTo(command + " 4711 0 0");
     } finally {
       all.forEach(ProcessHandle::destroyForcibly);
       family.destroyForcibly();

@@ -11,11 +11,15 @@ import dev.leasehold.daemon.OwnName;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.linux.process.InheritedLock;
+import dev.leasehold.run.local.RunProcesses;
 import dev.leasehold.run.local.RunRecord.Peer;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -25,12 +29,13 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** What may be alive counts as alive. */
 class RunningCommandTest {
   private static final int SIGKILL = 9;
 
-  private final String owner = OwnName.ofRun();
+  private final String mark = OwnName.ofRun();
   private final ByteArrayOutputStream said = new ByteArrayOutputStream();
   private final PrintStream err = new PrintStream(said, true, StandardCharsets.UTF_8);
   private final Announcer announcer = new Announcer(new Terminal(err, err, false));
@@ -60,7 +65,9 @@ class RunningCommandTest {
   void startACommand() throws Exception {
     Arguments sleep = new Arguments(Map.of(), List.of(), List.of("sleep", "300"));
     RunOptions options = RunOptions.of(sleep, new LeaseDirectory("/nowhere", false), List.of(), 60);
-    command = new RunningCommand(owner, options, new Nothing(), Map.of(), announcer, processes);
+    command =
+        new RunningCommand(
+            mark, Path.of("/dev/null"), options, new Nothing(), Map.of(), announcer, processes);
     command.open();
   }
 
@@ -102,7 +109,7 @@ class RunningCommandTest {
 
   private static String commandLine(ProcessHandle process) {
     try {
-      return java.nio.file.Files.readString(
+      return Files.readString(
           Path.of("/proc/" + process.pid() + "/cmdline"), StandardCharsets.ISO_8859_1);
     } catch (IOException e) {
       return "";
@@ -112,25 +119,47 @@ class RunningCommandTest {
   /** Whoever knew it could keep the leases held with a process of his own. */
   @Test
   void theMarkStandsOnNoCommandLine() {
-    assertThat(guards()).isNotEmpty().noneMatch(guard -> commandLine(guard).contains(owner));
+    assertThat(guards()).isNotEmpty().noneMatch(guard -> commandLine(guard).contains(mark));
     assertThat(ProcessHandle.allProcesses().toList())
-        .noneMatch(process -> commandLine(process).contains(owner));
+        .noneMatch(process -> commandLine(process).contains(mark));
   }
 
   @Test
   void whileItCannotBeToldWhetherAnybodyLivesTheLeasesAreKept() throws Exception {
-    kill();
-    command.awaitEnd();
     processes.fails = true;
     Thread waiting = Thread.ofPlatform().start(command::awaitNobodyAndWrites);
     processes.failures.await();
     assertThat(waiting.isAlive()).isTrue();
     processes.fails = false;
+    kill();
     waiting.join();
     announcer.close();
     assertThat(said.toString(StandardCharsets.UTF_8))
         .contains("cannot be told whether the command has left processes behind")
         .contains("too many open files");
+  }
+
+  /** So the next run sees a process that has closed the lock, if supervisor and guard are dead. */
+  @Test
+  void theKeeperHoldsTheLockUntilTheLastProcessHasEnded(@TempDir Path directory) throws Exception {
+    Path fifo = directory.resolve("fifo");
+    assertThat(new ProcessBuilder("mkfifo", fifo.toString()).start().waitFor()).isZero();
+    InheritedLock lock = InheritedLock.create(directory.resolve("lock"), new byte[0]);
+    List<String> words = List.of("bash", "-c", "exec 31<&-; cat \"$0\" & exit 3", fifo.toString());
+    try (Gate gate = new Gate(mark, words, Map.of(31, lock.descriptor()), processes)) {
+      Path file = Files.createLink(directory.resolve("link"), lock.file());
+      lock.close();
+      gate.open();
+      assertThat(gate.ended().join()).isEqualTo(3);
+      try (OutputStream _ = Files.newOutputStream(fifo)) {
+        assertThat(InheritedLock.isHeld(file)).isTrue();
+        assertThat(gate.keeperEnded().isDone()).isFalse();
+        assertThat(RunProcesses.haveAllEnded(file)).isFalse();
+      }
+      assertThat(gate.keeperEnded().join()).isZero();
+      assertThat(InheritedLock.isHeld(file)).isFalse();
+      assertThat(RunProcesses.haveAllEnded(file)).isTrue();
+    }
   }
 
   @Test
@@ -144,7 +173,7 @@ class RunningCommandTest {
     private final Processes real;
 
     /** Some seconds of looks: so long nothing is said. */
-    private final CountDownLatch failures = new CountDownLatch(15);
+    private final CountDownLatch failures = new CountDownLatch(30);
 
     private volatile boolean fails;
 

@@ -5,6 +5,8 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -21,6 +23,9 @@ public final class ProcFile {
 
   /** Likewise: with whose rights it reaches files. */
   public static final int OF_FILES = 4;
+
+  /** Lists the children of the calling thread. A kernel without PROC_CHILDREN has no such file. */
+  public static final Path OWN_CHILDREN = Path.of("/proc/thread-self/children");
 
   private ProcFile() {}
 
@@ -109,6 +114,54 @@ public final class ProcFile {
    */
   public static boolean ending(int pid) {
     return stat(of(pid)).map(Stat::isEnding).orElse(true);
+  }
+
+  /** The pid of the parent of a process; 0 if there is no such process. */
+  public static int parent(int pid) {
+    return stat(of(pid)).map(stat -> Integer.parseInt(stat.field(4))).orElse(0);
+  }
+
+  /** Whether a process is in the session whose leader has the pid {@code leader}. */
+  public static boolean isInSession(int pid, int leader) {
+    return stat(of(pid)).filter(stat -> stat.field(6).equals("" + leader)).isPresent();
+  }
+
+  /** The short name of a process (proc_pid_comm(5)); empty if there is no such process. */
+  public static String name(int pid) {
+    try {
+      return lines(of(pid).resolve("comm")).getFirst();
+    } catch (IOException e) {
+      return "";
+    }
+  }
+
+  /**
+   * The pids of the children of all threads of a process; none if there is no such process. A child
+   * may be missing if another one ends meanwhile (proc_tid_children(5)).
+   */
+  public static List<Integer> children(int pid) throws IOException {
+    List<Integer> children = new ArrayList<>();
+    Path tasks = of(pid).resolve("task");
+    String[] threads = tasks.toFile().list();
+    if (threads == null) {
+      if (Files.exists(tasks)) {
+        throw new IOException(tasks + " cannot be listed");
+      }
+      return children;
+    }
+    for (String thread : threads) {
+      Path list = tasks.resolve(thread).resolve("children");
+      try {
+        Arrays.stream(lines(list).getFirst().split(" ", -1))
+            .filter(child -> !child.isEmpty())
+            .forEach(child -> children.add(Integer.parseInt(child)));
+      } catch (IOException e) {
+        if (Files.exists(list)) { // else the thread has ended
+          throw e;
+        }
+      }
+    }
+    return children;
   }
 
   /** Whether this process is in its terminal's foreground, where Ctrl-C goes to its whole group. */

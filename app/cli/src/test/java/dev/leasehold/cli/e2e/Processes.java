@@ -50,17 +50,26 @@ final class Processes {
 
   /** The process that watches a {@code leasehold run}. */
   static long guardOf(long run) {
+    return childOf(run, "leasehold-guard");
+  }
+
+  /** The ancestor of all processes of a {@code leasehold run}. */
+  static long keeperOf(long run) {
+    return childOf(run, "leasehold-keeper");
+  }
+
+  private static long childOf(long run, String name) {
     List<Long> found = new ArrayList<>();
     // One that is just becoming its shell has no command line.
     Waiting.until(
-        "the guard of " + run,
+        name + " of " + run,
         Cli.PATIENCE,
         () -> {
-          List<Long> guards = withCommandLine("leasehold-guard");
+          List<Long> named = withCommandLine(name);
           ProcessHandle.of(run).stream()
               .flatMap(ProcessHandle::children)
               .map(ProcessHandle::pid)
-              .filter(guards::contains)
+              .filter(named::contains)
               .forEach(found::add);
           return !found.isEmpty();
         });

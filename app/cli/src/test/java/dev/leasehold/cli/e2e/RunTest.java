@@ -68,6 +68,8 @@ class RunTest {
         .filter(
             pid ->
                 ProcessHandle.of(pid)
+                    .flatMap(ProcessHandle::parent) // the shell that reports its exit code
+                    .flatMap(ProcessHandle::parent) // the keeper
                     .flatMap(ProcessHandle::parent)
                     .filter(parent -> parent.pid() == run.pid())
                     .isPresent())

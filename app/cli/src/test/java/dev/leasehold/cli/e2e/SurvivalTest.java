@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -19,6 +20,21 @@ class SurvivalTest {
   private static final int INT = 2;
 
   private static final String SCRIPT = "echo pid $$; exec sleep 300";
+
+  /**
+   * Prints the pid of an orphan that has nothing of the run: no environment, no descriptor, and no
+   * session.
+   */
+  private static final String ORPHAN =
+      "(env -i LEASEHOLD_TEST=\"$LEASEHOLD_TEST\" setsid bash -c"
+          + " 'exec 30<&- 31<&-; echo pid $$; exec sleep 300' &); exec sleep 300";
+
+  /** Starts a run that leads a process group, and whose command leaves an orphan. */
+  private static Cli runWithOrphan(Sandbox box, Path disk) throws Exception {
+    List<String> line = new ArrayList<>(List.of("run", "--lease-dir", box.leases().toString()));
+    line.addAll(List.of("--io-timeout", "2", "--disk", disk.toString(), "--", "sh", "-c", ORPHAN));
+    return box.start(List.of("setsid"), line).awaitOut("\n");
+  }
 
   private static Cli longRun(Sandbox box, Path disk) throws Exception {
     Cli run = box.run("--disk", disk.toString(), "--", "sh", "-c", SCRIPT);
@@ -53,6 +69,78 @@ class SurvivalTest {
           () -> Lockspace.held(box.lockspace()).isEmpty());
       box.otherMachine("two").run("--disk", disk.toString(), "--", "true").expect(0);
       assertThat(run.err()).contains("the command was killed too");
+    }
+  }
+
+  /**
+   * The guard used to search the environment of every process for a mark, and other users could
+   * make that search outlast the leases.
+   */
+  @Test
+  void aKilledRunKnowsItsProcessesByDescentAndNotByTheirEnvironment() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      Cli run = runWithOrphan(box, box.disk("a.img"));
+      long orphan = commandOf(run);
+      assertThat(new ProcessBuilder("kill", "-s", "KILL", "--", "-" + run.pid()).start().waitFor())
+          .isZero();
+      awaitEnd(orphan);
+      Waiting.until(
+          "the guard to give the leases back",
+          Cli.PATIENCE,
+          () -> Lockspace.held(box.lockspace()).isEmpty());
+    }
+  }
+
+  @Test
+  void aRunWhoseKeeperIsKilledKillsAllItsProcesses() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      Cli run = runWithOrphan(box, box.disk("a.img"));
+      long orphan = commandOf(run);
+      Processes.signal(Processes.keeperOf(run.pid()), "KILL");
+      assertThat(run.expect(137).err()).contains("was killed, so the command is killed too");
+      assertThat(Processes.isAlive(orphan)).isFalse();
+      assertThat(Lockspace.held(box.lockspace())).isEmpty();
+    }
+  }
+
+  @Test
+  void orphansAreFoundByTheirMarkIfRunAndKeeperAreKilledTogether() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      // The pid is printed when the process is an orphan already.
+      String script = "echo pid $(sleep 300 >/dev/null & echo $!); exec sleep 300";
+      Cli run = box.run("--disk", box.disk("a.img").toString(), "--", "sh", "-c", script);
+      long orphan = commandOf(run.awaitOut("\n"));
+      long keeper = Processes.keeperOf(run.pid());
+      run.signal("STOP"); // so that it cannot react to the end of the keeper
+      Processes.signal(keeper, "KILL");
+      run.signal("KILL");
+      awaitEnd(orphan);
+      Waiting.until(
+          "the guard to give the leases back",
+          Cli.PATIENCE,
+          () -> Lockspace.held(box.lockspace()).isEmpty());
+    }
+  }
+
+  /** A process with the mark that is no descendant would be killed by any search. */
+  @Test
+  void noEnvironmentIsSearchedWhileTheKeeperLives() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      String script = "echo \"$LEASEHOLD_RUN\"; exec sleep 300";
+      Cli run = box.run("--disk", box.disk("a.img").toString(), "--", "sh", "-c", script);
+      ProcessBuilder builder = new ProcessBuilder("sleep", "300");
+      builder.environment().put("LEASEHOLD_RUN", run.awaitOut("\n").out().strip());
+      Process stranger = builder.start();
+      try {
+        run.signal("KILL");
+        Waiting.until(
+            "the guard to give the leases back",
+            Cli.PATIENCE,
+            () -> Lockspace.held(box.lockspace()).isEmpty());
+        assertThat(stranger.isAlive()).isTrue();
+      } finally {
+        stranger.destroyForcibly().waitFor();
+      }
     }
   }
 

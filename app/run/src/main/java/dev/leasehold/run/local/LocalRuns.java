@@ -109,7 +109,7 @@ public final class LocalRuns {
       }
     }
     Set<String> withOrphans =
-        new RunProcesses(HostPorts.processes()).ownersWithProcesses(mayHaveOrphans);
+        new MarkedProcesses(HostPorts.processes()).ownersWithProcesses(mayHaveOrphans);
     Map<Integer, List<RunRecord>> runs = new LinkedHashMap<>();
     for (RecordFiles.Entry entry : entries) {
       Optional<RunRecord> run = entry.run();

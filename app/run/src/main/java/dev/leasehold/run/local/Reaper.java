@@ -41,7 +41,7 @@ public final class Reaper {
   private final LocalRuns runs;
   private final String directory;
   private final HostRecords records;
-  private final RunProcesses marked = new RunProcesses(HostPorts.processes());
+  private final MarkedProcesses marked = new MarkedProcesses(HostPorts.processes());
 
   /** For the runs of this user in one lease directory, whose hosts have this W in seconds. */
   public Reaper(LocalRuns runs, LeaseDirectory directory, int watchdogFire) {
@@ -63,7 +63,7 @@ public final class Reaper {
       if (run.isToBeReaped()
           && run.origin().isThisPidNamespace() // else its processes cannot be seen
           && !InheritedLock.isHeld(own.getKey())
-          && !mayLive(run, remarks)) {
+          && (RunProcesses.haveAllEnded(own.getKey()) || !mayLive(run, remarks))) {
         try {
           reap(own.getKey(), run).ifPresent(why -> remarks.add(remark(run, why)));
         } catch (NoSuchFileException e) {
@@ -76,7 +76,7 @@ public final class Reaper {
     return remarks;
   }
 
-  /** Its command or whatever that has left running. */
+  /** Whether a process lives of a run whose keeper was killed. */
   private boolean mayLive(RunRecord run, List<String> remarks) {
 
     RunProcesses.Found found = marked.of(run);

@@ -1,90 +1,53 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run.local;
 
-import dev.leasehold.console.Briefly;
-import dev.leasehold.console.HostPorts;
-import dev.leasehold.daemon.OwnName;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
-import dev.leasehold.linux.Threads;
+import dev.leasehold.linux.ProcFile;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.Deque;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Predicate;
-import java.util.stream.Collectors;
 
 /**
- * Finds the processes that belong to a run: its command, and every one that has the run's mark in
- * its environment, which children inherit, also those that went into the background. A process that
- * clears its environment, or that may not be looked at (it runs as another user, or with privileges
- * of its own), is not found.
+ * Lists the processes of a run by following the kernel's lists of children down from the run's
+ * keeper (keeper.sh). No other process is looked at, so other users cannot slow that down
+ * (docs/decisions/0084-a-subreaper-keeps-the-processes-of-a-run.md). guard.sh does the same.
+ *
+ * <p>A list may miss a process that is just being started or orphaned. Only the end of the keeper
+ * proves that none is left.
  */
 public final class RunProcesses {
-  /** The environment variable that has the run's mark. */
-  public static final String VARIABLE = "LEASEHOLD_RUN";
+  /** The name that keeper.sh gives itself. */
+  private static final String KEEPER = "lease-keeper";
 
-  /** The environment variable of a guard, and of what it runs: the line that its run has. */
-  public static final String GUARDED = "LEASEHOLD_GUARDED";
+  /** The name that guard.sh gives itself. The guard of a nested run must outlive that run. */
+  private static final String GUARD = "lease-guard";
 
-  private static final int SECRET_BYTES = 16;
-
-  /** No run makes a longer mark, and longer values of other users must not fill the memory. */
-  private static final int LONGEST_MARK = 256;
-
-  private static final long PAUSE_MILLIS = 50;
+  /** The line that keeper.sh adds to the file of the run when the last process has ended. */
+  private static final String ALL_ENDED = "all-ended";
 
   private final Processes processes;
-  private final Path proc;
-  private final Runnable pause;
 
   /** Looks through {@code processes}. */
   public RunProcesses(Processes processes) {
-    this(processes, Path.of("/proc"), () -> Threads.sleep(PAUSE_MILLIS));
-  }
-
-  RunProcesses(Processes processes, Path proc, Runnable pause) {
     this.processes = processes;
-    this.proc = proc;
-    this.pause = pause;
-  }
-
-  /**
-   * A new mark. Whoever knows it can keep a run's leases held with a process of his own, so it
-   * stands on no command line and in no file that others can read.
-   *
-   * @param owner the run's owner name, for people who look for it
-   */
-  public static String newMark(String owner) {
-    return owner + ":" + OwnName.random(SECRET_BYTES);
-  }
-
-  /** The mark as it stands in the environment. */
-  public static String line(String mark) {
-    return VARIABLE + "=" + mark;
-  }
-
-  /** The mark of the run whose guard has started this process. */
-  public static Optional<String> guarded() {
-    return Optional.ofNullable(System.getenv(GUARDED))
-        .filter(line -> line.startsWith(VARIABLE + "="))
-        .map(line -> line.substring(VARIABLE.length() + 1));
   }
 
   /**
    * What was found, to be closed.
    *
    * @param alive live processes of the run
-   * @param doubt why there may be more, if something could not be looked at
+   * @param doubt why there may be more
    */
   public record Found(List<Handle> alive, Optional<String> doubt) implements AutoCloseable {
     /** Whether it is certain that nothing of the run lives. */
@@ -99,136 +62,101 @@ public final class RunProcesses {
   }
 
   /**
-   * Looks for the live processes of a run. That there are none is believed only if a second look a
-   * moment later says the same: the first misses a process whose parent ended while it looked.
+   * Whether the keeper has noted that all processes of its run have ended. If the keeper is gone
+   * without that note, {@link MarkedProcesses} must search for them.
    *
-   * @param mark the run's, or the beginning of it
-   * @param command the run's command, which may have cleared its environment
+   * @param record the file of a run of this user
    */
-  public Found find(String mark, Optional<ProcessId> command) {
-    Found first = look(mark, command);
-    if (!first.nobody()) {
-      return first;
+  public static boolean haveAllEnded(Path record) {
+    try {
+      return Files.readAllLines(record, StandardCharsets.ISO_8859_1).contains(ALL_ENDED);
+    } catch (IOException e) {
+      return false;
     }
-    pause.run();
-    return look(mark, command);
-  }
-
-  /** Whether it is certain that {@link #find} finds none. */
-  public boolean nobodyLives(String mark, ProcessId command) {
-    try (Found found = find(mark, Optional.of(command))) {
-      return found.nobody();
-    }
-  }
-
-  /** Looks for those of a run that is known by its record, which does not tell the secret. */
-  Found of(RunRecord run) {
-    return find(run.owner() + ":", run.command());
   }
 
   /**
-   * Those of the given owner names whose runs may still have a process with their mark. One search
-   * serves all runs. Other users can make a search slow, so all names are returned if the search
-   * does not finish within {@link Briefly#LIMIT}.
+   * The command and the descendants of the command and of another process. Keepers and guards are
+   * left out, and so is what they run for themselves.
+   *
+   * @param ancestor the keeper, or the supervisor if the keeper was killed; it may have ended
+   * @param spared pids that are left out; their descendants are not
    */
-  Set<String> ownersWithProcesses(Set<String> owners) {
-    if (owners.isEmpty()) {
-      return owners;
+  public Found find(ProcessId ancestor, ProcessId command, Set<Integer> spared) {
+    Walk walk = new Walk(spared);
+    walk.attempt(() -> processes.find(ancestor).ifPresent(walk::descend));
+    walk.attempt(() -> processes.find(command).ifPresent(walk::visit));
+    return walk.finish();
+  }
+
+  /** One walk through a tree of processes. */
+  private final class Walk {
+    private final Set<Integer> spared;
+    private final Set<Integer> seen = new HashSet<>();
+    private final Set<Integer> parents = new HashSet<>();
+    private final Deque<Integer> waiting = new ArrayDeque<>();
+    private final List<Handle> alive = new ArrayList<>();
+    private Optional<String> doubt = Optional.empty();
+
+    Walk(Set<Integer> spared) {
+      this.spared = spared;
     }
-    return searchBriefly(mark -> owners.contains(ownerOf(mark)))
-        .map(
-            found -> found.values().stream().map(RunProcesses::ownerOf).collect(Collectors.toSet()))
-        .orElse(owners);
-  }
 
-  private static String ownerOf(String mark) {
-    return mark.substring(0, Math.max(0, mark.lastIndexOf(':')));
-  }
-
-  /** The wanted marks by the pids that have them; empty if the search took too long or failed. */
-  private Optional<Map<Integer, String>> searchBriefly(Predicate<String> isWanted) {
-    long end = HostPorts.clock().bootNanos() + Briefly.LIMIT.toNanos();
-    // Even one read of an environment can block, so the search needs a thread of its own.
-    return Briefly.look(() -> searchUntil(end, isWanted), Optional.empty());
-  }
-
-  /** Searches twice, for the same reason as {@link #find}. */
-  private Optional<Map<Integer, String>> searchUntil(long end, Predicate<String> isWanted) {
-    Map<Integer, String> found = new HashMap<>();
-    for (int pass = 0; pass < 2; pass++) {
-      if (pass > 0) {
-        pause.run();
-      }
-      try (DirectoryStream<Path> entries = Files.newDirectoryStream(proc, "[1-9]*")) {
-        for (Path entry : entries) {
-          if (HostPorts.clock().bootNanos() > end) {
-            return Optional.empty();
-          }
-          markIfReadable(entry).filter(isWanted).ifPresent(mark -> found.put(pid(entry), mark));
-        }
-      } catch (IOException | DirectoryIteratorException e) {
-        return Optional.empty();
+    /** A failure does not end the walk: whichever process can be found can be ended. */
+    void attempt(Runnable step) {
+      try {
+        step.run();
+      } catch (RuntimeException e) {
+        doubt = Optional.of(Reason.of(e));
       }
     }
-    return Optional.of(found);
-  }
 
-  private static Optional<String> markIfReadable(Path entry) {
-    try {
-      return ProcessEnvironment.value(entry, VARIABLE)
-          .filter(mark -> mark.length() <= LONGEST_MARK);
-    } catch (IOException e) {
-      return Optional.empty(); // the process is just starting or ending
+    /** Queues the children of a process that is not listed itself, and closes its handle. */
+    void descend(Handle process) {
+      queueChildren(process.id().pid());
+      process.close();
     }
-  }
 
-  private static int pid(Path entry) {
-    return Integer.parseInt(entry.getFileName().toString());
-  }
-
-  private Found look(String mark, Optional<ProcessId> command) {
-    List<Handle> alive = new ArrayList<>();
-    Optional<String> doubt = Optional.empty();
-    try (DirectoryStream<Path> entries = Files.newDirectoryStream(proc, "[1-9]*")) {
-      for (Path entry : entries) {
-        try {
-          marked(entry, mark).ifPresent(alive::add);
-        } catch (IOException | RuntimeException e) {
-          doubt = Optional.of(Reason.of(e)); // and on: whoever can be found can be ended
-        }
+    void visit(Handle process) {
+      int pid = process.id().pid();
+      String name = ProcFile.name(pid);
+      if (!seen.add(pid) || name.equals(GUARD)) {
+        process.close();
+      } else if (name.equals(KEEPER) || spared.contains(pid)) {
+        descend(process);
+      } else {
+        alive.add(process);
+        queueChildren(pid);
       }
-      command
-          .filter(id -> alive.stream().noneMatch(found -> found.id().equals(id)))
-          .flatMap(processes::find)
-          .ifPresent(alive::add);
-    } catch (IOException | RuntimeException e) {
-      doubt = Optional.of(Reason.of(e));
     }
-    return new Found(alive, doubt);
-  }
 
-  private static boolean hasMark(Path entry, String mark) throws IOException {
-    return ProcessEnvironment.value(entry, VARIABLE)
-        .filter(its -> its.startsWith(mark))
-        .isPresent();
-  }
-
-  /** Looks again once the process is pinned: before, its number may have gone to another. */
-  private Optional<Handle> marked(Path entry, String mark) throws IOException {
-    if (!hasMark(entry, mark)) {
-      return Optional.empty();
-    }
-    Optional<Handle> handle = processes.find(pid(entry));
-    boolean kept = false;
-    try {
-      kept = hasMark(entry, mark);
-      if (kept && handle.isEmpty()) {
-        throw new IOException("process " + entry.getFileName() + " cannot be pinned");
+    private void queueChildren(int pid) {
+      try {
+        // A keeper leads a session, in which there are only the programs that it runs for itself.
+        boolean isKeeper = ProcFile.name(pid).equals(KEEPER);
+        ProcFile.children(pid).stream()
+            .filter(child -> !isKeeper || !ProcFile.isInSession(child, pid))
+            .forEach(waiting::add);
+        parents.add(pid);
+      } catch (IOException e) {
+        doubt = Optional.of(Reason.of(e));
       }
-      return kept ? handle : Optional.empty();
-    } finally {
-      if (!kept) {
-        handle.ifPresent(Handle::close);
+    }
+
+    Found finish() {
+      while (!waiting.isEmpty()) {
+        int pid = waiting.remove();
+        attempt(() -> processes.find(pid).ifPresent(this::visitIfChild));
+      }
+      return new Found(alive, doubt);
+    }
+
+    /** Before a process is pinned, its pid may have gone to a process that is not of the run. */
+    private void visitIfChild(Handle process) {
+      if (parents.contains(ProcFile.parent(process.id().pid()))) {
+        visit(process);
+      } else {
+        process.close();
       }
     }
   }

@@ -69,7 +69,7 @@ class LocalRunsTest {
     }
     put(0, dead("orphaned"));
     ProcessBuilder builder = new ProcessBuilder("sleep", "300");
-    builder.environment().put(RunProcesses.VARIABLE, RunProcesses.newMark("orphaned"));
+    builder.environment().put(MarkedProcesses.VARIABLE, MarkedProcesses.newMark("orphaned"));
     Process orphan = builder.start();
     try {
       List<RunRecord> living = runs.all();

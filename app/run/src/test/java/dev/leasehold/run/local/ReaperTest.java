@@ -200,7 +200,7 @@ class ReaperTest {
     noteDown(dead());
     renewed(dead().owner(), 5);
     ProcessBuilder builder = new ProcessBuilder("sleep", "300");
-    builder.environment().put(RunProcesses.VARIABLE, RunProcesses.newMark(dead().owner()));
+    builder.environment().put(MarkedProcesses.VARIABLE, MarkedProcesses.newMark(dead().owner()));
     Process sleep = builder.start();
     try {
       assertThat(assertLeftAlone()).isEmpty();

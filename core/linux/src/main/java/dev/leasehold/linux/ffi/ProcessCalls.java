@@ -18,7 +18,14 @@ public final class ProcessCalls {
   private static final long SYS_PIDFD_SEND_SIGNAL = 424;
   private static final long SYS_PIDFD_OPEN = 434;
 
+  private static final int PR_SET_CHILD_SUBREAPER = 36;
+
   private ProcessCalls() {}
+
+  /** prctl(2): this process adopts the orphans among its descendants. */
+  public static int becomeSubreaper() {
+    return callInt("prctl", PR_SET_CHILD_SUBREAPER, 1);
+  }
 
   /** pidfd_open(2), Linux 5.3. Returns a descriptor, closed on exec. */
   public static int pidfdOpen(int pid) {

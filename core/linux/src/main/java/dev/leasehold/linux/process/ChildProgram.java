@@ -59,21 +59,12 @@ public final class ChildProgram {
         environment.entrySet().stream().map(e -> bytes(e.getKey() + "=" + e.getValue())).toList();
     Map<Integer, Integer> numbers = new TreeMap<>();
     inherited.forEach(descriptor -> numbers.put(INHERITED + numbers.size(), descriptor));
-    return start(argv, lines, 0, numbers);
+    return spawn(argv, lines, numbers);
   }
 
-  /**
-   * Starts one that has the standard input, output and errors of this process unless told
-   * otherwise.
-   *
-   * @param environment lines {@code NAME=value}, see {@link #environment}
-   * @param input the number that it knows its end of the connection to this process by
-   * @param inherited open descriptors of this process, by the number, at most 31, that the program
-   *     is to know them by. It has no others.
-   * @throws IOException if it cannot be started
-   */
-  public static ChildProgram start(
-      List<String> argv, List<byte[]> environment, int input, Map<Integer, Integer> inherited)
+  /** As {@link #start}, with the environment as lines, and the descriptors by their new numbers. */
+  static ChildProgram spawn(
+      List<String> argv, List<byte[]> environment, Map<Integer, Integer> inherited)
       throws IOException {
     int[] ends = new int[2];
     int result = SocketCalls.socketPair(ends);
@@ -81,7 +72,7 @@ public final class ChildProgram {
       throw new IOException(Errno.describe(-result));
     }
     Map<Integer, Integer> descriptors = new TreeMap<>(inherited);
-    descriptors.put(input, ends[1]);
+    descriptors.put(0, ends[1]);
     Descriptor ours = owned(ends[0]);
     try {
       int pid = SpawnCalls.spawn(bytes(argv), environment, descriptors, openOthers(descriptors));

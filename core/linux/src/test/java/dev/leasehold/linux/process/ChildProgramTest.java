@@ -29,10 +29,9 @@ class ChildProgramTest {
   private ChildProgram started(String script, List<byte[]> more) throws IOException {
     List<byte[]> environment = new ArrayList<>(ChildProgram.environment());
     environment.addAll(more);
-    return ChildProgram.start(
+    return ChildProgram.spawn(
         List.of("/bin/sh", "-c", script, "sh", dir.resolve("said").toString()),
         environment,
-        0,
         Map.of());
   }
 

@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: Apache-2.0
+# keeper.sh: the ancestor of all processes of a run. This shell is a subreaper, so the kernel makes it
+# the parent of every orphan among them. It exits with 0 when the last of them has ended. Until then it
+# holds the lock of the run (descriptor 31) and the connection to the daemon, which it has inherited.
+trap '' HUP INT QUIT TERM PIPE USR1 USR2 ALRM TSTP TTIN TTOU
+exec </dev/null >/dev/null 2>&1 3<&- 5<&-
+cd /
+# By this name the processes of a run are told from the keeper of a nested run.
+printf lease-keeper >/proc/$$/comm
+
+# Descriptor 4 ends with the shell of gate.sh, which has the other end as descriptor 5. A shell that
+# waits for a subshell collects the orphans that end meanwhile.
+echo ready >&4
+(read -r line <&4)
+
+pause=0.02 rounds=0
+while :; do
+  children=''
+  { read -r children || :; } </proc/$$/task/$$/children && [ -z "$children" ] && break
+  rounds=$((rounds + 1))
+  [ $rounds -lt 25 ] || pause=0.5
+  sleep $pause || sleep 1
+done
+
+# This line in the file of the run tells the guard and later runs that the keeper was not killed.
+echo all-ended >>/proc/$$/fd/31
+exit 0
