@@ -47,9 +47,9 @@ import java.util.function.Supplier;
  *   <li>{@link #asOwner} gives up root's rights in a directory that belongs to another user.
  * </ul>
  *
- * <p>The path with which a directory is opened is trusted, and its links are followed: it comes
- * from the configuration or from the command line. Every method blocks for as long as the storage
- * does. Not thread-safe.
+ * <p>Except in {@link #onStorage}, the path with which a directory is opened is trusted, and its
+ * links are followed: it comes from the configuration or from the command line. Every method blocks
+ * for as long as the storage does. Not thread-safe.
  */
 public final class OpenDirectory implements Closeable {
   private static final String ATTRIBUTES = "unix:mode,uid,gid,nlink,size,ino,lastModifiedTime";
@@ -122,10 +122,15 @@ public final class OpenDirectory implements Closeable {
 
   /**
    * Opens a directory on shared storage, with the rights with which leases are opened. Those are
-   * not root's if the configuration names a user, because the file server may squash root.
+   * not root's if the configuration names a user, because the file server may squash root. Root
+   * itself follows only the links that {@link PathWalk} allows.
    */
   public static OpenDirectory onStorage(Path path) throws IOException {
-    return open(path, FileRights.ofStorage());
+    Optional<FileRights> rights = FileRights.ofStorage();
+    if (rights.isPresent() || AccountCalls.effectiveUser() != 0) {
+      return open(path, rights);
+    }
+    return new OpenDirectory(path, checked(PathWalk.open(path.toString()), path), rights);
   }
 
   /** Like {@link #open}, but first creates the directory and its parents if they are missing. */

@@ -405,6 +405,30 @@ class PublishTest {
     }
   }
 
+  /** In a mount namespace of his own, a user can give any directory the path of the store. */
+  @Test
+  void rootIsNotLedIntoAnotherMountNamespace() throws Exception {
+    Assumptions.assumeTrue(Opener.mayOpenMore(), "needs root");
+    Path victim = Files.createDirectory(directory.resolve("victim"));
+    Path store = Files.createDirectory(directory.resolve("store")).toRealPath();
+    Path leases = Files.createDirectory(store.resolve("leases"));
+    String mounts = "mount -t tmpfs none $1 && mkdir $2 && mount --bind $0 $2 && echo && read end";
+    Process his =
+        new ProcessBuilder(
+                "unshare", "-m", "sh", "-c", mounts, victim + "", store + "", leases + "")
+            .start();
+    try {
+      Assumptions.assumeTrue(his.getInputStream().read() == '\n', "needs a mount namespace");
+      Files.delete(leases);
+      Files.createSymbolicLink(leases, Path.of("/proc/" + his.pid() + "/root" + leases));
+      path = leases.resolve("lease");
+      assertThat(publish()).isInstanceOf(Publication.Failed.class);
+      assertThat(victim).isEmptyDirectory();
+    } finally {
+      his.destroyForcibly().waitFor();
+    }
+  }
+
   @Test
   void rootFollowsItsOwnLinksToADirectory() throws Exception {
     Path real = Files.createDirectory(directory.resolve("real"));

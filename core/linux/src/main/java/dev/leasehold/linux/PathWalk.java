@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.linux;
+
+import dev.leasehold.linux.ffi.Errno;
+import dev.leasehold.linux.ffi.FileSystemCalls;
+import dev.leasehold.linux.ffi.OpenFlags;
+import java.io.IOException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Opens a directory of the storage for root. Whoever can write a directory on the way can put a
+ * symbolic link there at any moment. Root would then create a file in {@code /etc}, and might give
+ * it to that very user. So a link that others can replace may lead only to shared storage, or to a
+ * directory of the one user who can replace it.
+ *
+ * <p>The path is opened name by name, and the kernel follows no link and no "..". To compare paths
+ * afterwards would prove nothing: through {@code /proc/PID/root} a user can lead into a mount
+ * namespace of his own, in which any directory has any path.
+ */
+public final class PathWalk {
+  private static final int MOST_LINKS = 40;
+  private static final int OTHERS_WRITE = 0022;
+  private static final int STICKY = 01000;
+
+  /** Stands for the users of a group, and for other machines. No file has this owner. */
+  private static final int ANYBODY = -1;
+
+  /** The type of {@code /proc}, by statfs(2). Each process decides where its links there lead. */
+  private static final long PROC = 0x9fa0;
+
+  /** The types of file systems on which another machine can forge root's links, by statfs(2). */
+  private static final Set<Long> SHARED =
+      Set.of(
+          0x6969L, // NFS
+          0x00c36400L, // CephFS
+          0x65735546L, // FUSE, such as GlusterFS
+          0x01161970L, // GFS2
+          0x7461636fL, // OCFS2
+          0xff534d42L, // CIFS
+          0xfe534d42L, // SMB2
+          0x0bd00bd0L, // Lustre
+          0x47504653L, // GPFS
+          0x19830326L, // BeeGFS
+          0x01021997L); // 9p
+
+  /** A directory that is held open, and its name in the directory above. */
+  private record Step(String name, int fd) {
+    Path handle() {
+      return Path.of("/proc/self/fd/" + fd);
+    }
+  }
+
+  /** The directories from "/" down to the one that the walk has reached. */
+  private final List<Step> steps = new ArrayList<>();
+
+  /** The users but root who could have replaced a link that was followed. */
+  private final Set<Integer> leaders = new HashSet<>();
+
+  private PathWalk() {}
+
+  /**
+   * Opens a directory with {@code O_PATH}. Blocks for as long as its storage does.
+   *
+   * @return the descriptor, or the negative errno
+   * @throws IOException if somebody else may have led root there
+   */
+  public static int open(String directory) throws IOException {
+    PathWalk walk = new PathWalk();
+    try {
+      int result = walk.follow(directory);
+      if (result < 0) {
+        return result;
+      }
+      if (!walk.mayEndHere()) {
+        throw new FileSystemException(
+            directory,
+            null,
+            "%s leads to %s through a link that others than root can replace; name that directory itself"
+                .formatted(directory, walk.reached()));
+      }
+      return walk.steps.removeLast().fd();
+    } finally {
+      walk.backTo(0);
+    }
+  }
+
+  private int follow(String directory) throws IOException {
+    List<String> rest = new ArrayList<>(namesOf(Path.of(directory).toAbsolutePath()));
+    int result = enter("", "/");
+    int links = 0;
+    while (result >= 0 && !rest.isEmpty()) {
+      String name = rest.removeFirst();
+      if (name.equals("..")) {
+        backTo(Math.max(1, steps.size() - 1));
+        continue;
+      }
+      Path next = steps.getLast().handle().resolve(name);
+      result = enter(name, next.toString());
+      if (result == -Errno.ENOTDIR && Files.isSymbolicLink(next)) {
+        noteWhoCanReplace(name);
+        Path target = Files.readSymbolicLink(next);
+        backTo(target.isAbsolute() ? 1 : steps.size());
+        rest.addAll(0, namesOf(target));
+        result = ++links > MOST_LINKS ? -Errno.ELOOP : 0;
+      }
+    }
+    return result;
+  }
+
+  private static List<String> namesOf(Path path) {
+    return Stream.of(path.toString().split("/", -1))
+        .filter(name -> !name.isEmpty() && !name.equals("."))
+        .toList();
+  }
+
+  private int enter(String name, String path) {
+    int flags =
+        OpenFlags.PATH | OpenFlags.DIRECTORY | OpenFlags.NO_FOLLOW | OpenFlags.CLOSE_ON_EXEC;
+    int fd = FileSystemCalls.open(path, flags, 0);
+    if (fd >= 0) {
+      steps.add(new Step(name, fd));
+    }
+    return fd;
+  }
+
+  private void backTo(int depth) {
+    while (steps.size() > depth) {
+      FileSystemCalls.close(steps.removeLast().fd());
+    }
+  }
+
+  /** Whoever can replace a directory above a link can replace the link. */
+  private void noteWhoCanReplace(String link) throws IOException {
+    for (int i = 0; i < steps.size(); i++) {
+      Step step = steps.get(i);
+      long type = FileSystemCalls.fileSystemType(step.fd());
+      int mode = (int) Files.getAttribute(step.handle(), "unix:mode");
+      leaders.add((int) Files.getAttribute(step.handle(), "unix:uid"));
+      if (type < 0 || type == PROC || SHARED.contains(type)) {
+        leaders.add(ANYBODY);
+      } else if ((mode & OTHERS_WRITE) != 0 && (mode & STICKY) == 0) {
+        leaders.add(ANYBODY);
+      } else if ((mode & OTHERS_WRITE) != 0) {
+        Path below = step.handle().resolve(i + 1 < steps.size() ? steps.get(i + 1).name() : link);
+        leaders.add((int) Files.getAttribute(below, "unix:uid", LinkOption.NOFOLLOW_LINKS));
+      }
+    }
+    leaders.remove(0);
+  }
+
+  private boolean mayEndHere() throws IOException {
+    Step last = steps.getLast();
+    return leaders.isEmpty()
+        || leaders.equals(Set.of((int) Files.getAttribute(last.handle(), "unix:uid")))
+        || SHARED.contains(FileSystemCalls.fileSystemType(last.fd()));
+  }
+
+  private String reached() {
+    return "/" + String.join("/", steps.stream().skip(1).map(Step::name).toList());
+  }
+}
