@@ -83,7 +83,8 @@ final class DaemonGuard implements LeaseListener {
         { while read -r line; do stat=$line; done <"/proc/${1%:*}/stat"; } 2>/dev/null
         [ -n "$stat" ] || return 1
         set -- "${1#*:}" ${stat##*) }
-        [ "$2" != Z ] && [ "$2" != X ] && [ "${21}" = "$1" ]
+        # The state is that of the first thread, which may end before the others.
+        { [ "$2" != Z ] || [ "${19}" -gt 1 ]; } && [ "$2" != X ] && [ "${21}" = "$1" ]
       }
       noted; known=$last
       while read -r word good stop all; do

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -204,13 +205,40 @@ class DaemonGuardTest {
     Process guest = new ProcessBuilder("sh", "-c", renames).start();
     try {
       assertThat(guest.getInputStream().read()).isEqualTo('\n');
-      String function = DaemonGuard.SCRIPT.replaceFirst("(?s).*(lives\\(\\) \\{.*?\n}).*", "$1");
-      ProcessBuilder asks = new ProcessBuilder("/bin/sh", "-c", function + "\nlives " + of(guest));
-      assertThat(asks.start().waitFor()).isZero();
+      String name = of(guest);
+      assertThat(guardTakesForAlive(name)).isTrue();
       guest.destroyForcibly().waitFor();
-      assertThat(asks.start().waitFor()).isNotZero();
+      assertThat(guardTakesForAlive(name)).isFalse();
     } finally {
       guest.destroyForcibly();
     }
+  }
+
+  @Test
+  void aGuestWhoseFirstThreadHasEndedIsNotTakenForEnded() throws Exception {
+    String program =
+        """
+        import ctypes, threading, time
+        def second():
+            while ") Z " not in open("/proc/self/stat").read(): time.sleep(0.01)
+            print(flush=True)
+            input()
+        threading.Thread(target=second).start()
+        ctypes.CDLL(None).pthread_exit(0)
+        """;
+    Assumptions.assumeTrue(Files.isExecutable(Path.of("/usr/bin/python3")), "needs Python");
+    Process guest = new ProcessBuilder("/usr/bin/python3", "-c", program).start();
+    try {
+      assertThat(guest.getInputStream().read()).isEqualTo('\n');
+      assertThat(guardTakesForAlive(of(guest))).isTrue();
+    } finally {
+      guest.destroyForcibly();
+    }
+  }
+
+  private static boolean guardTakesForAlive(String process) throws Exception {
+    String function = DaemonGuard.SCRIPT.replaceFirst("(?s).*(lives\\(\\) \\{.*?\n}).*", "$1");
+    return new ProcessBuilder("/bin/sh", "-c", function + "\nlives " + process).start().waitFor()
+        == 0;
   }
 }
