@@ -13,6 +13,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -92,6 +95,22 @@ public record Mounts(Map<Integer, Mount> byId) {
    * @param most no further line is read once the lines have so many characters
    */
   public static List<String> lines(Path table, long most) throws IOException {
+    if (!Thread.currentThread().isVirtual()) {
+      return read(table, most);
+    }
+    // The kernel may take minutes over such a table, and renewals need the carrier of this thread.
+    FutureTask<List<String>> reading = new FutureTask<>(() -> read(table, most));
+    CompletableFuture.runAsync(reading, task -> Threads.start("leasehold-mounts", task)).join();
+    if (reading.state() == Future.State.SUCCESS) {
+      return reading.resultNow();
+    }
+    if (reading.exceptionNow() instanceof IOException failure) {
+      throw failure;
+    }
+    throw new IllegalStateException(reading.exceptionNow());
+  }
+
+  private static List<String> read(Path table, long most) throws IOException {
     List<String> lines = new ArrayList<>();
     ByteArrayOutputStream line = new ByteArrayOutputStream();
     byte[] buffer = new byte[8192];

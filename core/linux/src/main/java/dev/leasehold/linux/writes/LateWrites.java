@@ -34,6 +34,7 @@ public final class LateWrites {
 
   private final Map<Writer, Integer> watched = new ConcurrentHashMap<>();
   private final Map<String, ServerMount> mounts = new HashMap<>();
+  private final ScanPatience patience = new ScanPatience();
   private boolean looking;
   private volatile Consumer<String> log = _ -> {};
 
@@ -116,7 +117,7 @@ public final class LateWrites {
       for (Writer writer : List.copyOf(watched.keySet())) {
         int age = Optional.ofNullable(watched.computeIfPresent(writer, (_, n) -> n + 1)).orElse(0);
         if (age < YOUNG_TICKS || age % TICKS_BETWEEN_LOOKS == 0) {
-          writer.look();
+          writer.look(ScanPatience.MOST); // No signal waits for this thread.
         }
       }
       releaseUnused();
@@ -129,6 +130,10 @@ public final class LateWrites {
 
   private void releaseMounts(Set<String> used) {
     mounts.entrySet().removeIf(mount -> !used.contains(mount.getKey()) && mount.getValue().unpin());
+  }
+
+  ScanPatience patience() {
+    return patience;
   }
 
   void forget(Writer writer) {

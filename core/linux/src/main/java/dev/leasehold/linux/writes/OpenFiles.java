@@ -9,16 +9,20 @@ import dev.leasehold.linux.ffi.OpenFlags;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.zip.CRC32C;
 
 /**
  * What a process can write to, by /proc/PID/fd, fdinfo and mountinfo. None of these touches the
@@ -58,44 +62,115 @@ record OpenFiles(
   private static final int ACCESS_MODE = 3;
 
   /**
-   * Looks at a process.
-   *
-   * @param most files that are wanted
-   * @throws IOException if that is not permitted, or the process has ended
+   * Looks at one process again and again. Its mount table is read only when the descriptors through
+   * which it can write have changed, because any local user can make each reading take minutes.
+   * Thread-safe.
    */
-  static OpenFiles of(Path proc, int most) throws IOException {
-    Map<Integer, OpenFile> files = new HashMap<>();
-    boolean asynchronous = false;
-    List<String> mountinfo = Mounts.lines(proc.resolve("mountinfo"), MOUNT_BYTES);
-    boolean complete = mountinfo.stream().mapToInt(String::length).sum() < MOUNT_BYTES;
-    Mounts mounts = Mounts.parse(mountinfo);
-    int seen = 0;
-    int characters = 0;
-    try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(proc.resolve("fd"))) {
-      for (Path descriptor : descriptors) {
-        if (files.size() == most || seen++ == most * DESCRIPTORS || characters > PATH_CHARACTERS) {
-          complete = false;
-          break;
-        }
-        try {
-          String target = Files.readSymbolicLink(descriptor).toString();
-          asynchronous |= target.contains("io_uring");
-          if (target.startsWith("/") && !target.startsWith("/dev/null")) {
-            int number = Integer.parseInt(descriptor.getFileName().toString());
-            Optional<OpenFile> file = look(proc, number, target, mounts);
-            if (file.isPresent()) {
-              files.put(number, file.get());
-              characters += target.length();
-            }
-          }
-        } catch (NoSuchFileException e) {
-          // closed meanwhile
-        }
-      }
-    } catch (java.nio.file.DirectoryIteratorException e) {
-      throw e.getCause();
+  static final class Scanner {
+    private final Path proc;
+    private final int most;
+    private volatile Optional<Result> last = Optional.empty();
+
+    /** What a scan has found, and the checksum of the descriptors that it has seen. */
+    private record Result(OpenFiles found, long checksum) {}
+
+    /** Takes a descriptor that is open for writing, and returns whether more are wanted. */
+    @FunctionalInterface
+    private interface Visitor {
+      boolean visit(int number, String path, List<String> info) throws IOException;
     }
-    return new OpenFiles(files, mounts.devices(), asynchronous, complete);
+
+    /** The result of one pass over the descriptors. */
+    private record Pass(long checksum, boolean asynchronous, boolean complete) {}
+
+    /**
+     * @param most files that are wanted
+     */
+    Scanner(Path proc, int most) {
+      this.proc = proc;
+      this.most = most;
+    }
+
+    /**
+     * Looks at the process.
+     *
+     * @throws IOException if that is not permitted, or the process has ended
+     */
+    OpenFiles scan() throws IOException {
+      Optional<Result> before = last;
+      long checksum = pass((_, _, _) -> true).checksum();
+      if (before.isPresent() && before.get().checksum() == checksum) {
+        return before.get().found();
+      }
+      List<String> mountinfo = Mounts.lines(proc.resolve("mountinfo"), MOUNT_BYTES);
+      boolean hasAllMounts = mountinfo.stream().mapToInt(String::length).sum() < MOUNT_BYTES;
+      Mounts mounts = Mounts.parse(mountinfo);
+      Map<Integer, OpenFile> files = new HashMap<>();
+      AtomicInteger characters = new AtomicInteger();
+      Pass pass =
+          pass(
+              (number, path, info) -> {
+                Optional<OpenFile> file = look(proc, number, path, info, mounts);
+                if (file.isPresent()) {
+                  if (files.size() == most || characters.get() > PATH_CHARACTERS) {
+                    return false;
+                  }
+                  files.put(number, file.get());
+                  characters.addAndGet(path.length());
+                }
+                return true;
+              });
+      OpenFiles found =
+          new OpenFiles(
+              files, mounts.devices(), pass.asynchronous(), hasAllMounts && pass.complete());
+      // A file that was opened meanwhile may be on a mount that the table did not have yet.
+      boolean isLasting = found.complete() && pass.checksum() == checksum;
+      last = isLasting ? Optional.of(new Result(found, checksum)) : Optional.empty();
+      return found;
+    }
+
+    private Pass pass(Visitor visitor) throws IOException {
+      CRC32C checksum = new CRC32C();
+      boolean asynchronous = false;
+      boolean complete = true;
+      int seen = 0;
+      try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(proc.resolve("fd"))) {
+        for (Path descriptor : descriptors) {
+          if (!complete || seen++ == most * DESCRIPTORS) {
+            complete = false;
+            break;
+          }
+          try {
+            String target = Files.readSymbolicLink(descriptor).toString();
+            asynchronous |= target.contains("io_uring");
+            if (target.startsWith("/") && !target.startsWith("/dev/null")) {
+              int number = Integer.parseInt(descriptor.getFileName().toString());
+              List<String> info = info(proc, number);
+              if ((flags(info) & ACCESS_MODE) != 0) {
+                complete = visitor.visit(number, target, info);
+                add(
+                    checksum,
+                    number,
+                    target,
+                    flags(info),
+                    value(info, "mnt_id:"),
+                    value(info, "ino:"));
+              }
+            }
+          } catch (NoSuchFileException e) {
+            // closed meanwhile
+          }
+        }
+      } catch (DirectoryIteratorException e) {
+        throw e.getCause();
+      }
+      add(checksum, asynchronous, complete);
+      return new Pass(checksum.getValue(), asynchronous, complete);
+    }
+
+    private static void add(CRC32C checksum, Object... facts) {
+      checksum.update(Arrays.toString(facts).getBytes(StandardCharsets.UTF_8));
+    }
   }
 
   /** Files by their names, as this process sees them. May hang as long as their storage does. */
@@ -159,14 +234,13 @@ record OpenFiles(
     }
   }
 
-  private static Optional<OpenFile> look(Path proc, int number, String path, Mounts mounts)
-      throws IOException {
-    List<String> info = info(proc, number);
-    int flags = Integer.parseInt(value(info, "flags:").orElse("0"), 8);
-    if ((flags & ACCESS_MODE) == 0) {
-      return Optional.empty();
-    }
-    boolean direct = (flags & OpenFlags.DIRECT) != 0;
+  private static int flags(List<String> info) {
+    return Integer.parseInt(value(info, "flags:").orElse("0"), 8);
+  }
+
+  private static Optional<OpenFile> look(
+      Path proc, int number, String path, List<String> info, Mounts mounts) throws IOException {
+    boolean direct = (flags(info) & OpenFlags.DIRECT) != 0;
     Optional<Mount> mount = mount(info, mounts);
     if (mount.isPresent() && !LOCAL.contains(mount.get().type())) {
       return Optional.of(new OpenFile(path, mount, mount.get().device(), direct));

@@ -48,9 +48,6 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   /** How long after its end a write of a process that could not be looked at may land. */
   private static final long BLIND_PATIENCE = 10_000_000_000L;
 
-  /** How long a scan of the process's descriptors may delay its caller, such as a signal. */
-  private static final long SCAN_PATIENCE = 1_000_000_000L;
-
   /** Files that are looked at. */
   private static final int MANY = 8192;
 
@@ -65,6 +62,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   private final LateWrites owner;
   private final int pid;
+  private final OpenFiles.Scanner scanner;
   private final BooleanSupplier alive;
   private final Map<OpenFile, Watched> files = new HashMap<>();
   private boolean seen;
@@ -121,30 +119,39 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   Writer(LateWrites owner, int pid, BooleanSupplier alive, boolean toBeNamed) {
     this.owner = owner;
     this.pid = pid;
+    this.scanner = new OpenFiles.Scanner(ProcFile.of(pid), MANY);
     this.alive = alive;
     this.toBeNamed = toBeNamed;
   }
 
-  private OpenFiles found() throws IOException {
-    return OpenFiles.of(ProcFile.of(pid), MANY);
+  /**
+   * Looks where the process writes to, and touches no storage. Waits for the result only as long as
+   * the {@link ScanPatience} of all writers allows.
+   */
+  public void look() {
+    long begin = System.nanoTime();
+    look(owner.patience().grant(begin));
+    owner.patience().charge(begin, System.nanoTime());
   }
 
   /**
-   * Looks where the process writes to, and touches no storage. The process can make that take
-   * hours: the kernel lists all locks on a file for each of its descriptors. So a scan has a thread
-   * of its own, and is waited for only during its first second.
+   * The process can make a scan take hours: the kernel lists all locks on a file for each of its
+   * descriptors. So a scan has a thread of its own, and is waited for only during its first second.
+   *
+   * @param patience the longest wait, in nanoseconds
    */
-  public void look() {
+  void look(long patience) {
     Scan running;
     synchronized (owner) {
       if (scan == null || !scan.thread().isAlive()) {
-        long deadline = System.nanoTime() + SCAN_PATIENCE;
+        long deadline = System.nanoTime() + ScanPatience.MOST;
         scan = new Scan(Threads.start("leasehold-scan-" + pid, this::lookNow), deadline);
       }
       running = scan;
     }
     try {
-      boolean _ = running.thread().join(Duration.ofNanos(running.deadline() - System.nanoTime()));
+      long nanos = Math.min(patience, running.deadline() - System.nanoTime());
+      boolean _ = running.thread().join(Duration.ofNanos(nanos));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -153,7 +160,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   private void lookNow() {
     OpenFiles found;
     try {
-      found = found();
+      found = scanner.scan();
     } catch (IOException | RuntimeException e) {
       return; // not permitted, or gone: what was seen before counts
     }
@@ -394,7 +401,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   private int open(OpenFile file) {
     List<String> names = new ArrayList<>();
     try {
-      found().files().entrySet().stream()
+      scanner.scan().files().entrySet().stream()
           .filter(entry -> entry.getValue().equals(file))
           .forEach(entry -> names.add("/proc/" + pid + "/fd/" + entry.getKey()));
     } catch (IOException | RuntimeException e) {

@@ -170,4 +170,20 @@ class LateWritesTest {
       end.complete(true);
     }
   }
+
+  @Test
+  void slowScansOfManyGuestsShareOneSecond() throws Exception {
+    CompletableFuture<Boolean> end = new CompletableFuture<>();
+    LateWrites all = new LateWrites();
+    try (Writer writer = new Writer(all, (int) ProcessHandle.current().pid(), end::join, false)) {
+      writer.look();
+      long now = System.nanoTime();
+      assertThat(all.patience().grant(now)).isLessThan(ScanPatience.MOST / 2);
+      all.patience().charge(now, now + ScanPatience.MOST);
+      assertThat(all.patience().grant(now + ScanPatience.MOST)).isEqualTo(ScanPatience.EACH);
+      assertThat(all.patience().grant(now + 2 * ScanPatience.REST)).isEqualTo(ScanPatience.MOST);
+    } finally {
+      end.complete(true);
+    }
+  }
 }

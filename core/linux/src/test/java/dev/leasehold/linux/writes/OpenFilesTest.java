@@ -35,16 +35,35 @@ class OpenFilesTest {
         "pos:\t0\nflags:\t" + flags + "\nmnt_id:\t" + mount + "\nino:\t77\n");
   }
 
+  private OpenFiles scan(int most) throws IOException {
+    return new OpenFiles.Scanner(proc, most).scan();
+  }
+
+  @Test
+  void theMountTableIsReadAgainOnlyWhenTheWritableDescriptorsHaveChanged() throws Exception {
+    open(4, "/srv/my images/web1.qcow2", "02140002", 40);
+    OpenFiles.Scanner scanner = new OpenFiles.Scanner(proc, 10);
+    assertThat(scanner.scan().files()).containsOnlyKeys(4);
+
+    open(5, "/srv/my images/base.qcow2", "02100000", 40);
+    Files.delete(proc.resolve("mountinfo"));
+    assertThat(scanner.scan().files()).containsOnlyKeys(4);
+
+    Files.delete(proc.resolve("fd/5"));
+    open(5, "/srv/my images/base.qcow2", "02140002", 40);
+    assertThat(scanner.scan().files()).containsOnlyKeys(4, 5);
+  }
+
   @Test
   void aProcessWithHugeMountsOrPathsCannotFillTheHeap() throws Exception {
     open(0, "/dev/null", "01", 22);
     Files.writeString(proc.resolve("mountinfo"), MOUNTS.repeat(15_000));
-    assertThat(OpenFiles.of(proc, 8192).complete()).as("mounts").isFalse();
+    assertThat(scan(8192).complete()).as("mounts").isFalse();
 
     for (int i = 1; i <= 600; i++) {
       open(i, "/srv/my images" + "/x".repeat(2000), "02140002", 40);
     }
-    assertThat(OpenFiles.of(proc, 8192).complete()).as("paths").isFalse();
+    assertThat(scan(8192).complete()).as("paths").isFalse();
   }
 
   @Test
@@ -56,7 +75,7 @@ class OpenFilesTest {
     open(4, "/srv/my images/web1.qcow2", "02140002", 40);
     open(5, "anon_inode:[eventfd]", "02", 16);
     open(6, "/memfd:guest (deleted)", "02", 1);
-    OpenFiles found = OpenFiles.of(proc, 10);
+    OpenFiles found = scan(10);
     assertThat(found.asynchronous()).isFalse();
     assertThat(found.files().keySet()).containsExactly(4);
     OpenFile image = found.files().get(4);
@@ -72,12 +91,12 @@ class OpenFilesTest {
     for (int i = 0; i < 300; i++) {
       open(i, "/srv/my images/" + i, "02140002", 40);
     }
-    assertThat(OpenFiles.of(proc, 301).complete()).isTrue();
-    assertThat(OpenFiles.of(proc, 301).files()).hasSize(300);
-    assertThat(OpenFiles.of(proc, 299).complete()).isFalse();
-    assertThat(OpenFiles.of(proc, 299).files()).hasSize(299);
+    assertThat(scan(301).complete()).isTrue();
+    assertThat(scan(301).files()).hasSize(300);
+    assertThat(scan(299).complete()).isFalse();
+    assertThat(scan(299).files()).hasSize(299);
     Files.writeString(proc.resolve("mountinfo"), MOUNTS.repeat(15_000));
-    assertThat(OpenFiles.of(proc, 301).complete()).as("mounts").isFalse();
+    assertThat(scan(301).complete()).as("mounts").isFalse();
   }
 
   /** All of them once used up the heap: a process may lock each byte of a file by itself. */
@@ -87,18 +106,18 @@ class OpenFilesTest {
     try (RandomAccessFile info = new RandomAccessFile(proc.resolve("fdinfo/4").toFile(), "rw")) {
       info.setLength(3L << 30);
     }
-    assertThat(OpenFiles.of(proc, 10).files()).containsOnlyKeys(4);
+    assertThat(scan(10).files()).containsOnlyKeys(4);
   }
 
   /** After "umount -l" the file is written to as before, but nothing here shows it. */
   @Test
   void aFileWhoseMountWasTakenAwayOnlyLooksClosed() throws Exception {
     open(4, "/srv/my images/web1.qcow2", "02140002", 40);
-    OpenFile image = OpenFiles.of(proc, 10).files().get(4);
-    assertThat(OpenFiles.of(proc, 10).wouldShow(image)).isTrue();
+    OpenFile image = scan(10).files().get(4);
+    assertThat(scan(10).wouldShow(image)).isTrue();
     Files.writeString(
         proc.resolve("mountinfo"), MOUNTS.lines().limit(2).collect(Collectors.joining("\n")));
-    OpenFiles later = OpenFiles.of(proc, 10);
+    OpenFiles later = scan(10);
     assertThat(later.files()).isEmpty();
     assertThat(later.wouldShow(image)).isFalse();
   }
@@ -115,7 +134,7 @@ class OpenFilesTest {
   @Test
   void ioUringIsSeen() throws Exception {
     open(7, "anon_inode:[io_uring]", "02", 16);
-    assertThat(OpenFiles.of(proc, 10).asynchronous()).isTrue();
+    assertThat(scan(10).asynchronous()).isTrue();
   }
 
   @Test
@@ -134,7 +153,7 @@ class OpenFilesTest {
     String ofUser =
         line.formatted("x".repeat(3 << 20)) + line.formatted("x".repeat(4000)).repeat(999);
     Files.writeString(proc.resolve("mountinfo"), ofUser + MOUNTS);
-    OpenFiles found = OpenFiles.of(proc, 8192);
+    OpenFiles found = scan(8192);
     assertThat(found.complete()).isTrue();
     assertThat(found.fileSystems()).contains("0:99", "0:52");
   }
