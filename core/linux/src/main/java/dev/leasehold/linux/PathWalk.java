@@ -79,7 +79,7 @@ public final class PathWalk {
       if (result < 0) {
         return result;
       }
-      if (!walk.mayEndHere()) {
+      if (!walk.mayEndHere(directory)) {
         throw new FileSystemException(
             directory,
             null,
@@ -156,11 +156,16 @@ public final class PathWalk {
     leaders.remove(0);
   }
 
-  private boolean mayEndHere() throws IOException {
+  private boolean mayEndHere(String directory) throws IOException {
+    if (leaders.isEmpty()) {
+      return true;
+    }
     Step last = steps.getLast();
-    return leaders.isEmpty()
-        || leaders.equals(Set.of((int) Files.getAttribute(last.handle(), "unix:uid")))
-        || SHARED.contains(FileSystemCalls.fileSystemType(last.fd()));
+    boolean isHarmless =
+        leaders.equals(Set.of((int) Files.getAttribute(last.handle(), "unix:uid")))
+            || SHARED.contains(FileSystemCalls.fileSystemType(last.fd()));
+    // The kernel must allow the links as well. It does not on a mount with nosymfollow.
+    return isHarmless && Files.isSameFile(Path.of(directory), last.handle());
   }
 
   private String reached() {

@@ -82,6 +82,22 @@ class PathWalkTest {
   }
 
   @Test
+  void aUsersLinkIsNotFollowedOnAMountThatForbidsLinks() throws Exception {
+    String share = directory("share", 0, 0755).toString();
+    String options = "nosymfollow,mode=755,uid=" + STRANGER;
+    Process mount =
+        new ProcessBuilder("mount", "-t", "tmpfs", "-o", options, "none", share).start();
+    assumeTrue(mount.waitFor() == 0, "needs a mount with nosymfollow");
+    try {
+      Path link = link("share/leases", directory("own", STRANGER, 0755));
+      assertThatThrownBy(() -> OpenDirectory.onStorage(link).close())
+          .isInstanceOf(IOException.class);
+    } finally {
+      assertThat(new ProcessBuilder("umount", share).start().waitFor()).isZero();
+    }
+  }
+
+  @Test
   void faultsAreThoseOfTheKernel() throws IOException {
     Path file = Files.createFile(top.resolve("file"));
     assertThatThrownBy(() -> OpenDirectory.onStorage(link("to-file", file)))
