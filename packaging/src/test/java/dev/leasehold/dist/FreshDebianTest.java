@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  *
  * <p>{@code -Dtest.jvmArgs=-Dleasehold.debian=bookworm,forky} tries other releases.
  */
-@Order(2) // it takes long
+@Order(2) // This class takes long, so it begins early.
 @Execution(ExecutionMode.CONCURRENT)
 class FreshDebianTest {
   static final String GUEST =
@@ -103,6 +103,7 @@ class FreshDebianTest {
       somebodyRestartsLibvirtsLockSocket(host);
       host.ok("virsh destroy web1");
       whoeverAsksADaemonThatCannotStartIsRefused(host);
+      aDaemonThatCrashesAtEveryStartHangsNobody(host);
       somebodyRemovesLibvirtsLockSocket(host);
       bootLeavesTheSocketToItsGroup(host);
       removalAndInstallationKeepWhoIsInCharge(host);
@@ -189,6 +190,14 @@ class FreshDebianTest {
     assertThat(host.until("leasehold status --monitor | grep 'cannot start'")).contains(file);
     host.ok("cp /root/right " + file);
     host.until("leasehold status | grep '^protected'");
+  }
+
+  private static void aDaemonThatCrashesAtEveryStartHangsNobody(DebianHost host) throws Exception {
+    host.ok("systemctl stop sanlock && mount --bind /bin/false /usr/lib/leasehold/daemon");
+    Tool.Result start = host.type("timeout 120 systemctl start sanlock");
+    assertThat(start.code()).as(start.out()).isEqualTo(1);
+    host.ok("systemctl stop leasehold && umount /usr/lib/leasehold/daemon");
+    host.until("systemctl start sanlock && leasehold status | grep '^protected'");
   }
 
   private static void somebodyRemovesLibvirtsLockSocket(DebianHost host) throws Exception {
