@@ -40,7 +40,7 @@
 #   CONF_LINES     the lines of /etc/leasehold/leasehold.conf (default: no file)
 #   WDMD_FIRE      seconds: hosts have a watchdog that fires after so long (fakewdmd.py)
 #   LEASES_FS      a FUSE file system, called as PROGRAM BACKING MOUNTPOINT, through
-#                  which each host sees the lease directory (../faultfs)
+#                  which each host sees the lease directory and the images (../faultfs)
 #   QEMU_NOLOCK    1 (default): guests run through a wrapper that adds
 #                  "locking":"off" to QEMU's file nodes, so that the lock manager
 #                  and not QEMU's own image locking refuses the second start
@@ -155,6 +155,11 @@ boot() { # boot HOST : create the namespaces
     if [ -n "${LEASES_FS:-}" ]; then
         svc_spawn "$h" leases "$LEASES_FS" "$SHARED/leases" /var/lib/libvirt/sanlock
         wait_for "$h" leases 60 test -e /var/lib/libvirt/sanlock/.fault || die "no $LEASES_FS on $h"
+        # Beside leases in FUSE, images on a local file system would count as disks that no other host sees.
+        if [ "${IMAGES:-shared}" = shared ]; then
+            svc_spawn "$h" images "$LEASES_FS" "$SHARED/images" /var/lib/libvirt/images
+            wait_for "$h" images 60 test -e /var/lib/libvirt/images/.fault || die "no $LEASES_FS on $h"
+        fi
     fi
     if [ -n "${WDMD_FIRE:-}" ]; then
         svc_spawn "$h" wdmd python3 "$HERE/fakewdmd.py" "$WDMD_FIRE"
