@@ -178,7 +178,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     context
         .log()
         .warn(
-            "guest %s starts without failover, and its definition is not compared with its record: %s"
+            "guest %s starts although its definition is not compared with its record: %s"
                 .formatted(guest.name(), why));
   }
 

@@ -312,7 +312,7 @@ class GuestsRunAgainTest {
     awaitLog(lab, "b", "this host has no cluster key");
     assertThat(lab.leasehold("b", "key", "new").failed().output()).contains("has a cluster key");
     virsh(lab, "b", "destroy ofb; start ofb");
-    assertThat(lab.log("b")).contains("guest ofb starts without failover");
+    assertThat(lab.log("b")).contains("guest ofb starts although its definition is not");
     assertThat(lab.leasehold("a", "guests", "ofb").succeeded().output()).contains(WITHDRAWN);
 
     String wrongKey = ClusterKey.generate().text();
