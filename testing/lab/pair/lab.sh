@@ -11,6 +11,7 @@
 #   lab.sh define a|b NAME DISK...   define a tiny guest; DISK is path[:ro|:shared]
 #   lab.sh wait-boot a|b NAME        wait until the guest reacts to the power button
 #   lab.sh migrate a|b NAME [OPT...] live-migrate NAME to the other host
+#   lab.sh connect                   join the hosts by a network; they have none otherwise
 #   lab.sh cut a|b                   a power cut: all its processes end at once
 #   lab.sh boot a|b                  boot it after that, with its own files
 #   lab.sh start-svc a|b SVC         start virtlockd | sanlock | libvirtd
@@ -267,6 +268,14 @@ up() {
     echo "lab: up ($1), domain type $DOMTYPE"
 }
 
+connect() {
+    local h
+    ip link add lab0 netns "$(hostpid a)" type veth peer name lab0 netns "$(hostpid b)" || die "no veth"
+    for h in a b; do
+        on $h sh -c "ip address add 192.0.2.$(host_id $h)/24 dev lab0 && ip link set lab0 up" || die "no address on $h"
+    done
+}
+
 power_cut() { # power_cut HOST...
     local h i p pids=
     for h in "$@"; do
@@ -429,6 +438,7 @@ case $c in
 deps) deps ;;
 up) up "${1:?mode}" ;;
 down) down ;;
+connect) connect ;;
 cut) power_cut "$@" ;;
 boot) power_cut "$1"; boot "$1"; start_locks "$1"; start_svc "$1" libvirtd ;;
 on) on "$@" ;;

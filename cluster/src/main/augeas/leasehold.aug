@@ -71,12 +71,14 @@ module Leasehold =
   let numbers  = /io_timeout/
   let texts    = /disk_lease_dir|user|group/
 
-  let own_bools   = bools | /protect_backing_files/
+  let own_bools   = bools | /protect_backing_files|fast_failover/
   let own_numbers = numbers | /grace_period|watchdog_fire_timeout|min_hosts|max_hosts|restart_reserve/
+                  | /outage_tolerance/
   let own_texts   = texts
                   | /watchdog_device|host_name|sanlock_socket|virtlockd_socket/
                   | /libvirt_uri|fence_command|fence_hosts|notify_command/
                   | /metrics_listen|metrics_names|restart_first|local_directories/
+                  | /witness_listen/
 
   let entry (e:lens) =
       entry_of own_bools bool e

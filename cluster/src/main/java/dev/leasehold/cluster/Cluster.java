@@ -9,11 +9,13 @@ import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.engine.port.Tasks;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.function.Supplier;
 
 /**
@@ -59,8 +61,9 @@ public final class Cluster implements AutoCloseable {
       Tasks tasks,
       LeaseholdConfig config,
       Supplier<HostFacts> facts,
+      PromiseNetwork network,
       ClusterLog log) {
-    this.services = new ClusterServices(manager, host, tasks, config, log);
+    this.services = new ClusterServices(manager, host, tasks, config, network, log);
     this.settings = new SettingsFollower(services);
     this.stores =
         new StoreSet(
@@ -217,6 +220,28 @@ public final class Cluster implements AutoCloseable {
         .forEach(words -> faults.add(new ClusterFault.RecordFails(words)));
     faults.addAll(settings.faults());
     return faults;
+  }
+
+  // ---- outages of the storage ----
+
+  /** How this host stands in each store in which it has a delta lease, the primary one first. */
+  public List<OutageStanding> outages() {
+    return stores.all().flatMap(member -> member.outages().standing().stream()).toList();
+  }
+
+  /** Whether a store has Leasehold's format, so that this host must answer as a witness. */
+  public boolean needsWitnesses() {
+    return stores.all().anyMatch(member -> member.outages().hasLeaseholdFormat());
+  }
+
+  /**
+   * Takes a message that another host of the cluster has sent.
+   *
+   * @param store the identity of the store that it is about
+   * @return the answer to send back, if there is one
+   */
+  public Optional<PromiseMessage.Answer> receive(UUID store, PromiseMessage message) {
+    return stores.all().flatMap(it -> it.outages().receive(store, message).stream()).findFirst();
   }
 
   // ---- the end ----

@@ -16,7 +16,12 @@ import java.util.Map;
 
 /** What the parts of one daemon's {@link Cluster} have in common. */
 record ClusterServices(
-    LeaseManager manager, HostSystem host, Tasks tasks, LeaseholdConfig config, ClusterLog log) {
+    LeaseManager manager,
+    HostSystem host,
+    Tasks tasks,
+    LeaseholdConfig config,
+    PromiseNetwork network,
+    ClusterLog log) {
   /** Storage that does not answer a call for so long counts as hanging. */
   static final Duration CALL = Duration.ofSeconds(10);
 
@@ -47,7 +52,9 @@ record ClusterServices(
             Key.IO_TIMEOUT, Integer.toString(config.ioTimeout()),
             Key.WATCHDOG_FIRE_TIMEOUT, Integer.toString(fireTimeout()),
             Key.LEASE_IDENTITY, config.leaseIdentity().name().toLowerCase(Locale.ROOT),
-            Key.RESTART_GUESTS, config.restarts().guests().name().toLowerCase(Locale.ROOT)));
+            Key.RESTART_GUESTS, config.restarts().guests().name().toLowerCase(Locale.ROOT),
+            Key.OUTAGE_TOLERANCE, Long.toString(config.outages().tolerance().toSeconds()),
+            Key.FAST_FAILOVER, config.outages().failsOverFast() ? "1" : "0"));
   }
 
   /** Changes of the stores that the daemon makes by itself, to mend an interrupted command. */

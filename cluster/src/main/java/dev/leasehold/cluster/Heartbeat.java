@@ -18,8 +18,11 @@ import java.util.Optional;
  * @param silence for how long the delta lease has not changed, at least
  * @param wasSeen whether the delta lease was ever seen to change
  * @param timing the timeouts that the watched host obeys
+ * @param respite how much longer than 8 io timeouts its leases may be good, because of its outage
+ *     terms or of a promise; negative for a fast failover
  */
-public record Heartbeat(Mark mark, Duration silence, boolean wasSeen, Timing timing) {
+public record Heartbeat(
+    Mark mark, Duration silence, boolean wasSeen, Timing timing, Duration respite) {
 
   /** What a delta lease says by itself. */
   public enum Mark {
@@ -65,14 +68,21 @@ public record Heartbeat(Mark mark, Duration silence, boolean wasSeen, Timing tim
     Timing timing =
         new Timing(host.ioTimeout() == 0 ? ownIoTimeout : host.ioTimeout(), host.fireTimeout());
     Duration silence = Duration.ofNanos(now).minus(last);
-    if (host.state() == HostState.DEAD && silence.compareTo(deadAfter(timing)) < 0) {
-      silence = deadAfter(timing);
+    Duration respite = host.respite().extra();
+    if (host.state() == HostState.DEAD && silence.compareTo(deadAfter(timing, respite)) < 0) {
+      silence = deadAfter(timing, respite);
     }
     return new Heartbeat(
         Mark.of(host.state() == HostState.FREE, host.declaredDead(), host.neverExpires()),
         silence.isNegative() ? Duration.ZERO : silence,
         host.state() == HostState.LIVE || host.lastLive() > host.firstCheck(),
-        timing);
+        timing,
+        respite);
+  }
+
+  /** The respite that a delta lease has with a watcher who is not one of its witnesses. */
+  public static Duration respiteOf(LeaderRecord record) {
+    return Duration.ofNanos(Timing.DEFAULT.silentSince(record.ownerId(), record, 0));
   }
 
   /** Judges the host. */
@@ -99,17 +109,19 @@ public record Heartbeat(Mark mark, Duration silence, boolean wasSeen, Timing tim
 
   /** The silence after which the host has lost its leases, and stops its guests. */
   public Duration lostAfter() {
-    return timing.renewalFail();
+    return timing.renewalFail().plus(respite);
   }
 
   /**
    * The silence from which on the host is {@link Liveness#DEAD}; empty if time does not do that.
    */
   public Optional<Duration> deadAfter() {
-    return mark == Mark.HELD_UNTIL_FENCED ? Optional.empty() : Optional.of(deadAfter(timing));
+    return mark == Mark.HELD_UNTIL_FENCED
+        ? Optional.empty()
+        : Optional.of(deadAfter(timing, respite));
   }
 
-  private static Duration deadAfter(Timing timing) {
-    return Duration.ofNanos(timing.deadFrom(0, 0));
+  private static Duration deadAfter(Timing timing, Duration respite) {
+    return Duration.ofNanos(timing.deadFrom(respite.toNanos(), 0));
   }
 }

@@ -87,7 +87,8 @@ final class HeartbeatMonitor {
     LeaderRecord record = last.record();
     Heartbeat.Mark mark = Heartbeat.Mark.of(record);
     Timing timing = new Timing(own.orOwn(record.ioTimeout()), own.watchdogFire());
-    Heartbeat heartbeat = new Heartbeat(mark, silence, last.wasSeen(), timing);
+    Duration respite = Heartbeat.respiteOf(record);
+    Heartbeat heartbeat = new Heartbeat(mark, silence, last.wasSeen(), timing, respite);
     if (heartbeat.liveness() != Liveness.DEAD) {
       return heartbeat;
     }
@@ -95,7 +96,7 @@ final class HeartbeatMonitor {
       int published =
           HostRecord.read(store.records(), record.ownerId()).map(HostRecord::fireTimeout).orElse(0);
       Timing its = new Timing(timing.ioTimeout(), Math.max(own.watchdogFire(), published));
-      return new Heartbeat(mark, silence, last.wasSeen(), its);
+      return new Heartbeat(mark, silence, last.wasSeen(), its, respite);
     } catch (IOException e) {
       throw ErrorCode.EIO.fault("the records in " + store.path() + ": " + Reason.of(e));
     }

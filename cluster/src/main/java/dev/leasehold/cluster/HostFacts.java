@@ -1,11 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import java.util.List;
+
 /**
  * What a daemon tells the other hosts about its machine.
  *
  * @param version of Leasehold
  * @param hasWatchdog whether a watchdog resets the host if its guests cannot be stopped
  * @param room the memory that it has for further guests, in MiB
+ * @param addresses where it answers as a witness, each as {@code ADDRESS:PORT}
  */
-public record HostFacts(String version, boolean hasWatchdog, long room) {}
+public record HostFacts(String version, boolean hasWatchdog, long room, List<String> addresses) {
+  /** No more addresses are published, or believed. */
+  public static final int MOST_ADDRESSES = 8;
+
+  /** Keeps the first addresses. */
+  public HostFacts {
+    addresses = addresses.stream().limit(MOST_ADDRESSES).toList();
+  }
+
+  /** The facts of a host that does not answer as a witness. */
+  public HostFacts(String version, boolean hasWatchdog, long room) {
+    this(version, hasWatchdog, room, List.of());
+  }
+}

@@ -63,7 +63,7 @@ public record HostRecord(
 
   private static HostRecord of(long hostId, Fields fields) throws DamagedRecordException {
     for (String key : fields.keys()) {
-      if (fields.text(key).length() > MOST_VALUE) {
+      if (fields.all(key).stream().anyMatch(value -> value.length() > MOST_VALUE)) {
         throw new DamagedRecordException("one of its values is too long");
       }
     }
@@ -77,7 +77,8 @@ public record HostRecord(
         new HostFacts(
             fields.text("version"),
             fields.get("watchdog", Boolean::parseBoolean),
-            fields.get("room", Long::parseLong)),
+            fields.get("room", Long::parseLong),
+            fields.all("address")),
         Math.clamp(fields.get("fire_timeout", Integer::parseInt), 0, LONGEST_FIRE_TIMEOUT),
         new ClusterSettings(settings));
   }
@@ -90,6 +91,7 @@ public record HostRecord(
             .put("version", facts.version())
             .put("watchdog", facts.hasWatchdog())
             .put("room", facts.room())
+            .putAll("address", facts.addresses())
             .put("fire_timeout", fireTimeout);
     settings.values().forEach((key, value) -> fields.put(key.text(), value));
     records.replace(nameOf(member.hostId()), KIND.encode(fields));
@@ -104,7 +106,7 @@ public record HostRecord(
     return new HostRecord(
         member,
         name,
-        new HostFacts(facts.version(), facts.hasWatchdog(), 0),
+        new HostFacts(facts.version(), facts.hasWatchdog(), 0, facts.addresses()),
         fireTimeout,
         settings);
   }

@@ -233,6 +233,13 @@ public final class KnownStore {
         .map(self -> new Predecessor(self.signature(), self.member().generation()));
   }
 
+  /** The member that this machine was last, in whichever boot; empty if the memory is a copy. */
+  Optional<Predecessor> unprovenPredecessor() {
+    return self()
+        .filter(self -> self.networkCards().isEmpty() || isThisMachine(self))
+        .map(self -> Predecessor.unproven(self.signature(), self.member().generation()));
+  }
+
   /** Whether this host wrote a delta lease, and not a host that it was cloned from. */
   boolean isOwn(LeaderRecord record) {
     return self()

@@ -6,6 +6,7 @@ import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.AutoHostId;
 import dev.leasehold.engine.HostView;
@@ -17,9 +18,12 @@ import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.LossReason;
+import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.lease.Member;
+import dev.leasehold.lease.OwnerWait;
 import dev.leasehold.lease.Predecessor;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
@@ -102,6 +106,7 @@ final class StoreMembership implements AutoCloseable {
   private final Name name;
   private final KnownStore known;
   private final HostRegistry registry;
+  private final StoreOutagePort outages;
   private final Supplier<OptionalLong> firstHostId;
   private final BoundedCalls calls;
   private final AtomicReference<State> state;
@@ -137,6 +142,7 @@ final class StoreMembership implements AutoCloseable {
     this.name = Name.of(store.address().lockspace());
     this.known = new KnownStore(services.host(), store);
     this.registry = registry;
+    this.outages = new StoreOutagePort(services, store);
     this.calls = services.host().calls(ClusterServices.CALL, ClusterServices.MOST_CALLS);
     this.state =
         new AtomicReference<>(
@@ -148,6 +154,7 @@ final class StoreMembership implements AutoCloseable {
   /** Begins to join, and returns at once. */
   void start(Admission admission) {
     lockspaces.waitBy(name, lockspacePath(), registry);
+    outages.start();
     services.manager().addListener(listener);
     startTask("membership of ", () -> run(admission));
     startTask("host records in ", this::keepRecords);
@@ -305,13 +312,15 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * The member that this machine was before its last boot. A virtual machine cannot know that: it
-   * may have been started a second time, while the first copy is unresponsive but alive.
+   * The member that this machine was last. Only a boot proves that it is gone, and not in a virtual
+   * machine, which may have been started a second time while the first copy is unresponsive.
    */
   private Optional<Predecessor> predecessor() {
-    return services.clock().mayStandStill()
-        ? Optional.empty()
-        : known.predecessor(services.manager().state().bootId());
+    Optional<Predecessor> proven =
+        services.clock().mayStandStill()
+            ? Optional.empty()
+            : known.predecessor(services.manager().state().bootId());
+    return proven.or(known::unprovenPredecessor);
   }
 
   /** The engine is still busy with the lockspace: it is joining it, leaving it, or has lost it. */
@@ -422,6 +431,7 @@ final class StoreMembership implements AutoCloseable {
       Optional<LockspaceView> member = inGoodStanding().filter(_ -> phase() == Phase.MEMBER);
       if (inEngine().isPresent()) {
         registry.refresh(member);
+        outages.refresh(member.flatMap(LockspaceView::identity).map(LockspaceIdentity::id));
       }
       if (member.isPresent()) {
         services.tasks().sleep(services.poll());
@@ -558,6 +568,10 @@ final class StoreMembership implements AutoCloseable {
 
   HostRegistry registry() {
     return registry;
+  }
+
+  StoreOutagePort outages() {
+    return outages;
   }
 
   /** For calls that may hang in this store's storage. */
@@ -727,6 +741,15 @@ final class StoreMembership implements AutoCloseable {
       if (lockspace.spec().path().equals(lockspacePath())) {
         Optional<String> _ = rememberMember(lockspace);
         wanted.raise();
+      }
+    }
+
+    /** A command that only tidies up wants no disk. */
+    @Override
+    public void ownerSilent(ResourceId lease, OwnerWait owner, HolderLabel who) {
+      if (lease.lockspace().sameName(name) && !who.name().equals(Claim.HOLDER)) {
+        Member host = new Member(owner.leader().ownerId(), owner.leader().ownerGeneration());
+        services.manager().outages().want(name, host);
       }
     }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.Name;
 import java.time.Duration;
@@ -27,7 +28,9 @@ class HeartbeatTest {
     "FREE, 0, true, LEFT"
   })
   void theRuleWithTheUsualTimes(Heartbeat.Mark mark, int silence, boolean seen, Liveness expected) {
-    assertThat(new Heartbeat(mark, Duration.ofSeconds(silence), seen, Timing.DEFAULT).liveness())
+    assertThat(
+            new Heartbeat(mark, Duration.ofSeconds(silence), seen, Timing.DEFAULT, Duration.ZERO)
+                .liveness())
         .isEqualTo(expected);
   }
 
@@ -35,7 +38,21 @@ class HeartbeatTest {
   void aHostIsJudgedByItsOwnTimesAndNotByOurs() {
     HostView slow =
         new HostView(
-            2, 2, 1, Name.of("kvm2"), 9, 20, 1, 50, 99, 0, HostState.FAIL, false, false, 120);
+            2,
+            2,
+            1,
+            Name.of("kvm2"),
+            9,
+            20,
+            1,
+            50,
+            99,
+            0,
+            HostState.FAIL,
+            false,
+            false,
+            120,
+            Respite.NONE);
     long dead = Duration.ofSeconds(100 + 8 * 20 + 120 + 1).toNanos();
 
     assertThat(Heartbeat.of(slow, 1, dead - 1).liveness()).isEqualTo(Liveness.UNRESPONSIVE);

@@ -19,6 +19,7 @@ import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.Lockspaces;
+import dev.leasehold.engine.outage.Outages;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxClock;
@@ -58,6 +59,7 @@ class StoreMembershipTest {
         LeaseManager.class,
         Map.of(
             "lockspaces", this::noLockspaces,
+            "outages", () -> proxy(Outages.class, Map.of("use", () -> null)),
             "addListener", () -> null,
             "removeListener", () -> null));
   }
@@ -127,7 +129,9 @@ class StoreMembershipTest {
         0,
         Duration.ZERO,
         false,
-        Optional.empty());
+        Optional.empty(),
+        OptionalLong.empty(),
+        false);
   }
 
   private HostSystem host() {
@@ -138,7 +142,8 @@ class StoreMembershipTest {
     VirtualTasks tasks =
         new VirtualTasks(new LinuxClock(), (task, failure) -> log.add(task + " ended: " + failure));
     ClusterServices services =
-        new ClusterServices(manager, host(), tasks, config, (_, line) -> log.add(line));
+        new ClusterServices(
+            manager, host(), tasks, config, PromiseNetwork.NONE, (_, line) -> log.add(line));
     LeaseStore store = LeaseStore.at(host(), config.primary());
     HostFacts facts = new HostFacts("test", false, 0);
     return new StoreMembership(
@@ -235,10 +240,16 @@ class StoreMembershipTest {
         proxy(
             LeaseManager.class,
             Map.of(
-                "lockspaces", () -> lockspaces,
-                "state", StoreMembershipTest::withoutLeases,
-                "addListener", () -> null,
-                "removeListener", () -> null));
+                "lockspaces",
+                () -> lockspaces,
+                "outages",
+                () -> proxy(Outages.class, Map.of("use", () -> null, "view", Optional::empty)),
+                "state",
+                StoreMembershipTest::withoutLeases,
+                "addListener",
+                () -> null,
+                "removeListener",
+                () -> null));
     try (StoreMembership member = membership(manager, config)) {
       member.start(this::fault);
       assertThat(attempts.await(2, TimeUnit.MINUTES)).as("%s", log).isTrue();
@@ -267,6 +278,7 @@ class StoreMembershipTest {
                   case "addListener" -> listeners.add((LeaseListener) arguments[0]);
                   case "config" -> EngineConfig.of(Name.of("kvm1"));
                   case "state" -> withoutLeases();
+                  case "outages" -> proxy(Outages.class, Map.of("use", () -> null));
                   default -> none;
                 });
     KnownStore known = KnownStore.at(host(), config.primary());

@@ -71,6 +71,7 @@ class DocumentsTest {
         "docs/libvirt.md",
         "docs/metrics.md",
         "docs/migration.md",
+        "docs/outages.md",
         "docs/stores.md",
         "docs/runbook.md",
         "docs/safety.md",

@@ -26,6 +26,7 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.SanlockConf;
 import dev.leasehold.daemon.failover.FailoverService;
+import dev.leasehold.daemon.failover.OutageRecovery;
 import dev.leasehold.daemon.fence.FencingService;
 import dev.leasehold.daemon.http.HttpService;
 import dev.leasehold.daemon.http.ListenAddress;
@@ -179,6 +180,9 @@ final class DaemonCommand implements Command {
             libvirt.set(Optional.of(service));
             return service;
           });
+    }
+    if (leases.virtlockdSocket().isPresent()) {
+      services.add(context -> new OutageRecovery(context, leases));
     }
     if (leases.fenceCommand().isPresent()) {
       services.add(

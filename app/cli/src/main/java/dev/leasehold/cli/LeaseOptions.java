@@ -16,6 +16,10 @@ final class LeaseOptions {
 
   static void apply(ConfigFiles files, DaemonOptions options) {
     LeaseholdConfig leases = files.config();
+    if (leases.outages().failsOverFast()) {
+      // Hosts in the lockspaces of sanlock's clients know nothing of the cluster's short timeout.
+      options.put(DaemonOption.CLIENTS_FIRE_TIMEOUT, options.watchdogFireTimeout());
+    }
     if (files.place(Key.WATCHDOG_FIRE_TIMEOUT).isPresent()) {
       options.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, leases.watchdogFireTimeout());
     }

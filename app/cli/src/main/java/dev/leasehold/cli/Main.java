@@ -8,6 +8,7 @@ import dev.leasehold.cli.libvirt.CheckCommand;
 import dev.leasehold.cli.libvirt.CleanupCommand;
 import dev.leasehold.cli.libvirt.GuestsCommand;
 import dev.leasehold.cli.libvirt.KeyCommand;
+import dev.leasehold.cli.libvirt.MaintenanceCommand;
 import dev.leasehold.cli.libvirt.SettingsCommand;
 import dev.leasehold.cli.libvirt.SetupCommand;
 import dev.leasehold.cli.libvirt.StoresCommand;
@@ -68,6 +69,7 @@ public final class Main {
         new TopCommand(),
         new SetupCommand(),
         new StoresCommand(),
+        new MaintenanceCommand(),
         new SettingsCommand(),
         new KeyCommand(),
         new CheckCommand(),

@@ -375,6 +375,11 @@ final class DaemonGuard implements LeaseListener {
   }
 
   @Override
+  public void prolonged(Name lockspace) {
+    changed();
+  }
+
+  @Override
   public void gone(Name lockspace) {
     changed();
   }

@@ -13,6 +13,7 @@ import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
@@ -21,6 +22,7 @@ import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.daemon.witness.WitnessSocket;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.guests.check.LockSocket;
 import dev.leasehold.guests.failover.ThisMachine;
@@ -70,7 +72,9 @@ public final class LibvirtService implements Service {
 
   private final DaemonContext context;
   private final LeaseholdConfig config;
+  private final WitnessSocket witnesses;
   private final Cluster cluster;
+  private final OutageReporter outages;
   private final DiskLeases leases;
   private volatile Optional<VirtlockdServer> server = Optional.empty();
   private volatile Optional<Path> made = Optional.empty();
@@ -92,14 +96,19 @@ public final class LibvirtService implements Service {
     HostSystem host =
         new LinuxHost(
             context.ports().storage(), context.clock(), context.environment().stateDirectory());
+    this.witnesses =
+        new WitnessSocket(config.outages().listen(), ClusterKey.FILE, context.log()::warn);
     Supplier<HostFacts> facts =
         () ->
             new HostFacts(
                 version,
                 context.watchdog().protects(),
                 ThisMachine.free(List.of(), context.clock().wallTime())
-                    - config.restarts().reserve());
-    this.cluster = new Cluster(context.manager(), host, context.tasks(), config, facts, log);
+                    - config.restarts().reserve(),
+                witnesses.addresses());
+    this.cluster =
+        new Cluster(context.manager(), host, context.tasks(), config, facts, witnesses, log);
+    this.outages = new OutageReporter(context, config, cluster, witnesses);
     this.leases = new DiskLeases(context.manager(), cluster, world(context), config, witness, log);
   }
 
@@ -162,6 +171,8 @@ public final class LibvirtService implements Service {
     LastingListener listener = listener(uid);
     socket = Optional.of(listener);
     cluster.start();
+    outages.start();
+    witnesses.start(cluster::needsWitnesses, cluster::receive);
     leases.start();
     VirtlockdServer started =
         new VirtlockdServer(listener, leases, uid, MAX_CONNECTIONS, context.log()::say);
@@ -220,6 +231,7 @@ public final class LibvirtService implements Service {
   public void report(Report.Builder report) {
     cluster.stores().forEach(store -> report.addStore(store.address()));
     cluster.hosts().forEach(host -> report.addHost(hostOf(host)));
+    outages.report(report);
     cluster.obstacle().ifPresent(report::obstacle);
     cluster.joinedBy().ifPresent(report::joinedBy);
     socket
@@ -378,6 +390,7 @@ public final class LibvirtService implements Service {
     server.ifPresent(VirtlockdServer::close);
     leases.close();
     cluster.close();
+    witnesses.close();
     made.ifPresent(LibvirtService::removeSocket);
   }
 

@@ -10,6 +10,7 @@ import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.linux.ServiceManager;
+import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
 import java.util.List;
@@ -53,7 +54,9 @@ final class OrderlyEnd {
   /** Somebody wants it to end. */
   synchronized void signalled(int number) {
     String signal = "signal " + number + ": ";
-    if (ServiceJob.now(context.environment().variables()) == ServiceJob.RESTART && !isMissing()) {
+    if (ServiceJob.now(context.environment().variables()) == ServiceJob.RESTART
+        && !isMissing()
+        && !hangsInOutage()) {
       context.log().info(signal + "ending, to be started again; all leases stay");
       context.end().run();
     } else if (!begun) {
@@ -140,7 +143,19 @@ final class OrderlyEnd {
   }
 
   private boolean isReplaced(ServiceJob job) {
-    return directory.isWanted() || (job == ServiceJob.RESTART && !isMissing());
+    return !hangsInOutage()
+        && (directory.isWanted() || (job == ServiceJob.RESTART && !isMissing()));
+  }
+
+  /**
+   * A process whose transfer hangs on a SAN or a cluster file system cannot exit, and no other
+   * daemon can start before. Its promises would end meanwhile, and with them the guests of all
+   * hosts.
+   */
+  private boolean hangsInOutage() {
+    return context.manager().lockspaces().all().stream()
+        .filter(space -> space.goodUntil().isPresent() && !space.dead())
+        .anyMatch(space -> space.lastResult().equals(Optional.of(ErrorCode.AIO_TIMEOUT)));
   }
 
   /**

@@ -22,6 +22,7 @@ import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.SafeText;
+import dev.leasehold.run.RunLeases.Needs;
 import dev.leasehold.sanlock.client.ClientTimeouts;
 import dev.leasehold.sanlock.client.HolderClient;
 import dev.leasehold.sanlock.client.SanlockClient;
@@ -33,6 +34,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -77,6 +79,10 @@ final class DaemonLeases implements RunLeases {
   private final Clock clock = HostPorts.clock();
   private final List<WireResource> taken = new ArrayList<>();
   private volatile long goodUntil;
+
+  /** For how long a renewal is good by itself; shorter than 8N for a fast failover. */
+  private volatile Duration goodFor;
+
   private volatile boolean over;
   private boolean atRisk;
 
@@ -91,6 +97,12 @@ final class DaemonLeases implements RunLeases {
     this.reader = daemon.reader();
     this.beside = new BesideDaemon(run.options(), daemon.space());
     this.goodUntil = goodUntil(daemon.report().askedNanos(), daemon.space());
+    this.goodFor = goodFor(daemon.space());
+  }
+
+  private static Duration goodFor(DaemonSpace space) {
+    Duration usual = Duration.ofSeconds(8L * Math.max(1, space.ioTimeout()));
+    return Collections.min(List.of(usual, space.unrenewed().plus(space.lostIn())));
   }
 
   /** What the daemon tells is in whole seconds. */
@@ -290,12 +302,11 @@ final class DaemonLeases implements RunLeases {
   /** Sees to it as long as there are any. */
   private void watch() {
     long next = clock.bootNanos();
-    long period = Duration.ofSeconds(Math.max(1, daemon.space().ioTimeout() / 2)).toNanos();
     while (!over && losses.lost().isEmpty()) {
       Threads.sleep(WATCH_MILLIS);
       long now = clock.bootNanos();
       boolean isDue = now >= next;
-      next = isDue ? now + period : next;
+      next = isDue ? now + Math.max(1, goodFor.toSeconds() / 16) * 1_000_000_000L : next;
       if (!over && !check(isDue)) {
         endBeforeItsSuccessorJoins();
       }
@@ -330,13 +341,20 @@ final class DaemonLeases implements RunLeases {
         return;
       }
       switch (space.get().health()) {
-        case WELL, MISSING, FAILING, AT_RISK -> {
+        case WELL, MISSING, FAILING, OUTAGE, AT_RISK -> {
+          goodFor =
+              space.get().health() == DaemonSpace.Health.WELL ? goodFor(space.get()) : goodFor;
           goodUntil = goodUntil(asked, space.get());
           losses.renewed(LOCKSPACE, 0);
         }
         case LOST -> lost("this host's daemon could not renew them in time");
         case JOINING -> {
-          // It was restarted and goes on with the lockspace: the last renewal counts meanwhile.
+          // It was restarted and goes on with the lockspace: the last renewal counts meanwhile,
+          // unless the daemon prolongs it during an outage.
+          if (space.get().remaining().isPresent()) {
+            goodUntil = goodUntil(asked, space.get());
+            losses.renewed(LOCKSPACE, 0);
+          }
         }
         case LEAVING -> lost("this host's daemon leaves the lockspace");
       }
@@ -369,7 +387,7 @@ final class DaemonLeases implements RunLeases {
   private synchronized void judge() {
     long left = goodUntil - clock.bootNanos();
     // Half of the time, but for what is lost by asking now and then, and for whole seconds.
-    Duration half = Duration.ofSeconds(4L * Math.max(1, daemon.space().ioTimeout()) - 2);
+    Duration half = goodFor.dividedBy(2).minusSeconds(2);
     if (left <= 0) {
       lost("they were not renewed in time");
     } else if (left < half.toNanos()) {

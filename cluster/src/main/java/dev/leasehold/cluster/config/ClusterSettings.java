@@ -25,7 +25,13 @@ import java.util.stream.Stream;
 public record ClusterSettings(Map<Key, String> values) {
   /** The keys that a cluster can set. */
   public static final List<Key> KEYS =
-      List.of(Key.IO_TIMEOUT, Key.WATCHDOG_FIRE_TIMEOUT, Key.LEASE_IDENTITY, Key.RESTART_GUESTS);
+      List.of(
+          Key.IO_TIMEOUT,
+          Key.WATCHDOG_FIRE_TIMEOUT,
+          Key.LEASE_IDENTITY,
+          Key.RESTART_GUESTS,
+          Key.OUTAGE_TOLERANCE,
+          Key.FAST_FAILOVER);
 
   /** The settings of a cluster that sets nothing. */
   public static final ClusterSettings NONE = new ClusterSettings(Map.of());

@@ -4,6 +4,7 @@ package dev.leasehold.cluster.config;
 import dev.leasehold.cluster.naming.LeaseIdentity;
 import dev.leasehold.linux.Account;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -44,6 +45,11 @@ final class ConfigValues {
               "/(.*/)?sanlock\\.sock",
               "an absolute path of at most 107 bytes that ends in /sanlock.sock, where clients"
                   + " look, or \"\" for none"),
+          Key.WITNESS_LISTEN,
+          new Form(
+              Integer.MAX_VALUE,
+              "([0-9.]+:|\\[[0-9a-fA-F:.]+\\]:)?[0-9]{1,5}",
+              "\"PORT\", \"ADDRESS:PORT\" with an IP address, or \"\""),
           Key.METRICS_LISTEN,
           new Form(
               Integer.MAX_VALUE, "unix:/.+|.+:[0-9]{1,5}", "\"HOST:PORT\", \"unix:PATH\" or \"\""));
@@ -108,7 +114,17 @@ final class ConfigValues {
             words(Key.RESTART_FIRST),
             number(Key.RESTART_RESERVE).orElse(RestartPolicy.USUAL.reserve())),
         stores.subList(1, stores.size()),
-        localDirectories());
+        localDirectories(),
+        outages());
+  }
+
+  private OutageSettings outages() {
+    OutageSettings usual = OutageSettings.USUAL;
+    return new OutageSettings(
+        Duration.ofSeconds(
+            number(Key.OUTAGE_TOLERANCE).orElse((int) usual.tolerance().toSeconds())),
+        flag(Key.FAST_FAILOVER, usual.failsOverFast()),
+        served(Key.WITNESS_LISTEN, usual.listen().orElseThrow()));
   }
 
   /**

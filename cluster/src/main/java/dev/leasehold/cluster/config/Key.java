@@ -38,6 +38,9 @@ public enum Key {
   RESTART_GUESTS(false, KeyType.choice("none", "autostart", "all")),
   RESTART_FIRST(false, KeyType.TEXT),
   RESTART_RESERVE(false, KeyType.whole(0, 100_000_000)),
+  OUTAGE_TOLERANCE(false, KeyType.whole(0, 1800)),
+  FAST_FAILOVER(false, KeyType.BOOL),
+  WITNESS_LISTEN(false, KeyType.TEXT),
   NOTIFY_COMMAND(false, KeyType.TEXT),
   METRICS_LISTEN(false, KeyType.TEXT),
   METRICS_NAMES(false, KeyType.TEXT);

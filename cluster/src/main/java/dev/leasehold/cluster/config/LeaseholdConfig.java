@@ -48,6 +48,7 @@ import java.util.stream.Collectors;
  * @param restarts which lost guests are started again
  * @param additionalStores what {@code disk_lease_dir} names behind the primary store
  * @param localDirectories absolute paths of the directories whose disks belong to this host alone
+ * @param outages how guests outlive an outage of the storage
  */
 public record LeaseholdConfig(
     boolean autoDiskLeases,
@@ -77,7 +78,8 @@ public record LeaseholdConfig(
     List<String> metricsNames,
     RestartPolicy restarts,
     List<String> additionalStores,
-    List<String> localDirectories) {
+    List<String> localDirectories,
+    OutageSettings outages) {
 
   /** Name of the lockspace, and of its file in the lease directory. */
   public static final String LOCKSPACE = "__LIBVIRT__DISKS__";

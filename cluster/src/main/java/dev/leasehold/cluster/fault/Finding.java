@@ -35,7 +35,8 @@ public record Finding(Level level, Topic topic, String words, String remedy) {
     WATCHDOG,
     DAEMON,
     LIBVIRT,
-    RESTARTS
+    RESTARTS,
+    OUTAGE
   }
 
   /** As it should be. */

@@ -178,6 +178,11 @@ public final class ClusterKey {
     AtomicFile.replace(file, text().getBytes(StandardCharsets.UTF_8), 0600);
   }
 
+  /** What authenticates the messages between hosts with this key. */
+  public MessageTags messageTags() {
+    return new MessageTags(keys);
+  }
+
   // ---- sealing ----
 
   /** The most bytes that data of this length has when it is sealed. */

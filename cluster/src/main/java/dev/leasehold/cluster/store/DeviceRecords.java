@@ -50,7 +50,8 @@ record DeviceRecords(Storage storage, String device) implements Records {
   private static final String HOST = "host-";
 
   /** The records that exist once. A new name is added at the end; there is room for six. */
-  private static final List<String> SINGLE = List.of("settings", "successor");
+  private static final List<String> SINGLE =
+      List.of("settings", "successor", "format", "maintenance");
 
   /** The sequence number, the checksum, and the length of the content. */
   private static final int HEAD = Long.BYTES + 2 * Integer.BYTES;

@@ -60,7 +60,8 @@ class ConfigFilesTest {
                 List.of(),
                 new RestartPolicy(RestartPolicy.Which.NONE, List.of(), 1024),
                 List.of(),
-                List.of()));
+                List.of(),
+                OutageSettings.USUAL));
   }
 
   @Test
@@ -123,7 +124,8 @@ class ConfigFilesTest {
                 List.of("kvm1", "kvm1.example"),
                 new RestartPolicy(RestartPolicy.Which.AUTOSTART, List.of("dns", "db*"), 0),
                 List.of(),
-                List.of("/images", "/a,b")));
+                List.of("/images", "/a,b"),
+                OutageSettings.USUAL));
     assertThat(config.fileMode()).isEqualTo(0660);
     assertThat(config("").fileMode()).isEqualTo(0600);
   }

@@ -5,6 +5,7 @@ import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.lockspace.LockspaceManager;
 import dev.leasehold.engine.lockspace.LockspaceTable;
+import dev.leasehold.engine.outage.Outages;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.HolderCommands;
 import dev.leasehold.engine.resource.ResourceLocation;
@@ -70,6 +71,11 @@ public final class Engine implements LeaseManager {
   @Override
   public Lockspaces lockspaces() {
     return lockspaces;
+  }
+
+  @Override
+  public Outages outages() {
+    return lockspaces.outages();
   }
 
   @Override

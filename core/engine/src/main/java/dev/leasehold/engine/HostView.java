@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine;
 
+import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.ondisk.Name;
 
 /**
@@ -21,6 +22,7 @@ import dev.leasehold.ondisk.Name;
  * @param declaredDead whether somebody has said that it is off
  * @param neverExpires whether its leases are free only then, or when it gives them back
  * @param fireTimeout W in seconds by which that host is waited for, as far as it is known
+ * @param respite how much longer than 8 N + W it is waited for
  */
 public record HostView(
     long hostId,
@@ -36,4 +38,5 @@ public record HostView(
     HostState state,
     boolean declaredDead,
     boolean neverExpires,
-    int fireTimeout) {}
+    int fireTimeout,
+    Respite respite) {}

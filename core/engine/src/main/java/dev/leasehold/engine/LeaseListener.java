@@ -62,7 +62,19 @@ public interface LeaseListener {
    */
   default void atRisk(Name lockspace, Duration remaining) {}
 
-  /** A renewal succeeded after {@link #atRisk}. */
+  /**
+   * No renewal has succeeded, but the leases are good for longer all the same, because the other
+   * hosts wait. Told about once a second for as long as that goes on; see {@link Outages#view}.
+   */
+  default void prolonged(Name lockspace) {}
+
+  /**
+   * Told instead of {@link #atRisk} while every witness promises to wait, so that the holders
+   * outlive an outage of the storage.
+   */
+  default void survivesOutage(Name lockspace) {}
+
+  /** A renewal succeeded after {@link #atRisk} or {@link #survivesOutage}. */
   default void outOfRisk(Name lockspace) {}
 
   /**

@@ -2,6 +2,7 @@
 package dev.leasehold.engine;
 
 import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.outage.Outages;
 import dev.leasehold.engine.rindex.ResourceIndexes;
 import dev.leasehold.ondisk.LeaseException;
 import java.util.Optional;
@@ -20,6 +21,9 @@ public interface LeaseManager extends AutoCloseable {
 
   /** Joining and leaving lockspaces, and what is seen of the other hosts. */
   Lockspaces lockspaces();
+
+  /** Keeping leases through an outage of the storage. */
+  Outages outages();
 
   /** Holders and their leases. */
   Leases leases();

@@ -6,6 +6,7 @@ import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.OptionalLong;
 
 /**
  * A lockspace at one moment.
@@ -31,6 +32,9 @@ import java.util.Optional;
  * @param remaining how long our host lease is still good without another renewal; zero if it is not
  * @param neverExpires see {@link LockspaceFormat}; false until the area has been looked at
  * @param identity by which hosts know it again; empty if it has none, or was not looked at yet
+ * @param goodUntil CLOCK_MONOTONIC seconds at which our host lease runs out; empty unless it states
+ *     outage terms, because it is then good for 8N after {@code lastSuccess}
+ * @param survivesOutage whether a renewal is overdue, and promises keep our host lease good
  */
 public record LockspaceView(
     LockspaceSpec spec,
@@ -51,4 +55,6 @@ public record LockspaceView(
     long renewedBootNanos,
     Duration remaining,
     boolean neverExpires,
-    Optional<LockspaceIdentity> identity) {}
+    Optional<LockspaceIdentity> identity,
+    OptionalLong goodUntil,
+    boolean survivesOutage) {}

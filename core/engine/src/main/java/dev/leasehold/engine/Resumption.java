@@ -5,11 +5,13 @@ import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceSnapshot;
+import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.DeltaHold;
 import dev.leasehold.lease.Member;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 
 /**
  * What the program before this one had when it ended, as its journal tells: what {@link
@@ -52,6 +54,8 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
    * @param usedByOrphans orphans count as use
    * @param file in which it is, as {@link dev.leasehold.storage.BlockStore#fileId} has it
    * @param hosts what was seen of the others
+   * @param goodUntil when its leases run out, in boot-time nanoseconds; empty for a delta lease
+   *     without terms, which is good for 8N after its renewal
    */
   public record Joined(
       LockspaceSpec spec,
@@ -61,7 +65,8 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
       boolean used,
       boolean usedByOrphans,
       String file,
-      List<Seen> hosts) {
+      List<Seen> hosts,
+      OptionalLong goodUntil) {
 
     /** Copies the list. */
     public Joined {
@@ -76,12 +81,30 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
         boolean lost,
         boolean used,
         boolean usedByOrphans) {
-      this(spec, options, renewed, lost, used, usedByOrphans, "", List.of());
+      this(spec, options, renewed, lost, used, usedByOrphans, "", List.of(), OptionalLong.empty());
     }
 
-    /** For so long after a renewal its leases are good: 8N (docs/spec/algorithms.md 1.1). */
+    /** For so long after a renewal its leases are good: 8N, unless it states terms. */
     public Duration goodFor() {
-      return Duration.ofSeconds(8L * options.ioTimeout());
+      return goodUntil.isPresent()
+          ? Duration.ofNanos(goodUntil.getAsLong() - renewed.bootNanos())
+          : Duration.ofSeconds(8L * options.ioTimeout());
+    }
+
+    /** When its leases run out, as the watchdog counts: in whole seconds of CLOCK_MONOTONIC. */
+    public long expirySeconds(Clock clock) {
+      long byRenewal = renewed.timestamp() + goodFor().toSeconds();
+      if (goodUntil.isEmpty()) {
+        return byRenewal;
+      }
+      // A prolonged lease may span a suspend, which only the boot-time clock has counted.
+      long seconds = clock.monotonicSeconds();
+      return Math.min(byRenewal, seconds + left(clock.bootNanos()).toSeconds() + 1);
+    }
+
+    /** The same lockspace with another end of its leases. */
+    public Joined goodUntil(OptionalLong end) {
+      return new Joined(spec, options, renewed, lost, used, usedByOrphans, file, hosts, end);
     }
 
     /**
@@ -111,7 +134,8 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
           space.used(),
           space.usedByOrphans(),
           file,
-          hosts);
+          hosts,
+          OptionalLong.empty());
     }
   }
 

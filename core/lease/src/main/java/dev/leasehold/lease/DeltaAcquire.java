@@ -93,8 +93,12 @@ final class DeltaAcquire {
 
   private Found awaitGone(Found first) throws LeaseException {
     int recorded = first.record().ioTimeout();
-    long since = clock.bootNanos();
+    long seen = clock.bootNanos();
     boolean rebooted = wroteBeforeReboot(first.record());
+    // Only a daemon that runs prolongs its lease, so this machine's former one has not.
+    boolean wasHere = predecessor.filter(member -> member.signed(first.record())).isPresent();
+    long since =
+        rebooted || wasHere ? seen : timing.silentSince(own.hostId(), first.record(), seen);
     while (true) {
       sleep(POLL);
       observe();

@@ -1,12 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.lease;
 
+import dev.leasehold.ondisk.OutageTerms;
+import java.util.Optional;
+
 /**
  * A delta lease as it was last written with success: by the join or by a renewal.
  *
  * @param member host id and generation
  * @param timestamp what is on disk and is to be told to the watchdog: CLOCK_MONOTONIC seconds,
  *     taken before the write was started
- * @param bootNanos {@link Clock#bootNanos()} at the same moment: our leases are good until 8N later
+ * @param bootNanos {@link Clock#bootNanos()} at the same moment: our leases are good until 8N
+ *     later, or for the short time of the terms
+ * @param terms what the record states, if it is known to state any
  */
-public record DeltaHold(Member member, long timestamp, long bootNanos) {}
+public record DeltaHold(
+    Member member, long timestamp, long bootNanos, Optional<OutageTerms> terms) {
+  /** A delta lease without terms. */
+  public DeltaHold(Member member, long timestamp, long bootNanos) {
+    this(member, timestamp, bootNanos, Optional.empty());
+  }
+}

@@ -35,7 +35,7 @@ public final class DeltaLease {
   record Written(LeaderRecord record, long bootNanos) {
     DeltaHold hold() {
       Member member = new Member(record.ownerId(), record.ownerGeneration());
-      return new DeltaHold(member, record.timestamp(), bootNanos);
+      return new DeltaHold(member, record.timestamp(), bootNanos, record.outageTerms());
     }
   }
 
@@ -153,18 +153,40 @@ public final class DeltaLease {
    * @param observer shown the area before the self-check
    */
   public RenewalResult renew(HostEvent event, HostBitmap bitmap, AreaObserver observer) {
-    RenewalResult result = tryToRenew(written(), event, bitmap, observer);
+    return renew(event, bitmap, observer, new WithoutTerms(written(), own.timing()));
+  }
+
+  /** For a delta lease that is good for 8N, and keeps its format. */
+  private record WithoutTerms(Written last, Timing timing) implements RenewalTerms {
+    @Override
+    public long runsOut() {
+      return last.bootNanos() + timing.renewalFail().toNanos();
+    }
+
+    @Override
+    public LeaderRecord state(LeaderRecord renewal, long bootNanos) {
+      return renewal;
+    }
+  }
+
+  /** Renews a delta lease that may state {@link OutageTerms}; else like the method above. */
+  public RenewalResult renew(
+      HostEvent event, HostBitmap bitmap, AreaObserver observer, RenewalTerms terms) {
+    RenewalResult result = tryToRenew(written(), event, bitmap, observer, terms);
     lastAttemptSucceeded = result instanceof RenewalResult.Renewed;
     return result;
   }
 
   private RenewalResult tryToRenew(
-      Written before, HostEvent event, HostBitmap bitmap, AreaObserver observer) {
+      Written before,
+      HostEvent event,
+      HostBitmap bitmap,
+      AreaObserver observer,
+      RenewalTerms terms) {
     Clock clock = own.clock();
     Timing timing = own.timing();
     long begun = clock.bootNanos();
-    long runsOut = before.bootNanos() + timing.renewalFail().toNanos();
-    try (AreaRead read = own.reader().read(runsOut)) {
+    try (AreaRead read = own.reader().read(terms.runsOut())) {
       Duration readTime = since(begun);
       read.show(observer);
       LeaderRecord found = LeaderRecord.decode(read.bytes(), own.offset());
@@ -172,12 +194,18 @@ public final class DeltaLease {
       if (overwritten.isPresent()) {
         return new RenewalResult.Corrupt(overwritten.get());
       }
+      if (found.hasLeaseholdFormat()) {
+        // Witnesses rely on it that only one renewal at a time has stated its terms and may land.
+        own.area().awaitSettled(timing.io(), own.offset());
+      }
+      long runsOut = terms.runsOut();
       boolean late = read.startedNanos() >= runsOut;
       // A late renewal too must follow its read closely, since the id may be taken any moment.
       long writeBy = late ? read.startedNanos() + timing.renewal().toNanos() : runsOut;
       long bootNanos = clock.bootNanos();
       LeaderRecord renewed =
-          found.deltaRenewed(clock.monotonicSeconds(), timing.ioTimeout(), event);
+          terms.state(
+              found.deltaRenewed(clock.monotonicSeconds(), timing.ioTimeout(), event), bootNanos);
       own.renew(found, new DeltaSector(renewed, bitmap), new ValidityDeadline(clock, writeBy));
       last = Optional.of(new Written(renewed, bootNanos));
 

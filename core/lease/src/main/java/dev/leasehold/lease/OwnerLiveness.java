@@ -155,12 +155,12 @@ record OwnerLiveness(
     private final int knownIoTimeout;
     private boolean begun;
     private long timestamp;
-    private long since;
+    private long firstSeen;
 
     Watch(Optional<HostSighting> seen) {
       begun = seen.isPresent();
       timestamp = seen.map(sighting -> sighting.record().timestamp()).orElse(0L);
-      since = seen.map(sighting -> sighting.lastLive().orElseThrow()).orElse(0L);
+      firstSeen = seen.map(sighting -> sighting.lastLive().orElseThrow()).orElse(0L);
       knownIoTimeout = seen.map(sighting -> sighting.record().ioTimeout()).orElse(0);
     }
 
@@ -174,7 +174,7 @@ record OwnerLiveness(
       }
       begun = true;
       timestamp = delta.timestamp();
-      since = env.clock().bootNanos();
+      firstSeen = env.clock().bootNanos();
       return false;
     }
 
@@ -183,6 +183,7 @@ record OwnerLiveness(
     }
 
     boolean isDead(long owner, long before, LeaderRecord delta) {
+      long since = env.timing().silentSince(owner, delta, firstSeen);
       return env.timing()
           .provenOf(owner, since, ioTimeout(delta))
           .isDead(since, before, ioTimeout(delta));
@@ -196,11 +197,13 @@ record OwnerLiveness(
     }
 
     OwnerWait wait(LeaderRecord leader, LeaderRecord delta) {
+      long since = env.timing().silentSince(leader.ownerId(), delta, firstSeen);
       return new OwnerWait(
           leader,
           delta.resourceName(),
-          since,
-          env.timing().expectedOf(leader.ownerId()).deadFrom(since, ioTimeout(delta)));
+          firstSeen,
+          env.timing().expectedOf(leader.ownerId()).deadFrom(since, ioTimeout(delta)),
+          delta.outageTerms().isPresent());
     }
   }
 

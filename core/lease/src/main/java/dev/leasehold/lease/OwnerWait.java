@@ -11,9 +11,14 @@ import dev.leasehold.ondisk.Name;
  * @param ownerName the owner's host name in its delta record
  * @param sinceBootNanos {@link Clock#bootNanos()} of the last sign of life, or when we first looked
  * @param untilBootNanos when the owner counts as dead at the latest, unless it shows up again
+ * @param hasTerms whether the owner's delta lease states outage terms
  */
 public record OwnerWait(
-    LeaderRecord leader, Name ownerName, long sinceBootNanos, long untilBootNanos) {
+    LeaderRecord leader,
+    Name ownerName,
+    long sinceBootNanos,
+    long untilBootNanos,
+    boolean hasTerms) {
 
   /** Is told of waits. */
   @FunctionalInterface

@@ -13,8 +13,21 @@ import java.util.OptionalLong;
  * @param owner how it signed its delta lease
  * @param generation of its host id: one has one user only
  * @param renewed the timestamp that it wrote last; empty if that is not known
+ * @param isProven false if only its daemon is known to be gone, or if this machine is a virtual one
+ *     that may have been started twice. Such a member is waited for like any other host, but by the
+ *     usual time: a daemon that is gone prolongs no lease
  */
-public record Predecessor(Name owner, long generation, OptionalLong renewed) {
+public record Predecessor(Name owner, long generation, OptionalLong renewed, boolean isProven) {
+
+  /** One that is proven to be gone. */
+  public Predecessor(Name owner, long generation, OptionalLong renewed) {
+    this(owner, generation, renewed, true);
+  }
+
+  /** One that is not proven to be gone. */
+  public static Predecessor unproven(Name owner, long generation) {
+    return new Predecessor(owner, generation, OptionalLong.empty(), false);
+  }
 
   /** One of which it is not known how long it lived. */
   public Predecessor(Name owner, long generation) {
@@ -26,10 +39,14 @@ public record Predecessor(Name owner, long generation, OptionalLong renewed) {
    * counts: what landed later may have wiped out the record of a host that had taken the id.
    */
   public boolean holds(LeaderRecord record) {
+    return isProven && signed(record) && renewed.orElse(record.timestamp()) == record.timestamp();
+  }
+
+  /** Whether this record is of its membership and not given back, whichever renewal it may be. */
+  public boolean signed(LeaderRecord record) {
     return !record.isFree()
         && record.ownerGeneration() == generation
-        && record.resourceName().sameName(owner)
-        && renewed.orElse(record.timestamp()) == record.timestamp();
+        && record.resourceName().sameName(owner);
   }
 
   /**

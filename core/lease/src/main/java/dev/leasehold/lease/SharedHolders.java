@@ -68,7 +68,7 @@ record SharedHolders(DiskSet disks, LeaseEnvironment env) {
     int age = Long.compareUnsigned(last.ownerGeneration(), generation);
     boolean seenLeft =
         age > 0 || (age == 0 && last.timestamp() == 0) || last.hasFlag(LeaderRecord.DECLARED_DEAD);
-    long since = seen.lastLive().orElse(seen.firstCheck());
+    long since = env.timing().silentSince(hostId, last, seen.lastLive().orElse(seen.firstCheck()));
     long before = env.clock().bootNanos();
     boolean ended = age == 0 || last.timestamp() == 0;
     Timing timing = env.timing().provenOf(hostId, since, last.ioTimeout());

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.lease;
 
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.OutageTerms;
 import java.time.Duration;
 
 /**
@@ -12,8 +14,9 @@ import java.time.Duration;
  * @param watchdogFire W: seconds from the last ping of this host's watchdog to its reset. It is
  *     assumed for every host that has not published a longer one
  * @param published the W of other hosts, for {@link #expectedOf} and {@link #provenOf}
+ * @param promises what this host has promised to others, for {@link #silentSince}
  */
-public record Timing(int ioTimeout, int watchdogFire, FireTimeouts published) {
+public record Timing(int ioTimeout, int watchdogFire, FireTimeouts published, Promises promises) {
   /** The W of a host while it is not known: a year. */
   private static final int UNKNOWN_FIRE = 365 * 24 * 3600;
 
@@ -38,7 +41,38 @@ public record Timing(int ioTimeout, int watchdogFire, FireTimeouts published) {
 
   /** The times in a lockspace whose hosts all have the same W. */
   public Timing(int ioTimeout, int watchdogFire) {
-    this(ioTimeout, watchdogFire, FireTimeouts.NONE);
+    this(ioTimeout, watchdogFire, FireTimeouts.NONE, Promises.NONE);
+  }
+
+  /**
+   * The moment from which the usual 8No + W are counted for another host. For a record without
+   * {@link OutageTerms} that is the moment at which it was first seen. Terms and promises move it,
+   * so that 8No later the host's leases have run out (docs/outage-design.md).
+   *
+   * @param record the host's delta lease, as it was read last
+   * @param seenBootNanos our clock when it had just been read for the first time as it is
+   * @return boot-time nanoseconds, for {@link #provenOf}, {@link #isDead} and {@link #deadFrom}
+   */
+  public long silentSince(long hostId, LeaderRecord record, long seenBootNanos) {
+    Duration usual = Duration.ofSeconds(8L * orOwn(record.ioTimeout()));
+    Duration good = record.outageTerms().map(terms -> goodFor(hostId, terms)).orElse(usual);
+    long lost = Math.max(seenBootNanos + good.toNanos(), promises.promisedUntil(hostId, record));
+    return lost - usual.toNanos();
+  }
+
+  private Duration goodFor(long hostId, OutageTerms terms) {
+    Duration longTime = Duration.ofSeconds(terms.longTime());
+    return promises.isWitness(hostId, terms)
+        ? Duration.ofSeconds(terms.shortTime())
+        : longTime.plus(drift(longTime));
+  }
+
+  /**
+   * By how much two clocks may differ after a long time. The one second that {@link #isDead} adds
+   * is enough only for minutes.
+   */
+  public static Duration drift(Duration time) {
+    return time.dividedBy(128);
   }
 
   /**
@@ -93,7 +127,7 @@ public record Timing(int ioTimeout, int watchdogFire, FireTimeouts published) {
    *
    * @param ownerIoTimeout No of that host; 0 (not recorded) stands for our own N
    */
-  Duration renewedWithin(int ownerIoTimeout) {
+  public Duration renewedWithin(int ownerIoTimeout) {
     return Duration.ofSeconds(3L * orOwn(ownerIoTimeout) + 2);
   }
 

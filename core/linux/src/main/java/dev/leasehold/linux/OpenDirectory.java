@@ -266,7 +266,10 @@ public final class OpenDirectory implements Closeable {
   }
 
   /** The bytes that are free in the file system. */
-  public long usableSpace() {
+  public long usableSpace() throws IOException {
+    if (handle().toFile().getTotalSpace() == 0) { // which is how File reports a failure
+      throw new FileSystemException(path.toString(), null, "its size is not known");
+    }
     return handle().toFile().getUsableSpace();
   }
 

@@ -91,7 +91,7 @@ final class LeaderChecks {
   }
 
   private static void version(LeaderRecord leader, int oldest, int newest) throws LeaseException {
-    int major = leader.version() >>> 16;
+    int major = leader.sanlockVersion() >>> 16;
     if (major < oldest || major > newest) {
       throw ErrorCode.LEADER_VERSION.fault(
           "the leader record has version %s, expected major version %s to %s"

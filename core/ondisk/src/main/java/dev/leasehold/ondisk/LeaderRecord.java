@@ -12,7 +12,7 @@ import java.util.Optional;
  * return it with the right checksum. {@link #equals} compares all 200 bytes, residue of names
  * included.
  *
- * @param numHosts Paxos: hosts that may use the lease; delta: 0
+ * @param numHosts Paxos: hosts that may use the lease; delta: 0, or a part of {@link #outageTerms}
  * @param maxHosts Paxos: hosts that the area has room for; delta: 1
  * @param resourceName Paxos: the resource; delta: the owner's host name
  * @param timestamp CLOCK_MONOTONIC seconds of the owner; 0 is free
@@ -81,6 +81,13 @@ public record LeaderRecord(
   public static final int KNOWN_DELTA_FLAGS =
       Geometry.ALIGN_FLAGS | NO_TIMEOUT | DECLARED_DEAD | COMPARE_AND_WRITE;
 
+  /**
+   * The major version of a delta lease in Leasehold's format, "LH". sanlock's daemon refuses it.
+   * The lower two bytes keep the major and the minor version that the record has in sanlock's
+   * format.
+   */
+  private static final int LEASEHOLD_MAJOR = 0x4C48;
+
   private static final int FIRST_WITH_DEATHS = 4;
   private static final int FIRST_DELTA_WITH_SWAPS = 5;
   private static final int FIRST_PAXOS_WITH_SWAPS = 7;
@@ -91,6 +98,12 @@ public record LeaderRecord(
   /** Reads only the owner id of the record at {@code offset}, to pass over unused records. */
   public static long ownerIdAt(MemorySegment segment, long offset) {
     return LeaderField.OWNER_ID.read(segment, offset);
+  }
+
+  /** Whether there is a delta lease at {@code offset} whose version sanlock's daemon may accept. */
+  public static boolean admitsSanlockAt(MemorySegment segment, long offset) {
+    return (int) LeaderField.VERSION.read(segment, offset) >>> 16 != LEASEHOLD_MAJOR
+        && (int) LeaderField.MAGIC.read(segment, offset) == DELTA_MAGIC;
   }
 
   /** Reads the 200 bytes at {@code offset}; nothing is checked. */
@@ -192,7 +205,7 @@ public record LeaderRecord(
     if (delta && !mayBeDeclaredDead()) {
       known = Geometry.ALIGN_FLAGS;
     }
-    if (version >>> 16 < (delta ? FIRST_DELTA_WITH_SWAPS : FIRST_PAXOS_WITH_SWAPS)) {
+    if (sanlockVersion() >>> 16 < (delta ? FIRST_DELTA_WITH_SWAPS : FIRST_PAXOS_WITH_SWAPS)) {
       known &= ~COMPARE_AND_WRITE;
     }
     return flags & ~known;
@@ -200,7 +213,43 @@ public record LeaderRecord(
 
   /** Whether this delta lease is in a format that knows {@link #DECLARED_DEAD}. */
   public boolean mayBeDeclaredDead() {
-    return version >>> 16 >= FIRST_WITH_DEATHS;
+    return sanlockVersion() >>> 16 >= FIRST_WITH_DEATHS;
+  }
+
+  /** Whether this is a delta lease in Leasehold's format, which may state {@link OutageTerms}. */
+  public boolean hasLeaseholdFormat() {
+    return magic == DELTA_MAGIC && version >>> 16 == LEASEHOLD_MAJOR;
+  }
+
+  /** The version of sanlock whose rules hold for this record, in whichever format it is. */
+  int sanlockVersion() {
+    return hasLeaseholdFormat() ? ((version & 0xFF00) << 8) | (version & 0xFF) : version;
+  }
+
+  /** The terms that this delta lease states. They lie in two fields that sanlock leaves zero. */
+  public Optional<OutageTerms> outageTerms() {
+    return hasLeaseholdFormat() ? OutageTerms.decode(numHosts, lver) : Optional.empty();
+  }
+
+  /**
+   * This delta lease in Leasehold's format.
+   *
+   * @param terms what it is to state; witnesses for which it has no room are left out
+   */
+  public LeaderRecord inLeaseholdFormat(Optional<OutageTerms> terms) {
+    int original = sanlockVersion();
+    return toBuilder()
+        .version((LEASEHOLD_MAJOR << 16) | ((original >>> 8) & 0xFF00) | (original & 0xFF))
+        .numHosts(terms.map(OutageTerms::encodeTimes).orElse(0L))
+        .lver(terms.map(OutageTerms::encodeBitmap).orElse(0L))
+        .build();
+  }
+
+  /** This delta lease in the format of sanlock that it had at first, and so without terms. */
+  public LeaderRecord inSanlockFormat() {
+    return hasLeaseholdFormat()
+        ? toBuilder().version(sanlockVersion()).numHosts(0).lver(0).build()
+        : this;
   }
 
   /** The sizes that the record tells, or empty if no such area exists. */
@@ -309,21 +358,22 @@ public record LeaderRecord(
 
   /**
    * A join: this delta lease taken by a host, with the next generation (5.3). The bitmap of the
-   * sector is to be written as zero.
+   * sector is to be written as zero. The terms of the former owner are dropped.
    *
    * @param ownerName see {@link Name#ofOwner}; the whole field is replaced (11.10)
    * @param now CLOCK_MONOTONIC seconds; a clock at 0 is stored as 1, since 0 means free
    * @param ioTimeout seconds, 1 to 255 (11.7)
    */
   public LeaderRecord deltaAcquired(long hostId, Name ownerName, long now, int ioTimeout) {
-    return toBuilder()
-        .flags(flags & ~DECLARED_DEAD)
-        .timestamp(heldSince(now))
-        .ioTimeout(checkedIoTimeout(ioTimeout))
-        .ownerId(hostId)
-        .ownerGeneration(ownerGeneration + 1)
-        .resourceName(ownerName)
-        .build();
+    return (hasLeaseholdFormat() ? inLeaseholdFormat(Optional.empty()) : this)
+        .toBuilder()
+            .flags(flags & ~DECLARED_DEAD)
+            .timestamp(heldSince(now))
+            .ioTimeout(checkedIoTimeout(ioTimeout))
+            .ownerId(hostId)
+            .ownerGeneration(ownerGeneration + 1)
+            .resourceName(ownerName)
+            .build();
   }
 
   /**

@@ -4,6 +4,7 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Finding.Level;
 import dev.leasehold.cluster.fault.Finding.Topic;
@@ -26,12 +27,15 @@ import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.console.report.OutageText;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.Problem.Severity;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.guests.check.Doctor;
+import dev.leasehold.guests.check.OutageCheck;
 import dev.leasehold.guests.check.Surroundings;
 import dev.leasehold.guests.failover.FailoverCheck;
 import dev.leasehold.linux.HostName;
@@ -113,6 +117,7 @@ public final class CheckCommand implements Command {
             files.config(), HostPorts.system(), StateDirectory.path(), HostPorts.clock().wallTime())
         .stream()
         .forEach(findings::add);
+    findings.addAll(outages(leases, files.config(), host));
     findings.replaceAll(one -> accepted.contains(one.topic()) ? one.accepted() : one);
     terminal.endProgress();
     if (arguments.flag("json")) {
@@ -121,6 +126,37 @@ public final class CheckCommand implements Command {
       tell(findings, arguments.flag("quiet"), terminal);
     }
     return (count(findings, Level.UNSAFE) == 0 ? ExitCode.OK : ExitCode.BAD_CONFIGURATION).number();
+  }
+
+  /** Whether the guests would outlive an outage of each store, as this host's daemon sees it. */
+  private static List<Finding> outages(
+      LeaseDirectory leases, LeaseholdConfig config, Surroundings host) {
+    List<Report.Outage> outages =
+        DaemonInquiry.ask(leases, System.getenv())
+            .said()
+            .flatMap(DaemonReport::report)
+            .map(Report::outages)
+            .orElse(List.of());
+    List<Finding> found = new ArrayList<>();
+    for (Report.Outage outage : outages) {
+      // sanlock's format is a choice, which a site with hosts that run sanlock has to make.
+      boolean isFault =
+          outage.hasLeaseholdFormat()
+              ? outage.obstacle().isPresent() && config.outages().tolerance().isPositive()
+              : config.outages().failsOverFast();
+      String words =
+          "an outage of the storage of " + outage.store() + " " + OutageText.outlook(outage);
+      found.add(new Finding(isFault ? Level.WARNING : Level.OK, Topic.OUTAGE, words, ""));
+    }
+    List<String> stores =
+        outages.stream()
+            .filter(Report.Outage::hasLeaseholdFormat)
+            .map(Report.Outage::store)
+            .toList();
+    if (!stores.isEmpty()) {
+      found.addAll(OutageCheck.of(host, config, stores));
+    }
+    return found;
   }
 
   /** Of this host's daemon, if it has joined. */
@@ -158,7 +194,9 @@ public final class CheckCommand implements Command {
       boolean isOfStore =
           problem.kind() == ProblemKind.STORE_NOT_SHARED
               || problem.kind() == ProblemKind.LEASES_HIDDEN;
-      if (problem.severity() == Severity.CRITICAL && !(isOfStore && isKnown)) {
+      if (problem.kind() == ProblemKind.STORAGE_OUTAGE) {
+        found.add(Finding.warning(Topic.OUTAGE, line.sentence(), ""));
+      } else if (problem.severity() == Severity.CRITICAL && !(isOfStore && isKnown)) {
         found.add(Finding.unsafe(Topic.LIBVIRT, line.sentence(), ""));
       } else if (problem.severity() == Severity.UNKNOWN) {
         found.add(Finding.warning(Topic.DAEMON, line.sentence(), ""));

@@ -8,6 +8,7 @@ import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Records;
@@ -25,6 +26,7 @@ import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.console.report.OutageText;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
@@ -46,10 +48,11 @@ public final class SettingsCommand implements Command {
     return CommandSpec.of(
             "settings", "show or change the settings that all hosts of the cluster share")
         .described(
-            "The settings io_timeout, watchdog_fire_timeout, lease_identity and restart_guests must"
-                + " be the same on all hosts. They are kept once, in the primary lease store, and"
-                + " override each host's leasehold.conf. Without operands, the command shows"
-                + " them, and the values that each host has in effect.",
+            "The settings io_timeout, watchdog_fire_timeout, lease_identity, restart_guests,"
+                + " outage_tolerance and fast_failover must be the same on all hosts. They are kept"
+                + " once, in the primary lease store, and override each host's leasehold.conf."
+                + " Without operands, the command shows them, and the values that each host has in"
+                + " effect.",
             "With KEY and VALUE it changes one; run that as root on one host. The value \"unset\""
                 + " leaves the key to each host's file. A host takes new settings when its daemon"
                 + " is restarted (systemctl restart leasehold), and its guests keep running"
@@ -139,17 +142,27 @@ public final class SettingsCommand implements Command {
     if (key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value)) {
       requireFailoverPossible(primary);
     }
+    ClusterSettings before = ClusterSettings.read(primary.records());
+    ClusterSettings after;
     try {
-      ClusterSettings.read(primary.records())
-          .with(key, Optional.of(value).filter(text -> !text.equals(UNSET)))
-          .write(primary.records());
+      after = before.with(key, Optional.of(value).filter(text -> !text.equals(UNSET)));
+      if (key == Key.FAST_FAILOVER) {
+        after = withFireTimeoutFor(value.equals("1"), after, primary);
+      }
+      after.write(primary.records());
     } catch (ConfException e) {
       throw new UsageException(Printable.line(e.words()));
     }
     terminal.print(
         "The cluster's %s is %s now.\nEach host takes that at the next restart of its daemon, during which guests keep running: systemctl restart leasehold\n"
             .formatted(key.text(), value));
-    if (key == Key.IO_TIMEOUT || key == Key.WATCHDOG_FIRE_TIMEOUT) {
+    boolean hasNewFireTimeout = !after.fireTimeout().equals(before.fireTimeout());
+    if (key == Key.FAST_FAILOVER && hasNewFireTimeout) {
+      terminal.print(
+          "With it, the cluster's watchdog_fire_timeout is %s now.\n"
+              .formatted(after.values().getOrDefault(Key.WATCHDOG_FIRE_TIMEOUT, UNSET)));
+    }
+    if (key == Key.IO_TIMEOUT || key == Key.WATCHDOG_FIRE_TIMEOUT || hasNewFireTimeout) {
       terminal.print(
           "A host that has guests at that restart keeps its old timeout, until a restart without"
               + " guests.\n");
@@ -161,6 +174,24 @@ public final class SettingsCommand implements Command {
     if (key == Key.LEASE_IDENTITY) {
       terminal.print("Until all hosts have it, one disk under two paths may go unnoticed.\n");
     }
+  }
+
+  /** Most of the time of a fast failover is the watchdog's, so the one setting changes both. */
+  private static ClusterSettings withFireTimeoutFor(
+      boolean isFast, ClusterSettings settings, LeaseStore primary) throws ConfException, Failure {
+    int fast = OutageSettings.FAST_FIRE_TIMEOUT;
+    int now = settings.fireTimeout().orElse(Integer.MAX_VALUE);
+    if (!isFast) {
+      return now == fast ? settings.with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.empty()) : settings;
+    }
+    if (!requireCluster(primary).first().hasLeaseholdFormat()) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "fast_failover needs Leasehold's format, and %s has sanlock's\nIf no host runs sanlock's daemon, convert it first: %s"
+              .formatted(Printable.line(primary.path()), OutageText.CONVERT));
+    }
+    return settings.with(
+        Key.WATCHDOG_FIRE_TIMEOUT, Optional.of(Integer.toString(Math.min(now, fast))));
   }
 
   private static void requireFailoverPossible(LeaseStore primary) throws Failure, IOException {

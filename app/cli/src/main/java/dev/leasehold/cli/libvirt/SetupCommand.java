@@ -4,6 +4,7 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.PrimaryChange;
+import dev.leasehold.cluster.StoreFormat;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -106,6 +107,11 @@ public final class SetupCommand implements Command {
         .with(
             Option.flag("yes", "Do not ask."),
             Option.flag("dry-run", "Only say what would be changed."),
+            Option.flag(
+                "survive-outages",
+                "Give the store Leasehold's format: guests outlive an outage of the storage, each"
+                    + " host opens the UDP port 7655, and hosts with sanlock's daemon cannot"
+                    + " join."),
             Option.flag("remove", "Put back what was there before, without a directory."),
             CheckCommand.ACCEPT)
         .taking("[DIRECTORY]")
@@ -155,6 +161,7 @@ public final class SetupCommand implements Command {
       steps = new ArrayList<>(making);
       keyStep(hosts, terminal).ifPresent(steps::add);
       steps.addAll(forth(host, config, leases));
+      formatStep(leases, config, arguments.flag("survive-outages"), terminal).ifPresent(steps::add);
     }
     if (!steps.isEmpty() || !guests.isEmpty()) {
       terminal.print("To be changed on this host:\n");
@@ -346,6 +353,36 @@ public final class SetupCommand implements Command {
     terminal.print(
         "Note: for high availability this host needs the cluster key: " + ClusterKey.FETCH + "\n");
     return Optional.empty();
+  }
+
+  /** Offers Leasehold's format, and converts the store to it if that is asked for. */
+  private static Optional<Step> formatStep(
+      LeaseDirectory leases, LeaseholdConfig config, boolean isAsked, Terminal terminal) {
+    String port = "UDP port " + config.outages().listen().orElse("(none: witness_listen is empty)");
+    if (ClusterStores.hasLeaseholdFormat(leases.store())) {
+      terminal.print(
+          "Note: to outlive outages of the storage, this host opens "
+              + port
+              + " to the other hosts.\n");
+      return Optional.empty();
+    }
+    if (!isAsked) {
+      terminal.print(
+          ("Note: an outage of the storage of more than %d s stops the guests. If no host runs"
+                  + " sanlock's daemon, add --survive-outages; each host then opens %s.\n")
+              .formatted(config.timing().renewalFail().toSeconds(), port));
+      return Optional.empty();
+    }
+    String words =
+        "guests outlive outages of the storage: each host opens %s, and sanlock's daemon cannot join"
+            .formatted(port);
+    return Optional.of(
+        new Step(
+            words,
+            () -> {
+              boolean _ = isJoined(leases); // the daemon creates the lockspace
+              StoresCommand.convert(leases.store(), StoreFormat.LEASEHOLD, terminal);
+            }));
   }
 
   private static String inWords(List<String> names, LeaseDirectory directory) {

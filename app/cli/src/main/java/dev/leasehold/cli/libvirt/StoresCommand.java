@@ -2,7 +2,9 @@
 package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cluster.OutagePreparation;
 import dev.leasehold.cluster.StoreChange;
+import dev.leasehold.cluster.StoreFormat;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
@@ -19,10 +21,13 @@ import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.report.OutageText;
 import dev.leasehold.ondisk.LeaseException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 
 /** {@code leasehold stores}. */
 public final class StoresCommand implements Command {
@@ -32,8 +37,7 @@ public final class StoresCommand implements Command {
   @Override
   public CommandSpec spec() {
     return CommandSpec.of(
-            "stores",
-            "list the lease stores of the cluster; add one on another storage, or remove one")
+            "stores", "list the lease stores of the cluster; add, remove or convert one")
         .described(
             "With a lease store on each storage, a storage that fails stops only the guests that"
                 + " have disks there. The lease of a disk lies in the store on its own file system,"
@@ -45,28 +49,38 @@ public final class StoresCommand implements Command {
             "In place of a directory, a logical volume serves the disks in its volume group. It is"
                 + " formatted if it is all zero, and refused if it holds anything else.",
             "remove: no guest may have a lease in the store. Its disks get new leases at their next"
-                + " start. If the command is interrupted, the hosts put the store back in use.")
+                + " start. If the command is interrupted, the hosts put the store back in use.",
+            "convert: with --to leasehold, guests outlive an outage of the storage, and sanlock's"
+                + " daemon cannot join the store any more; each host then opens a UDP port (7655"
+                + " unless witness_listen says otherwise). --to sanlock undoes that. Without"
+                + " DIRECTORY all stores are converted.")
         .with(
             Configuration.CONFIG,
             CheckCommand.ACCEPT,
+            Option.value("to", "FORMAT", "With convert: leasehold or sanlock."),
             Option.flag(
                 "gone",
                 "With remove: the storage is gone for good, and you have made sure that no guest"
                     + " with a lease there runs on any host."))
-        .taking("[add|remove]", "[DIRECTORY]")
+        .taking("[add|remove|convert]", "[DIRECTORY]")
         .example("leasehold stores", "Lists the stores, the primary one first.")
         .example(
             "leasehold stores add /mnt/fast/leases",
-            "Disks on that storage have their leases there from now on.");
+            "Disks on that storage have their leases there from now on.")
+        .example(OutageText.CONVERT, "From now on an outage of the storage stops no guest.");
   }
 
   @Override
   public int run(Arguments arguments, Terminal terminal) throws Failure {
     List<String> operands = arguments.operands();
     String action = operands.isEmpty() ? "" : operands.getFirst();
-    if (operands.size() != OPERANDS.getOrDefault(action, -1)) {
+    boolean converts = action.equals("convert");
+    if (!converts && operands.size() != OPERANDS.getOrDefault(action, -1)) {
       throw new UsageException(
-          "give add or remove, and a directory; or nothing: " + spec().usage());
+          "give add or remove, and a directory; or convert; or nothing: " + spec().usage());
+    }
+    if (converts != arguments.flag("to")) {
+      throw new UsageException("convert and --to go together: " + OutageText.CONVERT);
     }
     if (arguments.flag("gone") && !action.equals("remove")) {
       throw new UsageException("--gone is for remove");
@@ -78,6 +92,13 @@ public final class StoresCommand implements Command {
     if (action.isEmpty()) {
       terminal.print(primary.shown() + "\n");
       LocalHost.ask(primary).additional().forEach(store -> terminal.print(store.shown() + "\n"));
+      return ExitCode.OK.number();
+    }
+    if (converts) {
+      String format = arguments.choice("to", List.of("leasehold", "sanlock"));
+      for (LeaseStore store : ClusterStores.named(config, operands.stream().skip(1).findFirst())) {
+        convert(store, StoreFormat.valueOf(format.toUpperCase(Locale.ROOT)), terminal);
+      }
       return ExitCode.OK.number();
     }
     String path = Path.of(operands.getLast()).toAbsolutePath().normalize().toString();
@@ -103,7 +124,41 @@ public final class StoresCommand implements Command {
       terminal.endProgress();
     }
     terminal.print(Printable.line(path + outcome) + "\n");
+    if (action.equals("add") && ClusterStores.hasLeaseholdFormat(primary.store())) {
+      convert(
+          ClusterStores.named(config, Optional.of(path)).getFirst(),
+          StoreFormat.LEASEHOLD,
+          terminal);
+    }
     return ExitCode.OK.number();
+  }
+
+  /** Converts a store while its guests run, and says what that means. */
+  static void convert(LeaseStore store, StoreFormat format, Terminal terminal) throws Failure {
+    String path = Printable.line(store.path());
+    try {
+      new OutagePreparation(HostPorts.system(), store, HostPorts.pause()::sleep)
+          .convert(
+              format,
+              hosts ->
+                  terminal.progress(
+                      "converting " + path + ": waiting for " + Printable.line(hosts)));
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.words()), e);
+    } finally {
+      terminal.endProgress();
+    }
+    terminal.print(
+        format == StoreFormat.SANLOCK
+            ? path
+                + " has sanlock's format: sanlock's daemon can join it, and an outage of its"
+                + " storage stops the guests.\n"
+            : path
+                + " has Leasehold's format: sanlock's daemon cannot join it, and guests can outlive"
+                + " an outage of its storage.\n"
+                + "For that, each host needs the cluster key, and the other hosts must reach its"
+                + " UDP port (witness_listen, usually 7655). \"leasehold status\" says whether they"
+                + " do.\n");
   }
 
   private static Claim open(StoreClaims claims) throws LeaseException, LeaseFailure {

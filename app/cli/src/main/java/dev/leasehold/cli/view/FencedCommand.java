@@ -17,7 +17,9 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonAnswer;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonSighting;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.lease.FencedHost;
@@ -109,9 +111,11 @@ public final class FencedCommand implements Command {
       all.put(place, place.equals(view) ? hosts : silent(place, hosts));
     }
     all.values().removeIf(List::isEmpty);
+    requireNoPromise(all);
     all.forEach((where, those) -> show(where, name, those, terminal));
     if (!yes) {
       confirm(terminal, name);
+      requireNoPromise(all); // the answer may have taken long
     }
     for (Map.Entry<View, List<SeenHost>> one : all.entrySet()) {
       String which = views.size() == 1 ? name : name + " in " + one.getKey().directory().shown();
@@ -200,6 +204,30 @@ public final class FencedCommand implements Command {
                 ("%s lives: it renewed its lease %s%n"
                         + "Nothing was changed. Switch it off first, or stop its guests there.")
                     .formatted(which, host.renewed("more than ")));
+      }
+    }
+  }
+
+  /** A host that asks for promises is alive, although it cannot renew. */
+  private static void requireNoPromise(Map<View, List<SeenHost>> all) throws Failure {
+    for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {
+      DaemonAnswer daemon = DaemonInquiry.ask(store.getKey().directory(), System.getenv());
+      for (SeenHost host : store.getValue()) {
+        Duration promised =
+            daemon
+                .joined()
+                .map(it -> it.hosts().get(host.hostId()))
+                .map(DaemonSighting::promised)
+                .orElse(Duration.ZERO);
+        if (promised.isPositive()) {
+          Instant now = HostPorts.clock().wallTime();
+          throw new Failure(
+              ExitCode.LEASE_BUSY,
+              ("%s has lost the storage, but was heard on the network, and may keep its guests"
+                   + " until %s by a promise of this host%nNothing was changed. Switch it off, and"
+                   + " run this again after that time.")
+                  .formatted(described(host), ClockTime.of(now.plus(promised), now)));
+        }
       }
     }
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.console.area.LockspaceImage.Slot;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSighting;
@@ -47,7 +48,18 @@ final class HostWatch {
             : Duration.ofNanos(clock.bootNanos() - now.sinceNanos());
     int published = daemon.map(facts -> facts.publishedFireTimeout(slot.hostId())).orElse(0);
     Known known = isOwn ? Known.EXACTLY : now.known();
-    return SeenHost.of(slot, unchanged, known, Math.max(fireTimeout, published));
+    return SeenHost.of(
+        slot, unchanged, known, Math.max(fireTimeout, published), respite(slot, isOwn, daemon));
+  }
+
+  /** Only the daemon knows whether it is a witness of the host, and what it has promised. */
+  private static Duration respite(Slot slot, boolean isOwn, Optional<DaemonReport> daemon) {
+    return daemon
+        .filter(_ -> !isOwn)
+        .map(facts -> facts.hosts().get(slot.hostId()))
+        .filter(seen -> seen.generation() == slot.record().ownerGeneration())
+        .map(DaemonSighting::respite)
+        .orElseGet(() -> Heartbeat.respiteOf(slot.record()));
   }
 
   private Seen follow(Seen before, Seen now) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.HolderLine;
@@ -20,6 +21,7 @@ import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunRecord;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -104,7 +106,18 @@ final class LeasesHere {
   static SeenHost host(DaemonReport facts) {
     DaemonSpace here = facts.here().orElseThrow();
     int fireTimeout = facts.watchdog().fireTimeout();
-    HostAge age = HostAge.of(here.unrenewed(), Known.EXACTLY, here.ioTimeout(), fireTimeout);
+    Duration respite =
+        here.remaining()
+            .map(left -> here.unrenewed().plus(left).minusSeconds(8L * here.ioTimeout()))
+            .orElse(Duration.ZERO);
+    HostAge age =
+        HostAge.of(
+            Heartbeat.Mark.HELD,
+            here.unrenewed(),
+            Known.EXACTLY,
+            here.ioTimeout(),
+            fireTimeout,
+            respite);
     return new SeenHost(
         here.hostId(),
         facts.hostName(),

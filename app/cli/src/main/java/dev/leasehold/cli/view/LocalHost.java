@@ -12,6 +12,8 @@ import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonInquiry.Answering;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.daemon.journal.LossBook;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.journal.NotedHolders;
@@ -58,6 +60,8 @@ public record LocalHost(
         daemon,
         NotedHolders.read(daemon.socket(), HostPorts.processes()),
         HostStanding.hangs(daemon.here(), daemon.said().flatMap(DaemonReport::obstacle))
+                || daemon.problems(ProblemKind.STORAGE_OUTAGE).stream()
+                    .anyMatch(it -> it.get(Problem.Field.STORE).equals(directory.path()))
             ? Answering.NEVER
             : directory.isDefault() ? Answering.SOON : DaemonInquiry.storage(directory, daemon),
         LossBook.read(daemon.socket()));

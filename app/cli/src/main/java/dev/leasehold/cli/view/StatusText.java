@@ -13,6 +13,7 @@ import dev.leasehold.console.hostdaemon.DaemonHeld;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.console.report.OutageText;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.ondisk.Geometry;
@@ -45,6 +46,10 @@ final class StatusText {
     String resumed = daemon.joined().map(DaemonReport::resumed).orElse("");
     text.append(resumed.isEmpty() ? "" : line("daemon", resumed));
     text.append(line("watchdog", watchdog(directory, daemon)));
+    daemon
+        .said()
+        .flatMap(facts -> facts.outageOf(directory.path()))
+        .ifPresent(outage -> text.append(line("storage outage", OutageText.outlook(outage))));
     daemon.said().ifPresent(facts -> others(text, facts, directory));
     host.openLoss().ifPresent(loss -> stopped(text, loss, host));
     return text.toString();
@@ -103,6 +108,7 @@ final class StatusText {
       case WELL -> id + ", renewed " + ago + " s ago, its leases are good until " + lost;
       case MISSING -> "ITS FILE IS GONE: " + id + ", renewed " + ago + " s ago";
       case FAILING -> id + ", RENEWALS FAIL, renewed " + ago + " s ago, lost at " + lost;
+      case OUTAGE -> id + ", not renewed for " + ago + " s, kept through a storage outage";
       case AT_RISK -> "AT RISK: " + id + ", not renewed for " + ago + " s, leases lost at " + lost;
       case LOST -> "LOST: " + id + ", not renewed for " + ago + " s, holders are being ended";
     };
@@ -281,7 +287,7 @@ final class StatusText {
       return switch (view.daemon().here().get().health()) {
         case AT_RISK -> " AT RISK";
         case LOST -> " LOST";
-        case JOINING, WELL, MISSING, FAILING, LEAVING -> " here";
+        case JOINING, WELL, MISSING, FAILING, OUTAGE, LEAVING -> " here";
       };
     }
     return host.isSilent() ? " " + host.state().text() : "";

@@ -135,7 +135,9 @@ class TopWatchTest {
             timestamp,
             changing,
             Duration.ofSeconds(looked),
-            Duration.ofSeconds(changed)));
+            Duration.ofSeconds(changed),
+            Duration.ZERO,
+            Duration.ZERO));
   }
 
   @Test

@@ -65,19 +65,27 @@ public record Arguments(
    */
   public OptionalLong seconds(String name, long min, long max) throws UsageException {
     Optional<String> value = value(name);
-    if (value.isEmpty()) {
-      return OptionalLong.empty();
-    }
-    Matcher time = TIME.matcher(value.get());
+    return value.isEmpty()
+        ? OptionalLong.empty()
+        : OptionalLong.of(secondsIn("--" + name, value.get(), min, max));
+  }
+
+  /**
+   * Like {@link #seconds}, for any text.
+   *
+   * @param what the option or the operand that has the text, for the message
+   */
+  public static long secondsIn(String what, String text, long min, long max) throws UsageException {
+    Matcher time = TIME.matcher(text);
     if (time.matches()) {
       long seconds = Long.parseLong(time.group(1)) * SECONDS_IN.getOrDefault(time.group(2), 1);
       if (seconds >= min && seconds <= max) {
-        return OptionalLong.of(seconds);
+        return seconds;
       }
     }
     throw new UsageException(
-        "--%s %s: expected seconds from %s to %s (or a number with s, m, h or d)"
-            .formatted(name, value.get(), min, max));
+        "%s %s: expected seconds from %s to %s (or a number with s, m, h or d)"
+            .formatted(what, text, min, max));
   }
 
   /**

@@ -68,6 +68,14 @@ public record DaemonReport(
         .orElse(0);
   }
 
+  /** How the daemon's host stands with regard to an outage of the store at this path. */
+  public Optional<Report.Outage> outageOf(String store) {
+    return report.stream()
+        .flatMap(it -> it.outages().stream())
+        .filter(outage -> outage.store().equals(store))
+        .findFirst();
+  }
+
   /** Whether a record in the lockspace that it was asked about is the daemon's own. */
   public boolean isOwn(Member member) {
     return here.filter(space -> space.member().equals(member)).isPresent();

@@ -7,6 +7,7 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ErrorCode;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Optional;
 
 /**
  * A lockspace of the daemon (docs/spec/algorithms.md 2.4: after 8N without a renewal it is lost).
@@ -17,6 +18,7 @@ import java.time.Instant;
  * @param ioTimeout N in seconds
  * @param hangs whether the storage gave no answer to the last attempt to renew it
  * @param unrenewed how long ago the last renewal was that reached the disk
+ * @param remaining for how long its leases are good; empty unless the daemon states outage terms
  */
 public record DaemonSpace(
     String name,
@@ -26,7 +28,8 @@ public record DaemonSpace(
     int ioTimeout,
     Health health,
     boolean hangs,
-    Duration unrenewed) {
+    Duration unrenewed,
+    Optional<Duration> remaining) {
 
   /** How well it is. */
   public enum Health {
@@ -38,6 +41,8 @@ public record DaemonSpace(
     MISSING,
     /** The last renewal failed; there is time. */
     FAILING,
+    /** It cannot be renewed, but stays good by the promises of the other hosts. */
+    OUTAGE,
     /** More than half of the time is over. */
     AT_RISK,
     /** The time is over, or its record was destroyed: holders are being ended. */
@@ -55,6 +60,11 @@ public record DaemonSpace(
     long last = view.lastSuccess();
     Duration unrenewed = Duration.ofSeconds(last == 0 ? 0 : Math.max(0, monotonicSeconds - last));
     boolean failed = view.lastResult().isPresent();
+    Optional<Duration> remaining =
+        view.goodUntil().stream()
+            .mapToObj(end -> Duration.ofSeconds(Math.max(0, end - monotonicSeconds)))
+            .findAny();
+    Duration lostIn = lostIn(unrenewed, view.ioTimeout(), remaining);
     return new DaemonSpace(
         view.spec().name().toString(),
         view.spec().path(),
@@ -64,10 +74,12 @@ public record DaemonSpace(
         switch (view.state()) {
           case ADDING -> Health.JOINING;
           case REMOVING -> Health.LEAVING;
-          case JOINED -> health(unrenewed, view.ioTimeout(), view.missing(), failed, view.dead());
+          case JOINED ->
+              health(unrenewed, lostIn, view.survivesOutage(), view.missing(), failed, view.dead());
         },
         view.lastResult().filter(code -> code == ErrorCode.AIO_TIMEOUT).isPresent(),
-        unrenewed);
+        unrenewed,
+        remaining);
   }
 
   /** Who this host is in it. */
@@ -78,7 +90,7 @@ public record DaemonSpace(
   /** Whether its holders need a watchdog. Of a lost one it is cleared once all are dead. */
   public boolean needsWatchdog() {
     return switch (health) {
-      case WELL, MISSING, FAILING, AT_RISK -> true;
+      case WELL, MISSING, FAILING, OUTAGE, AT_RISK -> true;
       case JOINING, LEAVING, LOST -> false;
     };
   }
@@ -90,7 +102,11 @@ public record DaemonSpace(
 
   /** Until its leases are lost, if it is not renewed before. */
   public Duration lostIn() {
-    Duration left = limit(ioTimeout).minus(unrenewed);
+    return lostIn(unrenewed, ioTimeout, remaining);
+  }
+
+  static Duration lostIn(Duration unrenewed, int ioTimeout, Optional<Duration> remaining) {
+    Duration left = remaining.orElse(limit(ioTimeout).minus(unrenewed));
     return left.isNegative() ? Duration.ZERO : left;
   }
 
@@ -106,16 +122,25 @@ public record DaemonSpace(
   /**
    * How well a lockspace is that is neither being joined nor left.
    *
+   * @param survivesOutage whether promises keep its leases good
    * @param missing whether its file is not there any more
    * @param failed whether the last attempt to renew it did
    * @param dead whether the daemon has given it up
    */
   static Health health(
-      Duration unrenewed, int ioTimeout, boolean missing, boolean failed, boolean dead) {
-    if (dead || unrenewed.compareTo(limit(ioTimeout)) >= 0) {
+      Duration unrenewed,
+      Duration lostIn,
+      boolean survivesOutage,
+      boolean missing,
+      boolean failed,
+      boolean dead) {
+    if (dead || lostIn.isZero()) {
       return Health.LOST;
     }
-    if (unrenewed.multipliedBy(2).compareTo(limit(ioTimeout)) > 0) {
+    if (survivesOutage) {
+      return Health.OUTAGE;
+    }
+    if (unrenewed.compareTo(lostIn) > 0) {
       return Health.AT_RISK;
     }
     if (missing) {

@@ -89,6 +89,9 @@ public final class DaemonWords {
     int ioTimeout = (int) number(words, "io_timeout", 1);
     Duration unrenewed = between(number(words, "renewal_last_success", monotonic), monotonic);
     boolean dead = flag(words, "space_dead") || number(words, "corrupt_result", 0) != 0;
+    Optional<Duration> remaining =
+        Optional.of(between(monotonic, number(words, "good_until", 0)))
+            .filter(_ -> words.containsKey("good_until"));
     Health health =
         switch (space.word("list")) {
           case "add" -> Health.JOINING;
@@ -96,7 +99,8 @@ public final class DaemonWords {
           default ->
               DaemonSpace.health(
                   unrenewed,
-                  ioTimeout,
+                  DaemonSpace.lostIn(unrenewed, ioTimeout, remaining),
+                  flag(words, "survives_outage"),
                   flag(words, "file_missing"),
                   flag(words, "renew_fail"),
                   dead);
@@ -110,7 +114,8 @@ public final class DaemonWords {
         ioTimeout,
         health,
         hangs(space),
-        unrenewed);
+        unrenewed,
+        remaining);
   }
 
   /** Whether the storage gave no answer to the last renewal. */
@@ -137,7 +142,9 @@ public final class DaemonWords {
             number(words, "timestamp", 0),
             changing,
             between(looked, lookClock),
-            between(changed, lookClock)));
+            between(changed, lookClock),
+            Duration.ofSeconds(number(words, "respite", 0)),
+            Duration.ofSeconds(number(words, "promised", 0))));
   }
 
   List<DaemonHeld> held(Name lockspace) {

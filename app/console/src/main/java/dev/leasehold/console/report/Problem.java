@@ -41,6 +41,8 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     VALUE,
     /** The time at which the problem began, in ISO 8601. */
     SINCE,
+    /** The time until which guests are safe, in ISO 8601. */
+    UNTIL,
     /** Who holds or held leases, in words for people. */
     HOLDER,
     /** The storage to which a holder wrote, in words for people. */

@@ -64,6 +64,12 @@ public enum ProblemKind {
    */
   STORE_UNAVAILABLE(Severity.CRITICAL),
 
+  /** The storage of a store does not answer, and the guests are kept running by promises. */
+  STORAGE_OUTAGE(Severity.CRITICAL),
+
+  /** A store has Leasehold's format, but the guests would not outlive an outage of its storage. */
+  OUTAGE_NOT_SURVIVED(Severity.WARNING),
+
   /** The primary store is on storage that other hosts do not see. */
   STORE_NOT_SHARED(Severity.CRITICAL),
 

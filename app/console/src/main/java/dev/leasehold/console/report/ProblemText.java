@@ -36,7 +36,9 @@ public final class ProblemText {
       return switch (severity) {
         case WARNING -> sentence;
         case UNKNOWN -> "NOT KNOWN: " + sentence;
-        case CRITICAL -> NOT_PROTECTED + sentence;
+        case CRITICAL ->
+            (problem.kind() == ProblemKind.STORAGE_OUTAGE ? "STORAGE OUTAGE: " : NOT_PROTECTED)
+                + sentence;
       };
     }
   }
@@ -95,6 +97,11 @@ public final class ProblemText {
       case FAILOVER_WITH_SEVERAL_STORES -> LeaseholdConfig.NO_RESTARTS;
       case STORE_UNAVAILABLE ->
           "no guest with a lease in %s can be started: %s".formatted(store, cause);
+      case STORAGE_OUTAGE ->
+          "the storage of %s has not answered since %s; guests are kept until %s at most, because %s; bring the storage back"
+              .formatted(store, since(problem), time(problem, Field.UNTIL), cause);
+      case OUTAGE_NOT_SURVIVED ->
+          "an outage of the storage of %s would stop the guests: %s".formatted(store, cause);
       case STORE_NOT_SHARED ->
           cause
               + "; set disk_lease_dir in leasehold.conf to a directory that all hosts share, or to"
@@ -167,9 +174,13 @@ public final class ProblemText {
   }
 
   private static String since(Problem problem) {
+    return time(problem, Field.SINCE);
+  }
+
+  private static String time(Problem problem, Field field) {
     try {
-      Instant since = StoredTime.parse(problem.get(Field.SINCE));
-      return ClockTime.of(since, since);
+      Instant time = StoredTime.parse(problem.get(field));
+      return ClockTime.of(time, time);
     } catch (DateTimeParseException e) {
       return "an unknown time";
     }

@@ -4,6 +4,7 @@ package dev.leasehold.console.report;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.console.report.Problem.Field;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -16,12 +17,14 @@ import java.util.Optional;
  *
  * @param hosts the hosts that have published a record in the primary store
  * @param stores the lease stores that the daemon keeps joined, the primary store first
+ * @param outages for each store in which this host has a delta lease
  * @param problems the worst first
  */
 public record Report(
     ThisHost host,
     List<Host> hosts,
     List<StoreAddress> stores,
+    List<Outage> outages,
     List<Guest> guests,
     List<Problem> problems) {
 
@@ -56,6 +59,39 @@ public record Report(
       long room) {}
 
   /**
+   * How this host stands with regard to an outage of the storage of one store (docs/outages.md).
+   *
+   * @param store its path
+   * @param obstacle why the guests would not outlive an outage, and what to do, in words for
+   *     people; empty if they would
+   * @param tolerance for how long after the last renewal the guests are kept at most
+   * @param failoverTime for how long after it they are kept without any promise
+   * @param witnesses the hosts whose promises this host needs
+   * @param announcedUntil the end of the announced outage that runs, if there is one
+   */
+  public record Outage(
+      String store,
+      boolean hasLeaseholdFormat,
+      Optional<String> obstacle,
+      Duration tolerance,
+      Duration failoverTime,
+      List<Witness> witnesses,
+      Optional<Instant> announcedUntil) {
+
+    /**
+     * A host whose promises this host needs.
+     *
+     * @param promises whether it has promised lately
+     */
+    public record Witness(String host, boolean promises) {}
+
+    /** Copies the list. */
+    public Outage {
+      witnesses = List.copyOf(witnesses);
+    }
+  }
+
+  /**
    * A guest that has leases on this host, or that is down.
    *
    * @param host the name of the host that has the guest, or with which the guest was lost
@@ -74,6 +110,7 @@ public record Report(
   public Report {
     hosts = List.copyOf(hosts);
     stores = List.copyOf(stores);
+    outages = List.copyOf(outages);
     guests = List.copyOf(guests);
     problems = List.copyOf(problems);
   }
@@ -93,6 +130,7 @@ public record Report(
     private final String hostName;
     private final List<Host> hosts = new ArrayList<>();
     private final List<StoreAddress> stores = new ArrayList<>();
+    private final List<Outage> outages = new ArrayList<>();
     private final List<Guest> guests = new ArrayList<>();
     private final List<Problem> problems = new ArrayList<>();
     private Optional<Obstacle> obstacle = Optional.empty();
@@ -129,6 +167,11 @@ public record Report(
       stores.add(store);
     }
 
+    /** Adds how this host stands with regard to an outage of one store. */
+    public void addOutage(Outage outage) {
+      outages.add(outage);
+    }
+
     /** Adds a guest that holds leases on this host. */
     public void addActiveGuest(String name) {
       guests.add(new Guest(name, Guest.State.ACTIVE, hostName));
@@ -148,6 +191,7 @@ public record Report(
           new ThisHost(hostName, obstacle, joinedBy, watchdogOff),
           hosts,
           stores,
+          outages,
           guests.stream().distinct().sorted(Comparator.comparing(Guest::name)).toList(),
           problems.stream().sorted(Comparator.comparing(Problem::severity).reversed()).toList());
     }

@@ -9,7 +9,9 @@ import dev.leasehold.console.json.JsonParser;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.Problem.Severity;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.format.DateTimeParseException;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
@@ -31,6 +33,7 @@ public final class ReportJson {
         .put("host", encodeThisHost(report.host()))
         .put("hosts", report.hosts(), ReportJson::encodeHost)
         .put("stores", report.stores(), store -> encodeStore(store, report))
+        .put("outages", report.outages(), ReportJson::encodeOutage)
         .put("guests", report.guests(), ReportJson::encodeGuest)
         .put("problems", report.problems(), ReportJson::encodeProblem);
   }
@@ -52,6 +55,9 @@ public final class ReportJson {
           parseThisHost(json.get("host", Json.class)),
           json.list("hosts", ReportJson::parseHost),
           json.list("stores", ReportJson::parseStore),
+          json.find("outages", List.class).isEmpty()
+              ? List.of()
+              : json.list("outages", ReportJson::parseOutage),
           json.list("guests", ReportJson::parseGuest).stream().flatMap(Optional::stream).toList(),
           json.list("problems", ReportJson::parseProblem));
     } catch (IllegalArgumentException | DateTimeParseException e) {
@@ -113,6 +119,35 @@ public final class ReportJson {
 
   private static StoreAddress parseStore(Json json) {
     return new StoreAddress(json.get("path", String.class), json.get("lockspace", String.class));
+  }
+
+  private static Json encodeOutage(Report.Outage outage) {
+    return new Json()
+        .put("store", outage.store())
+        .put("leasehold_format", outage.hasLeaseholdFormat())
+        .put("obstacle", outage.obstacle())
+        .put("tolerance_seconds", outage.tolerance().toSeconds())
+        .put("failover_seconds", outage.failoverTime().toSeconds())
+        .put(
+            "witnesses",
+            outage.witnesses(),
+            it -> new Json().put("host", it.host()).put("promises", it.promises()))
+        .put("announced_until", outage.announcedUntil());
+  }
+
+  private static Report.Outage parseOutage(Json json) {
+    return new Report.Outage(
+        json.get("store", String.class),
+        json.get("leasehold_format", Boolean.class),
+        json.find("obstacle", String.class),
+        Duration.ofSeconds(json.get("tolerance_seconds", Number.class).longValue()),
+        Duration.ofSeconds(json.get("failover_seconds", Number.class).longValue()),
+        json.list(
+            "witnesses",
+            it ->
+                new Report.Outage.Witness(
+                    it.get("host", String.class), it.get("promises", Boolean.class))),
+        json.find("announced_until", String.class).map(StoredTime::parse));
   }
 
   private static Json encodeGuest(Report.Guest guest) {

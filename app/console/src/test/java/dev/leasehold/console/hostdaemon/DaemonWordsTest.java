@@ -120,7 +120,15 @@ class DaemonWordsTest {
         Map.of("last_check", "995", "last_live", "990", "owner_generation", "2", "timestamp", "44");
     DaemonSighting theirs = words(SANLOCK).sighting(host, true).orElseThrow();
     assertThat(theirs)
-        .isEqualTo(new DaemonSighting(2, 44, true, Duration.ofSeconds(5), Duration.ofSeconds(10)));
+        .isEqualTo(
+            new DaemonSighting(
+                2,
+                44,
+                true,
+                Duration.ofSeconds(5),
+                Duration.ofSeconds(10),
+                Duration.ZERO,
+                Duration.ZERO));
     assertThat(words(leasehold(1, 1)).sighting(host, true).orElseThrow().changedAgo())
         .hasSeconds(310);
     assertThat(words(SANLOCK).sighting(Map.of("last_check", "995", "last_live", "0"), true))

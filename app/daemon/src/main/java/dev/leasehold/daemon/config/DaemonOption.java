@@ -56,6 +56,8 @@ public enum DaemonOption {
           + " /usr/lib/libvirt/libvirt_sanlock_helper /usr/sbin/lvmlockctl /sbin/lvmlockctl"),
   /** How long guests have to stop, where leasehold.conf says so; -1 if it does not. */
   GRACE_PERIOD(' ', "", -1, 0, Integer.MAX_VALUE),
+  /** The fire timeout of other hosts in the lockspaces of sanlock's clients; 0 for this host's. */
+  CLIENTS_FIRE_TIMEOUT(' ', "", 0, 0, 3600),
   /** Tells people of events. */
   NOTIFY_COMMAND(' ', "", ""),
   /** With the leases of this host's guests, if it serves libvirt. */

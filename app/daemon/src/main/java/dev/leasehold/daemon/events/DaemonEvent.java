@@ -49,7 +49,8 @@ public record DaemonEvent(
       case WRITES_MAY_LAND -> process(lockspace, facts.get("pid") + " writes");
       case LEASE_TAKEN_OVER, UNKNOWN_LEASE_FORMAT ->
           facts.containsKey("lease") ? lockspace + " lease " + facts.get("lease") : lockspace;
-      case GUEST_RESTARTED, GUEST_DOWN, GUEST_SETTLED -> "guest " + facts.get("uuid");
+      case GUEST_RESTARTED, GUEST_RESUMED, GUEST_DOWN, GUEST_SETTLED ->
+          "guest " + facts.get("uuid");
       case GUEST_UNPROTECTED, SPLIT_BRAIN, GUEST_PROTECTED -> "leases of " + facts.get("guest");
       case AUTOSTART_SKIPPED -> "autostart " + facts.get("uuid");
       case NO_WATCHDOG, WATCHDOG_FOUND -> WATCHDOG;
@@ -62,6 +63,7 @@ public record DaemonEvent(
           JOIN_FAILED,
           RENEWAL_FAILED,
           LEASE_AT_RISK,
+          STORAGE_OUTAGE,
           LEASE_SAFE_AGAIN,
           LEASE_LOST,
           HOST_ID_CONFLICT ->

@@ -276,6 +276,13 @@ public final class EventLog implements LeaseListener {
     }
   }
 
+  /** Tells once that guests outlive an outage of the storage of a lockspace. */
+  public void storageOutage(Name lockspace, String words) {
+    if (!isOpen(EventName.STORAGE_OUTAGE, lockspace)) {
+      add(EventName.STORAGE_OUTAGE, lockspace, words);
+    }
+  }
+
   /** The words that name the file of a lockspace, so that the reader knows its storage. */
   private String inFileOf(Name lockspace) {
     return engine

@@ -22,7 +22,9 @@ public enum EventName {
   RENEWAL_FAILED(System.Logger.Level.INFO, false),
   /** No renewal has succeeded for half of the time there is. */
   LEASE_AT_RISK(System.Logger.Level.WARNING, false),
-  /** A renewal has succeeded after that. */
+  /** The same, but the guests keep running, because the other hosts have promised to wait. */
+  STORAGE_OUTAGE(System.Logger.Level.WARNING, false),
+  /** A renewal has succeeded after one of those two. */
   LEASE_SAFE_AGAIN(System.Logger.Level.WARNING, true),
   /** No renewal succeeded in time: the leases are lost. */
   LEASE_LOST(System.Logger.Level.ERROR, false),
@@ -62,7 +64,9 @@ public enum EventName {
   GUEST_PROTECTED(System.Logger.Level.WARNING, true),
   /** A guest that was lost with its host runs again, on this one. */
   GUEST_RESTARTED(System.Logger.Level.WARNING, true),
-  /** Such a guest is down, and this host does not start it. */
+  /** A guest that an I/O error had paused during a storage outage was resumed. */
+  GUEST_RESUMED(System.Logger.Level.WARNING, true),
+  /** A guest that was lost is down, and this host does not start it. */
   GUEST_DOWN(System.Logger.Level.ERROR, false),
   /** After that: somebody else has started it, or it is not to be started. */
   GUEST_SETTLED(System.Logger.Level.WARNING, true),

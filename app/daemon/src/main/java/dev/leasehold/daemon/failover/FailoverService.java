@@ -363,7 +363,7 @@ public final class FailoverService implements Service {
           continue;
         }
         if (verdict == Restarter.AtBoot.STARTS) {
-          ConfiguredCommand.Result result = virsh.autostart(guest.orElseThrow());
+          ConfiguredCommand.Result result = virsh.virsh("start", guest.orElseThrow());
           if (result.calledOff()) {
             return false; // The next daemon resumes with this guest.
           }
@@ -580,6 +580,7 @@ public final class FailoverService implements Service {
 
     @Override
     public void wanted(Member silent) {
+      manager.outages().want(LOCKSPACE, silent);
       fence.accept(silent, freeAt.find(silent).orElseGet(this::nanos));
     }
 

@@ -203,6 +203,15 @@ record VirshStarts(
     }
   }
 
+  /** Runs {@code virsh start} or {@code virsh resume} for a guest as it is defined here. */
+  ConfiguredCommand.Result virsh(String verb, UUID guest) throws IOException {
+    String unit = "leasehold-" + verb + "-" + guest;
+    try (ConfiguredCommand process =
+        command(unit, "v " + verb + " \"$LEASEHOLD_GUEST\"", guest.toString())) {
+      return process.run(MOST_SECONDS, calledOff);
+    }
+  }
+
   // ---- autostart ----
 
   /**
@@ -232,13 +241,5 @@ record VirshStarts(
   /** Notes for the next daemon which guests are left. */
   void autostartLeaves(List<String> names) throws IOException {
     Files.write(AUTOSTARTED, names);
-  }
-
-  /** Starts a guest as it is defined here. */
-  ConfiguredCommand.Result autostart(UUID guest) throws IOException {
-    try (ConfiguredCommand start =
-        command("leasehold-autostart-" + guest, "v start \"$LEASEHOLD_GUEST\"", guest.toString())) {
-      return start.run(MOST_SECONDS, calledOff);
-    }
   }
 }

@@ -33,6 +33,9 @@ final class FenceVeto {
     if (HostNames.fencer(signed).isPresent()) {
       return Optional.of("somebody has said already that it is off");
     }
+    if (silent.respite().isSpared()) {
+      return Optional.of("it may be keeping its guests through an outage of the storage");
+    }
     if (mayBeOf(signed, here)) {
       return Optional.of("this host may be the one that is meant");
     }

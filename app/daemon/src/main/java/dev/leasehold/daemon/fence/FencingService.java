@@ -363,7 +363,7 @@ public final class FencingService implements Service, LeaseListener {
           }
           return true;
         }
-        if (!staysSilentAlone(area, record, seen, here.get().spec().hostId())) {
+        if (!staysSilentAlone(area, record, seen, here.get().spec().hostId()) || isSpared()) {
           return true;
         }
         long begun = now();
@@ -377,7 +377,7 @@ public final class FencingService implements Service, LeaseListener {
         ConfiguredCommand.Result result =
             process.run(
                 Math.min(left, MOST_SECONDS),
-                () -> closed || lastTrouble >= begun || !isUnchanged(area, record));
+                () -> closed || lastTrouble >= begun || isSpared() || !isUnchanged(area, record));
         if (result.calledOff()) {
           String why = "the host has renewed, or this one cannot look, or ends";
           warn("fence_command for host " + who + " was ended: " + why);
@@ -405,6 +405,12 @@ public final class FencingService implements Service, LeaseListener {
         }
         return true;
       }
+    }
+
+    /** Whether the host has a promise by now, or an outage of the storage has been announced. */
+    private boolean isSpared() {
+      return hosts().stream()
+          .anyMatch(it -> it.hostId() == host.hostId() && it.respite().isSpared());
     }
 
     private boolean isOwnerOf(LeaderRecord record) {

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
+import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.SeenHost;
@@ -31,6 +34,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
@@ -86,6 +90,22 @@ final class Metrics implements LeaseListener {
           "state");
   private final Gauge leases =
       gauge("leasehold_leases_held", "Leases that this host holds.", "lockspace", "mode");
+  private final Gauge survives =
+      gauge(
+          "leasehold_outage_survivable",
+          "1 if the guests would outlive an outage of the storage.",
+          "store");
+  private final Gauge outageLeft =
+      gauge(
+          "leasehold_outage_remaining_seconds",
+          "During an outage: how long the guests are kept at most.",
+          "store");
+  private final Gauge promises =
+      gauge(
+          "leasehold_witness_promises",
+          "1 if that host promises to wait for this one, 0 if not.",
+          "store",
+          "host");
   private final Gauge holders =
       gauge("leasehold_holders", "Processes that are registered, with leases or without.");
   private final Gauge memory =
@@ -198,6 +218,7 @@ final class Metrics implements LeaseListener {
       leases.labelValues(lease.where().id().lockspace().toString(), mode).inc();
     }
     holders.set(state.resources().holders().size());
+    setOutages(daemon.context().report().get());
     jvm();
     ByteArrayOutputStream text = new ByteArrayOutputStream();
     try {
@@ -236,6 +257,23 @@ final class Metrics implements LeaseListener {
     daemon.named(view, seen, lockspaces).stream()
         .filter(host -> host.isSilent() && host.successor(seen).isEmpty())
         .forEach(host -> missing.labelValues(lockspace, host.name(), host.state().text()).set(1));
+  }
+
+  private void setOutages(Report report) {
+    List.of(survives, outageLeft, promises).forEach(Gauge::clear);
+    for (Report.Outage outage : report.outages()) {
+      survives.labelValues(outage.store()).set(outage.obstacle().isEmpty() ? 1 : 0);
+      outage
+          .witnesses()
+          .forEach(
+              it -> promises.labelValues(outage.store(), it.host()).set(it.promises() ? 1 : 0));
+    }
+    for (Problem outage : report.problemsOf(ProblemKind.STORAGE_OUTAGE)) {
+      Instant until = StoredTime.parse(outage.get(Problem.Field.UNTIL));
+      outageLeft
+          .labelValues(outage.get(Problem.Field.STORE))
+          .set((double) Duration.between(daemon.clock().wallTime(), until).toSeconds());
+    }
   }
 
   private void jvm() {

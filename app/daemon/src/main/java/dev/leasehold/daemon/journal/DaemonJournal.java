@@ -4,6 +4,7 @@ package dev.leasehold.daemon.journal;
 import dev.leasehold.daemon.WhyNot;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LeaseJournal;
+import dev.leasehold.engine.LeaseJournal.Changes;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceSpec;
@@ -164,8 +165,9 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
     if (isMember) {
       noted.add(space.spec().name());
     }
-    // Else nobody has leases in it, and no watchdog guards it.
-    ResetKind guard = isMember ? guards.guard(space.spec()) : ResetKind.NONE;
+    // In any other lockspace nobody has leases, and no watchdog guards it.
+    boolean isProlonged = space.goodUntil().isPresent() && !space.lost();
+    ResetKind guard = isMember || isProlonged ? guards.guard(space.spec()) : ResetKind.NONE;
     return JournalText.lockspace(space, guard, guards.rights(space.spec()));
   }
 
@@ -183,6 +185,11 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
 
   @Override
   public void renewed(Name lockspace, long timestamp) {
+    note(lockspace);
+  }
+
+  @Override
+  public void prolonged(Name lockspace) {
     note(lockspace);
   }
 

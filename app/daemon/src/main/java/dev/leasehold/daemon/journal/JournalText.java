@@ -35,6 +35,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.function.Supplier;
 
@@ -49,6 +50,10 @@ final class JournalText {
   private static final String FORMER = "leasehold-journal-2";
 
   private static final String LOCKSPACE = "lockspace";
+
+  /** Precedes the line of a lockspace whose leases are not simply good for 8N after its renewal. */
+  private static final String UNTIL = "until";
+
   private static final String SEEN = "seen";
   private static final String LEFT = "left";
   private static final String HOLDER = "holder";
@@ -154,7 +159,11 @@ final class JournalText {
           .raw(host.timestamp())
           .raw(host.bootNanos());
     }
-    return line.end() + seen.end();
+    String until =
+        space.goodUntil().isPresent()
+            ? new Line(UNTIL).raw(space.goodUntil().getAsLong()).end()
+            : "";
+    return until + line.end() + seen.end();
   }
 
   static String left(Name lockspace) {
@@ -292,6 +301,7 @@ final class JournalText {
     private final Map<HolderId, HolderSnapshot> holders = new LinkedHashMap<>();
     private final Map<ResourceId, LeaseSnapshot> leases = new LinkedHashMap<>();
     private Optional<ProcessId> program = Optional.empty();
+    private OptionalLong pendingUntil = OptionalLong.empty();
     private String bootId = "";
     private Name hostName = Name.EMPTY;
 
@@ -300,14 +310,17 @@ final class JournalText {
       if (program.isEmpty() && !kind.equals(FIRST) && !kind.equals(FORMER)) {
         throw new IllegalArgumentException("a journal begins with " + FIRST);
       }
+      OptionalLong until = pendingUntil;
+      pendingUntil = OptionalLong.empty();
       switch (kind) {
+        case UNTIL -> pendingUntil = OptionalLong.of(words.number());
         case FIRST, FORMER -> {
           bootId = words.text();
           program = Optional.of(words.process());
           hostName = words.name();
         }
         case LOCKSPACE -> {
-          Resumption.Joined space = lockspace(words);
+          Resumption.Joined space = lockspace(words).goodUntil(until);
           lockspaces.put(space.spec().name(), space);
           guards.put(space.spec().name(), ResetKind.valueOf(words.raw()));
           rights.remove(space.spec().name());
@@ -354,7 +367,8 @@ final class JournalText {
           space.used(),
           space.usedByOrphans(),
           file,
-          hosts);
+          hosts,
+          space.goodUntil());
     }
 
     private static Resumption.Seen seen(Words words) {

@@ -49,6 +49,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -211,14 +212,19 @@ public final class LostJournal {
   /** Renewed when the record says, by the clock that a suspend does not stop: then or later. */
   private static String lockspace(LeaseDirectory directory, LeaderRecord record, Member member) {
     long renewed = Duration.ofSeconds(record.timestamp()).toNanos();
+    OptionalLong goodUntil =
+        record.outageTerms().stream()
+            .mapToLong(terms -> renewed + Duration.ofSeconds(terms.shortTime()).toNanos())
+            .findAny();
     return JournalText.lockspace(
         new Resumption.Joined(
-            LockspaceSpec.of(directory.lockspace(), member.hostId(), directory.lockspacePath()),
-            JoinOptions.DEFAULT.withIoTimeout(record.ioTimeout()),
-            new DeltaHold(member, record.timestamp(), renewed),
-            false,
-            false,
-            false),
+                LockspaceSpec.of(directory.lockspace(), member.hostId(), directory.lockspacePath()),
+                JoinOptions.DEFAULT.withIoTimeout(record.ioTimeout()),
+                new DeltaHold(member, record.timestamp(), renewed),
+                false,
+                false,
+                false)
+            .goodUntil(goodUntil),
         ResetKind.NONE,
         Optional.empty());
   }

@@ -5,6 +5,7 @@ import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.engine.LeaseJournal;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.Resumption;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.port.Watchdog;
@@ -30,6 +31,8 @@ public final class Restart {
 
   /** Clients wait for so long that they find everything as it was; storage may hang for longer. */
   private static final Duration PATIENCE = Duration.ofSeconds(10);
+
+  private static final Duration PATIENCE_WITH_TERMS = Duration.ofSeconds(1);
 
   private final JournalFile file;
   private final Optional<JournalText.Content> before;
@@ -115,7 +118,7 @@ public final class Restart {
     for (Resumption.Joined space : joined()) {
       ResetKind guard = before.orElseThrow().guards().getOrDefault(name(space), ResetKind.NONE);
       String test = space.spec().watchdogTest();
-      long expires = space.renewed().timestamp() + space.goodFor().toSeconds();
+      long expires = space.expirySeconds(ports.clock());
       // Of a lost one it is not known what the device was told last: no more is done to it.
       long fed = space.lost() ? Math.min(expires, ports.clock().monotonicSeconds()) : expires;
       Optional<Watchdog.Test> found =
@@ -174,7 +177,15 @@ public final class Restart {
     }
     notes.goOn();
     Tasks.Task started = ports.tasks().start("resume", () -> resume(manager, notes));
-    boolean _ = started.join(PATIENCE);
+    // A lease that states terms is prolonged by a service, which must not wait for the storage.
+    boolean hasTerms = joined().stream().anyMatch(space -> space.goodUntil().isPresent());
+    if (!hasTerms || (!started.join(PATIENCE_WITH_TERMS) && hasStorageAnswered(manager))) {
+      boolean _ = started.join(PATIENCE);
+    }
+  }
+
+  private static boolean hasStorageAnswered(LeaseManager manager) {
+    return manager.lockspaces().all().stream().noneMatch(it -> it.state() == LockspaceState.ADDING);
   }
 
   private void resume(LeaseManager manager, DaemonJournal notes) {

@@ -8,6 +8,7 @@ import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.journal.LossReport;
 import java.time.Instant;
@@ -103,7 +104,12 @@ public record DaemonStanding(
       return disks.verdict(now);
     }
     List<StatusVerdict> all = new ArrayList<>();
-    if (others.isEmpty() || !disks.isElsewhere()) {
+    // A daemon that was restarted during an outage is not waiting to join: it has its leases.
+    boolean resumesInOutage =
+        disks.here().isEmpty()
+            && disks.joinedBy().isPresent()
+            && problems.stream().anyMatch(it -> it.kind() == ProblemKind.STORAGE_OUTAGE);
+    if (!resumesInOutage && (others.isEmpty() || !disks.isElsewhere())) {
       all.add(ofDisks(now));
     }
     boolean isFurther =

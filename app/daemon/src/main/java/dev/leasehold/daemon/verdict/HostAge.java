@@ -37,14 +37,16 @@ public record HostAge(Heartbeat heartbeat, Known known) {
    * @param fireTimeout W in seconds, by which that host is waited for
    */
   public static HostAge of(Duration age, Known known, int ioTimeout, int fireTimeout) {
-    return of(Mark.HELD, age, known, ioTimeout, fireTimeout);
+    return of(Mark.HELD, age, known, ioTimeout, fireTimeout, Duration.ZERO);
   }
 
-  /** The age of a host whose delta lease has the given mark. */
-  static HostAge of(Mark mark, Duration age, Known known, int ioTimeout, int fireTimeout) {
+  /** The age of a host whose delta lease has the given mark and {@link Heartbeat#respite}. */
+  public static HostAge of(
+      Mark mark, Duration age, Known known, int ioTimeout, int fireTimeout, Duration respite) {
     Timing timing = new Timing(Math.clamp(ioTimeout, 1, 0xFF), Math.max(0, fireTimeout));
     Duration silence = Duration.ofSeconds(Math.max(0, age.toSeconds()));
-    return new HostAge(new Heartbeat(mark, silence, known != Known.AT_LEAST, timing), known);
+    return new HostAge(
+        new Heartbeat(mark, silence, known != Known.AT_LEAST, timing, respite), known);
   }
 
   /** The age of a host that the engine of this host watches. */
@@ -61,7 +63,11 @@ public record HostAge(Heartbeat heartbeat, Known known) {
   private HostAge withAge(long seconds) {
     return new HostAge(
         new Heartbeat(
-            heartbeat.mark(), Duration.ofSeconds(seconds), heartbeat.wasSeen(), heartbeat.timing()),
+            heartbeat.mark(),
+            Duration.ofSeconds(seconds),
+            heartbeat.wasSeen(),
+            heartbeat.timing(),
+            heartbeat.respite()),
         known);
   }
 

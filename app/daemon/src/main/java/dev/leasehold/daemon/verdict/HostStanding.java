@@ -94,6 +94,10 @@ public record HostStanding(
               "look at the storage now");
       case FAILING, AT_RISK -> atRisk(here.get(), now);
       case MISSING -> missing(here.get(), noStart);
+      case OUTAGE -> // the daemon's report has a problem that says more
+          StatusVerdict.ok(
+                  StatusVerdict.PROTECTED + (holders.isEmpty() ? "" : ": " + holders.words()), "")
+              .claiming(StatusVerdict.Claim.PROTECTED);
       case WELL -> well().claiming(StatusVerdict.Claim.PROTECTED);
     };
   }

@@ -73,11 +73,14 @@ public record SeenHost(
    *
    * @param unchanged for how long its record has not changed
    * @param fireTimeout W in seconds
+   * @param respite see {@link Heartbeat#respite}
    */
-  public static SeenHost of(Slot slot, Duration unchanged, Known known, int fireTimeout) {
+  public static SeenHost of(
+      Slot slot, Duration unchanged, Known known, int fireTimeout, Duration respite) {
     LeaderRecord record = slot.record();
     HostAge age =
-        HostAge.of(Heartbeat.Mark.of(record), unchanged, known, record.ioTimeout(), fireTimeout);
+        HostAge.of(
+            Heartbeat.Mark.of(record), unchanged, known, record.ioTimeout(), fireTimeout, respite);
     return new SeenHost(
         slot.hostId(),
         record.resourceName().toString(),

@@ -15,6 +15,7 @@ import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.holder.Restrictions;
+import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.AcquireOptions;
 import dev.leasehold.engine.resource.AcquireRequest;
@@ -41,6 +42,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.OptionalLong;
 import org.junit.jupiter.api.Test;
 
 /** The line, and the level, of what the engine tells. */
@@ -70,7 +72,7 @@ class EventLogTest {
   private static HostView host(HostState state) {
     // As daemons sign: people are told the rest.
     Name signed = Name.of("3f1c2b00-9a8d-4c5e-8f00-0123456789ab.kvm2");
-    return new HostView(2, 2, 7, signed, 99, 10, 1, 2, 1, 0, state, false, false, 60);
+    return new HostView(2, 2, 7, signed, 99, 10, 1, 2, 1, 0, state, false, false, 60, Respite.NONE);
   }
 
   private static LockspaceView joined(int hostId) {
@@ -93,7 +95,9 @@ class EventLogTest {
         1,
         Duration.ofSeconds(80),
         false,
-        Optional.empty());
+        Optional.empty(),
+        OptionalLong.empty(),
+        false);
   }
 
   /** The lines without their times of day. */
@@ -275,7 +279,9 @@ class EventLogTest {
     for (int id = 2; id < 2000; id++) {
       Name name = Name.of("kvm" + id);
       events.hostChanged(
-          LS, new HostView(id, id, 7, name, 99, 10, 1, 2, 1, 0, HostState.DEAD, false, false, 60));
+          LS,
+          new HostView(
+              id, id, 7, name, 99, 10, 1, 2, 1, 0, HostState.DEAD, false, false, 60, Respite.NONE));
     }
     assertThat(lines()).hasSize(1 + EventLog.MOST_OF_HOSTS).last().asString().contains("more");
     assertThat(events.last()).last().extracting(DaemonEvent::name).isEqualTo(EventName.LEASE_LOST);
@@ -287,13 +293,29 @@ class EventLogTest {
   void aRunThatIsGoneIsNoDeadHost() {
     Name run = Name.of("kvm2.0123456789ab");
     events.hostChanged(
-        LS, new HostView(2, 2, 7, run, 99, 10, 1, 2, 1, 0, HostState.DEAD, false, false, 60));
+        LS,
+        new HostView(
+            2, 2, 7, run, 99, 10, 1, 2, 1, 0, HostState.DEAD, false, false, 60, Respite.NONE));
     assertThat(lines()).isEmpty();
   }
 
   private static HostView fenced(HostState state) {
     return new HostView(
-        2, 2, 7, HostNames.fencedBy("kvm1"), 99, 10, 1, 2, 1, 0, state, false, false, 60);
+        2,
+        2,
+        7,
+        HostNames.fencedBy("kvm1"),
+        99,
+        10,
+        1,
+        2,
+        1,
+        0,
+        state,
+        false,
+        false,
+        60,
+        Respite.NONE);
   }
 
   @Test

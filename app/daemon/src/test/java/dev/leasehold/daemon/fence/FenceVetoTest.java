@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -20,7 +21,21 @@ class FenceVetoTest {
 
   private static HostView host(long id, String name, long silence, HostState state) {
     return new HostView(
-        id, id, 1, Name.of(name), 99, 10, 1, NOW, NOW - silence, 0, state, false, false, 60);
+        id,
+        id,
+        1,
+        Name.of(name),
+        99,
+        10,
+        1,
+        NOW,
+        NOW - silence,
+        0,
+        state,
+        false,
+        false,
+        60,
+        Respite.NONE);
   }
 
   private static Optional<String> doubt(String name, HostView... others) {
@@ -86,7 +101,8 @@ class FenceVetoTest {
             HostState.FAIL,
             false,
             false,
-            60);
+            60,
+            Respite.NONE);
     assertThat(FenceVeto.about(Name.of("kvm7"), old, List.of(), "kvm1", 0))
         .contains("this host has never seen it renew");
   }

@@ -39,7 +39,16 @@ class DaemonStandingTest {
 
   private static Optional<DaemonSpace> space(String name, Health health, int unrenewed) {
     return Optional.of(
-        new DaemonSpace(name, "/" + name, 1, 1, 10, health, false, Duration.ofSeconds(unrenewed)));
+        new DaemonSpace(
+            name,
+            "/" + name,
+            1,
+            1,
+            10,
+            health,
+            false,
+            Duration.ofSeconds(unrenewed),
+            Optional.empty()));
   }
 
   private static StatusVerdict verdict(HostStanding disks, HostStanding... others) {

@@ -5,6 +5,7 @@ import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.ReceivedEvent;
 import dev.leasehold.engine.Resumption;
+import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.lease.HostSighting;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.DeltaSector;
@@ -158,7 +159,12 @@ final class HostEntry {
         good, firstCheck, onlySeenOnce ? Math.max(lastCheck, firstCheck + 1) : lastCheck, lastLive);
   }
 
-  HostView view(long firstCheckSeconds, long lastCheckSeconds, HostState state, int fireTimeout) {
+  HostView view(
+      long firstCheckSeconds,
+      long lastCheckSeconds,
+      HostState state,
+      int fireTimeout,
+      Respite respite) {
     return new HostView(
         hostId,
         good.ownerId(),
@@ -173,7 +179,8 @@ final class HostEntry {
         state,
         good.hasFlag(LeaderRecord.DECLARED_DEAD),
         good.hasFlag(LeaderRecord.NO_TIMEOUT),
-        fireTimeout);
+        fireTimeout,
+        respite);
   }
 
   long hostId() {

@@ -63,7 +63,14 @@ final class HostIdChooser {
     List<Slot> slots = new ArrayList<>();
     for (long id = 1; id <= highest; id++) {
       LeaderRecord record = LeaderRecord.decode(area, geometry.deltaOffset(id));
-      boolean ours = predecessor.filter(member -> member.holds(record)).isPresent();
+      // Under a new host id this host would be nobody's witness, not even of its own former self.
+      boolean ours =
+          predecessor
+              .filter(
+                  member ->
+                      member.holds(record)
+                          || (member.signed(record) && record.outageTerms().isPresent()))
+              .isPresent();
       slots.add(new Slot(id, use(record, lockspace, ours), record));
     }
     return slots;

@@ -15,10 +15,11 @@ import java.util.Set;
 /**
  * Whether our host lease in one lockspace is still good: the judgement on which every grant hangs.
  *
- * <p>It is good until 8N after the last successful renewal, by the boot-time clock, which counts
- * suspended time (safety rule 4 of docs/design.md). CLOCK_MONOTONIC, by whose truncated seconds the
- * watchdog expires, must agree: should it ever say more than 8N first, that counts. Once it was
- * found to be bad it stays bad, whatever is renewed later. Thread-safe.
+ * <p>It is good until its {@link LeaseTerm} ends, which is usually 8N after the last successful
+ * renewal. That is judged by the boot-time clock, which counts suspended time (safety rule 4 of
+ * docs/design.md). CLOCK_MONOTONIC, by whose truncated seconds the watchdog expires, must agree:
+ * should it ever reach the end first, that counts. Once it was found to be bad it stays bad,
+ * whatever is renewed later. Thread-safe.
  */
 final class HostLease {
 
@@ -28,9 +29,10 @@ final class HostLease {
 
   private final Timing timing;
   private final Clock clock;
+  private final LeaseTerm term;
   private final Runnable onLoss;
   private DeltaHold hold;
-  private long fedBootNanos;
+  private long fedUntil;
   private long lastAttempt;
   private Optional<LeaseException> lastFailure = Optional.empty();
   private Optional<LeaseException> corrupt = Optional.empty();
@@ -39,15 +41,17 @@ final class HostLease {
   private long missedNanos;
 
   /**
+   * @param term knows of the join already
    * @param joined the hold that the join ended with
    * @param onLoss called once, without a lock, by whoever finds the loss; must not block
    */
-  HostLease(Timing timing, Clock clock, DeltaHold joined, Runnable onLoss) {
+  HostLease(Timing timing, Clock clock, LeaseTerm term, DeltaHold joined, Runnable onLoss) {
     this.timing = timing;
     this.clock = clock;
     this.onLoss = onLoss;
     this.hold = joined;
-    this.fedBootNanos = joined.bootNanos();
+    this.term = term;
+    this.fedUntil = term.runsOut();
     this.lastAttempt = joined.timestamp();
   }
 
@@ -58,7 +62,7 @@ final class HostLease {
 
   /** Boot-time nanoseconds at which the lease runs out unless it is renewed. */
   synchronized long expiresAt() {
-    return hold.bootNanos() + timing.renewalFail().toNanos() - missedNanos;
+    return term.runsOut() - missedNanos;
   }
 
   /** How long it is still good without another renewal; zero if it is not. */
@@ -78,7 +82,7 @@ final class HostLease {
   }
 
   private synchronized boolean isExpired(long boot, long monotonic) {
-    return boot >= expiresAt() || monotonic - hold.timestamp() > timing.renewalFail().toSeconds();
+    return boot >= expiresAt() || monotonic > term.expirySeconds();
   }
 
   private synchronized String expiryWords(long boot) {
@@ -127,6 +131,7 @@ final class HostLease {
         return;
       }
       loss = Optional.of(new Loss(reason, words, now, taken));
+      term.freeze();
     }
     onLoss.run();
   }
@@ -164,7 +169,11 @@ final class HostLease {
     synchronized (this) {
       // Judged against the success before: the pause may have been inside of this very renewal.
       lapsed = late || next.bootNanos() >= expiresAt();
-      renewedTooLate |= now - hold.bootNanos() + missedNanos >= timing.hostDead(0).toNanos();
+      renewedTooLate |= now >= expiresAt() + fireNanos();
+      if (lapsed || renewedTooLate) {
+        term.freeze();
+      }
+      term.confirmed(next);
       hold = next;
       missedNanos = 0;
       lastFailure = Optional.empty();
@@ -201,14 +210,18 @@ final class HostLease {
     return renewedTooLate || loss.map(Loss::leasesMayBeTaken).orElse(false);
   }
 
-  /** The watchdog took this renewal. */
-  synchronized void watchdogFed(DeltaHold renewal) {
-    fedBootNanos = renewal.bootNanos();
+  /** The watchdog has been told the present end of the lease. */
+  synchronized void watchdogFed() {
+    fedUntil = term.runsOut();
+  }
+
+  private long fireNanos() {
+    return Duration.ofSeconds(timing.watchdogFire()).toNanos();
   }
 
   /** Boot-time nanoseconds at which the watchdog resets this host, unless it is fed or disarmed. */
   synchronized long resetAt() {
-    return fedBootNanos + timing.hostDead(0).toNanos();
+    return fedUntil + fireNanos();
   }
 
   /**

@@ -5,6 +5,7 @@ import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.ReceivedEvent;
 import dev.leasehold.engine.Resumption;
+import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.lease.HostSighting;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.DeltaSector;
@@ -205,7 +206,19 @@ final class HostStatusTable {
         seconds(firstCheck),
         seconds(lastCheck),
         state(host, now),
-        timing.expectedOf(host.hostId()).watchdogFire());
+        timing.expectedOf(host.hostId()).watchdogFire(),
+        respite(host, now));
+  }
+
+  private Respite respite(HostEntry host, long now) {
+    long last = host.lastLive().orElse(firstCheck);
+    long usualEnd =
+        last + Duration.ofSeconds(8L * timing.orOwn(host.record().ioTimeout())).toNanos();
+    long promisedUntil = timing.promises().promisedUntil(host.hostId(), host.record());
+    return new Respite(
+        Duration.ofNanos(timing.silentSince(host.hostId(), host.record(), last) - last),
+        Duration.ofNanos(promisedUntil > Math.max(usualEnd, now) ? promisedUntil - now : 0),
+        timing.promises().spares(host.hostId(), host.record(), usualEnd));
   }
 
   static long seconds(long nanos) {
@@ -229,15 +242,16 @@ final class HostStatusTable {
     }
     long last = host.lastLive().orElse(firstCheck);
     int ioTimeout = timing.orOwn(host.record().ioTimeout());
-    if (now - last <= Duration.ofSeconds(8L * ioTimeout).toNanos()) {
+    long since = timing.silentSince(host.hostId(), host.record(), last);
+    if (now - Math.min(last, since) <= Duration.ofSeconds(8L * ioTimeout).toNanos()) {
       return last == firstCheck ? HostState.UNKNOWN : HostState.LIVE;
     }
     boolean dead =
         host.trusted()
             && !host.record().hasFlag(LeaderRecord.NO_TIMEOUT)
             && timing
-                .provenOf(host.hostId(), last, ioTimeout)
-                .isDead(last, lastLookStarted, ioTimeout);
+                .provenOf(host.hostId(), since, ioTimeout)
+                .isDead(since, lastLookStarted, ioTimeout);
     return dead ? HostState.DEAD : HostState.FAIL;
   }
 }

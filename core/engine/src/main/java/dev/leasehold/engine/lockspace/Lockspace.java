@@ -17,6 +17,7 @@ import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 
 /**
  * One lockspace of this host from the request to join it until nothing of it is left
@@ -29,6 +30,8 @@ final class Lockspace {
   private final JoinOptions options;
   private final Services services;
   private final Timing timing;
+  private final LeaseTerm term;
+  private final OutageKeeper outages;
   private final StopSwitch stop;
   private final Tasks.Signal changed;
 
@@ -47,13 +50,18 @@ final class Lockspace {
     this.spec = spec;
     this.options = options;
     this.services = services;
+    Witness witness = new Witness(spec.hostId(), services.clock());
     this.timing =
         new Timing(
             services.config().ioTimeoutOr(options.ioTimeout()),
             services.config().get(Setting.WATCHDOG_FIRE_TIMEOUT),
-            services.fireTimeouts().of(spec));
+            services.fireTimeouts().of(spec),
+            witness);
+    this.term = new LeaseTerm(timing, services.clock());
+    options.former().ifPresent(before -> term.resume(before.noted()));
     this.stop = new StopSwitch(services.clock(), services.tasks());
     this.changed = services.tasks().newSignal();
+    this.outages = new OutageKeeper(this, term, witness);
   }
 
   LockspaceSpec spec() {
@@ -70,6 +78,15 @@ final class Lockspace {
 
   Timing timing() {
     return timing;
+  }
+
+  /** Until when the delta lease is good. After a restart that is known before the join. */
+  LeaseTerm term() {
+    return term;
+  }
+
+  OutageKeeper outages() {
+    return outages;
   }
 
   /** How long a host is told something, and the least time between accepted requests of a host. */
@@ -202,17 +219,40 @@ final class Lockspace {
 
   /** For the program after this one. */
   Resumption.Joined resumption() {
-    return Resumption.Joined.of(
-        view(),
-        membership().map(Membership::fileId).orElse(""),
-        seenHosts().map(HostStatusTable::seen).orElse(List.of()));
+    // The end is read last, because an older renewal with a newer end is true as well.
+    Resumption.Joined joined =
+        Resumption.Joined.of(
+            view(),
+            membership().map(Membership::fileId).orElse(""),
+            seenHosts().map(HostStatusTable::seen).orElse(List.of()));
+    return joined.goodUntil(term.goodUntil());
+  }
+
+  /** The same while the lease of a former program is prolonged, and its storage is waited for. */
+  Optional<Resumption.Joined> prolongedResumption() {
+    return options
+        .former()
+        .map(JoinOptions.Former::noted)
+        .filter(noted -> state() == LockspaceState.ADDING && noted.goodUntil().isPresent())
+        .map(noted -> noted.goodUntil(OptionalLong.of(term.runsOut())));
+  }
+
+  private Duration remainingOfFormer() {
+    return prolongedResumption()
+        .map(noted -> noted.left(services.clock().bootNanos()))
+        .filter(Duration::isPositive)
+        .orElse(Duration.ZERO);
   }
 
   /** It at this moment. */
   LockspaceView view() {
     Optional<HostLease> lease = membership().map(Membership::lease);
     boolean dead = lease.map(held -> held.check().isPresent()).orElse(false);
-    Duration remaining = lease.map(HostLease::remaining).orElse(Duration.ZERO);
+    Duration remaining = lease.map(HostLease::remaining).orElseGet(this::remainingOfFormer);
+    boolean hasTerms = lease.isPresent() ? term.goodUntil().isPresent() : remaining.isPositive();
+    OptionalLong goodUntil =
+        hasTerms ? OptionalLong.of(term.expirySeconds()) : OptionalLong.empty();
+    boolean survivesOutage = hasTerms && outages.isSurviving();
     synchronized (this) {
       return new LockspaceView(
           spec,
@@ -235,7 +275,9 @@ final class Lockspace {
           lease.map(held -> held.hold().bootNanos()).orElse(0L),
           remaining,
           membership.map(Membership::neverExpires).orElse(false),
-          seenHosts.flatMap(HostStatusTable::identity));
+          seenHosts.flatMap(HostStatusTable::identity),
+          goodUntil,
+          survivesOutage);
     }
   }
 }

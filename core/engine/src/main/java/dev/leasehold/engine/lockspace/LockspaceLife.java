@@ -42,7 +42,11 @@ final class LockspaceLife {
   private final LockspaceSpec spec;
   private final Timing timing;
   private final Optional<JoinOptions.Former> former;
-  private final long patientUntil;
+
+  /** The record on the disk may be younger than the journal says, so it is asked in any case. */
+  private final long firstTryEnds;
+
+  private Optional<WatchdogGuard> connected = Optional.empty();
 
   LockspaceLife(Lockspace lockspace, LockspaceTable table) {
     this.lockspace = lockspace;
@@ -51,13 +55,7 @@ final class LockspaceLife {
     this.spec = lockspace.spec();
     this.timing = lockspace.timing();
     this.former = lockspace.options().former();
-    // What the disk says counts, and its record may be younger than the note: it is always asked.
-    long now = services.clock().bootNanos();
-    this.patientUntil =
-        former
-            .map(before -> before.noted().renewed().bootNanos() + timing.renewalFail().toNanos())
-            .map(runsOut -> Math.max(runsOut, now + timing.io().toNanos()))
-            .orElse(now);
+    this.firstTryEnds = services.clock().bootNanos() + timing.io().toNanos();
   }
 
   /** The whole life. Ends with the lockspace off every list. */
@@ -66,11 +64,12 @@ final class LockspaceLife {
       failed(ErrorCode.ENOSPC.fault(spec + " was lost, or being left"));
       return;
     }
-    try (BlockStore store = patiently(timeout -> services.open(spec.path(), true, timeout))) {
+    try (BlockStore store = open()) {
       Optional<LeaseException> failure = tryToLive(store);
       if (failure.isPresent() && hasUnguardedHolders()) {
         throw failure.get();
       }
+      lockspace.outages().end();
       failure.ifPresentOrElse(this::tellFailure, this::tellGone);
       settle(store, failure);
       table.toEnded(lockspace, failure);
@@ -79,6 +78,15 @@ final class LockspaceLife {
     } catch (RuntimeException e) {
       failed(internalFault(e));
     }
+  }
+
+  /** After a restart in an outage the lease is prolonged while the storage is waited for. */
+  private BlockStore open() throws LeaseException {
+    if (former.filter(before -> before.noted().goodUntil().isPresent()).isPresent()) {
+      lockspace.outages().hold(former.get().noted().renewed().member(), connectWatchdog());
+      lockspace.outages().start();
+    }
+    return patiently(timeout -> services.open(spec.path(), true, timeout));
   }
 
   /** Those of the program before this one, whose host lease could not be gone on with. */
@@ -92,6 +100,7 @@ final class LockspaceLife {
       tellGone();
       table.toEnded(lockspace, Optional.empty());
     } else {
+      lockspace.outages().end();
       tellFailure(why);
       table.toEnded(lockspace, Optional.of(why));
     }
@@ -112,6 +121,7 @@ final class LockspaceLife {
     boolean _ = table.toJoined(lockspace, lost);
     WatchdogGuard watchdog = formerWatchdog();
     new LockspaceMonitor(lockspace, lost, table, watchdog).run();
+    lockspace.outages().end();
     watchdog.close();
     lost.events().close();
     services.holders().lockspaceGone(lost);
@@ -196,7 +206,9 @@ final class LockspaceLife {
       new RenewalLoop(lockspace, membership, delta, watchdog, services).run();
       leave(membership, delta, store);
     } finally {
-      watchdog.close();
+      if (!hasUnguardedHolders()) {
+        watchdog.close();
+      }
     }
   }
 
@@ -206,11 +218,18 @@ final class LockspaceLife {
     return new HostStatusTable(geometry, spec.name(), spec.hostId(), timing, tellsFor, noted);
   }
 
+  /** Connects once, so that no task can arm again what another one has cleared. */
   private WatchdogGuard connectWatchdog() throws LeaseException {
+    if (connected.isPresent()) {
+      return connected.get();
+    }
     try {
       Watchdog watchdog = services.ports().watchdog();
       String name = spec.watchdogTest();
-      return new WatchdogGuard(former.isPresent() ? watchdog.goOn(name) : watchdog.open(name));
+      connected =
+          Optional.of(
+              new WatchdogGuard(former.isPresent() ? watchdog.goOn(name) : watchdog.open(name)));
+      return connected.get();
     } catch (WatchdogException e) {
       throw watchdogFault(e);
     }
@@ -245,6 +264,8 @@ final class LockspaceLife {
         former.isPresent()
             ? resume(delta, area, former.get())
             : delta.acquire(policy, predecessor, lockspace.stop(), observer, this::joining);
+    lockspace.term().confirmed(hold);
+    lockspace.outages().hold(hold.member(), watchdog);
     Membership membership = new Membership(lockspace, Optional.of(area), seen, hold);
     membership.history().succeeded(hold.timestamp(), Duration.ZERO, Duration.ZERO);
     membership.lease().missed(seen.missed());
@@ -281,7 +302,7 @@ final class LockspaceLife {
   /** Guests that run need renewals more than a watchdog, which is told again with each. */
   private void arm(WatchdogGuard watchdog, DeltaHold hold) throws LeaseException {
     try {
-      watchdog.live(hold.timestamp(), hold.timestamp() + timing.renewalFail().toSeconds());
+      watchdog.live(hold.timestamp(), lockspace.term().expirySeconds());
     } catch (WatchdogException e) {
       if (former.isEmpty()) {
         throw watchdogFault(e);
@@ -357,7 +378,11 @@ final class LockspaceLife {
 
   /** To go on from a former program. */
   private Duration timeLeft() {
-    return Duration.ofNanos(Math.max(0, patientUntil - services.clock().bootNanos()));
+    if (former.isEmpty()) {
+      return Duration.ZERO;
+    }
+    long end = Math.max(lockspace.term().runsOut(), firstTryEnds);
+    return Duration.ofNanos(Math.max(0, end - services.clock().bootNanos()));
   }
 
   // Nobody can have used the lockspace yet.
@@ -371,15 +396,21 @@ final class LockspaceLife {
   }
 
   private void leave(Membership membership, DeltaLease delta, BlockStore store) {
+    boolean isReleased = false;
     if (writesHaveLanded(membership)) {
       // A renewal that lands late may put our record back over that of a host that has taken our
       // id since: then it tells nothing.
-      if (!release(delta) && store.unsettledWrites() == 0) {
+      lockspace.outages().releasing();
+      isReleased = release(delta);
+      if (!isReleased && store.unsettledWrites() == 0) {
         table.notGivenBack(lockspace);
       }
     } else {
       services.note(
           "the host id in " + spec + " is not given back: a write to a lease may still land");
+    }
+    if (!isReleased) {
+      lockspace.outages().sayFarewell();
     }
     membership.events().close();
     services.holders().lockspaceGone(membership);

@@ -20,6 +20,7 @@ import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.engine.Resumption;
+import dev.leasehold.engine.outage.Outages;
 import dev.leasehold.engine.spi.EngineEvents;
 import dev.leasehold.engine.spi.HolderSupervision;
 import dev.leasehold.engine.spi.MemberLockspace;
@@ -71,8 +72,20 @@ public final class LockspaceManager implements Lockspaces {
       EngineEvents events,
       LockspaceTable table,
       HolderSupervision holders) {
-    this.services = new Services(ports, config, events, holders, new PublishedTimeouts());
+    this.services =
+        new Services(
+            ports,
+            config,
+            events,
+            holders,
+            new PublishedTimeouts(config.get(EngineConfig.Setting.UNPUBLISHED_FIRE_TIMEOUT)),
+            new OutagePorts());
     this.table = table;
+  }
+
+  /** What keeps the leases of these lockspaces through an outage of their storage. */
+  public Outages outages() {
+    return new OutageManager(services, table);
   }
 
   @Override

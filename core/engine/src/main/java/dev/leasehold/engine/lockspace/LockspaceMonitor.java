@@ -28,8 +28,8 @@ final class LockspaceMonitor {
   private final Services services;
   private final HostLease lease;
   private final LateWriteAlarm lateWrites;
-  private boolean atRisk;
-  private long riskyHold;
+  private boolean hasWarned;
+  private long watchedHold = Long.MIN_VALUE;
   private long nextAlarm;
 
   LockspaceMonitor(
@@ -80,25 +80,31 @@ final class LockspaceMonitor {
   /**
    * Tells the listeners in good time that the leases will be lost: when no renewal has succeeded
    * for more than 4N, then every N. At 4N two renewals in a row are missing, which does not happen
-   * to storage that works, and half of the time is left.
+   * to storage that works, and half of the time is left. For a fast failover these times are
+   * shorter, but a stall that promises cover is not told before 4N.
    *
    * @return when to look again, boot-time nanoseconds
    */
   private long warn(long now) {
     long success = lease.hold().bootNanos();
-    long interval = membership.timing().io().toNanos();
-    if (atRisk && success != riskyHold) {
-      atRisk = false;
-      services.tell(listener -> listener.outOfRisk(membership.name()));
-    }
-    if (!atRisk) {
+    long interval = lockspace.term().shortTime().dividedBy(8).toNanos();
+    if (success != watchedHold) {
+      watchedHold = success;
       nextAlarm = success + 4 * interval + 1;
+      if (hasWarned) {
+        hasWarned = false;
+        services.tell(listener -> listener.outOfRisk(membership.name()));
+      }
     }
     if (now >= nextAlarm) {
-      atRisk = true;
-      riskyHold = success;
-      Duration left = lease.remaining();
-      services.tell(listener -> listener.atRisk(membership.name(), left));
+      if (!lockspace.outages().isSurviving()) {
+        hasWarned = true;
+        Duration left = lease.remaining();
+        services.tell(listener -> listener.atRisk(membership.name(), left));
+      } else if (now - success > 4 * membership.timing().io().toNanos()) {
+        hasWarned = true;
+        services.tell(listener -> listener.survivesOutage(membership.name()));
+      }
       nextAlarm += interval;
     }
     return nextAlarm;

@@ -102,6 +102,9 @@ public final class LockspaceTable implements LockspaceDirectory {
     }
     all.removeIf(space -> !which.test(space.spec().name()));
     list().stream()
+        .filter(space -> which.test(space.spec().name()))
+        .forEach(space -> space.prolongedResumption().ifPresent(all::add));
+    list().stream()
         .filter(space -> space.state() == LockspaceState.JOINED)
         .filter(space -> which.test(space.spec().name()))
         .map(Lockspace::resumption)

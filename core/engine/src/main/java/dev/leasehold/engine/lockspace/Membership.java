@@ -48,7 +48,9 @@ final class Membership implements MemberLockspace {
     this.services = lockspace.services();
     this.area = area;
     this.table = table;
-    this.lease = new HostLease(timing, services.clock(), joined, () -> lockspace.changed().raise());
+    this.lease =
+        new HostLease(
+            timing, services.clock(), lockspace.term(), joined, () -> lockspace.changed().raise());
     this.file = new NamedFile(lockspace, area, lease);
     this.notices =
         new HostNotices(spec.hostId(), table.geometry().maxHosts(), lockspace.tellsFor().toNanos());

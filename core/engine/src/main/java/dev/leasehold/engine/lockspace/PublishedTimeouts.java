@@ -11,6 +11,15 @@ import java.util.concurrent.ConcurrentHashMap;
 final class PublishedTimeouts {
   private final Map<Where, FireTimeouts> sources = new ConcurrentHashMap<>();
 
+  private final int unpublished;
+
+  /**
+   * @param unpublished the fire timeout of every host in a lockspace that has no source, in seconds
+   */
+  PublishedTimeouts(int unpublished) {
+    this.unpublished = unpublished;
+  }
+
   private record Where(String lockspace, String path) {}
 
   void set(Name lockspace, String path, FireTimeouts source) {
@@ -23,7 +32,8 @@ final class PublishedTimeouts {
     return new FireTimeouts() {
       @Override
       public int lastKnown(long hostId) {
-        return sources.getOrDefault(where, FireTimeouts.NONE).lastKnown(hostId);
+        FireTimeouts source = sources.get(where);
+        return source == null ? unpublished : source.lastKnown(hostId);
       }
 
       @Override

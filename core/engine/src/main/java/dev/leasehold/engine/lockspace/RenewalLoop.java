@@ -15,7 +15,8 @@ import java.time.Duration;
 /**
  * Renews one host lease until told to stop (docs/spec/algorithms.md 2.3): 2N and half a second
  * after a success, half a second after a failure. It goes on while holders are being killed,
- * because a renewed record keeps other hosts away from their leases.
+ * because a renewed record keeps other hosts away from their leases. For a fast failover the pause
+ * is shorter than 2N.
  */
 record RenewalLoop(
     Lockspace lockspace,
@@ -43,7 +44,7 @@ record RenewalLoop(
   }
 
   private boolean awaitDue() {
-    long due = lease().hold().bootNanos() + lockspace.timing().renewal().toNanos();
+    long due = lease().hold().bootNanos() + lockspace.outages().renewalPause().toNanos();
     long wait = Math.max(0, due - services.clock().bootNanos()) + PAUSE.toNanos();
     return lockspace.stop().sleep(Duration.ofNanos(wait));
   }
@@ -53,7 +54,7 @@ record RenewalLoop(
     long now = services.clock().bootNanos();
     try {
       HostNotices notices = membership.notices();
-      take(delta.renew(notices.event(), notices.bitmap(now), this::observe));
+      take(delta.renew(notices.event(), notices.bitmap(now), this::observe, lockspace.term()));
     } catch (RuntimeException e) {
       // A fault of ours must not end the renewals: while it lasts it counts as a failed attempt.
       failed(ErrorCode.EPERM.fault("internal fault: " + e, e));
@@ -99,9 +100,8 @@ record RenewalLoop(
       return;
     }
     try {
-      watchdog.live(
-          hold.timestamp(), hold.timestamp() + lockspace.timing().renewalFail().toSeconds());
-      lease().watchdogFed(hold);
+      watchdog.live(hold.timestamp(), lockspace.term().expirySeconds());
+      lease().watchdogFed();
     } catch (WatchdogException e) {
       services.note(
           "the watchdog did not take a renewal of " + membership.name() + ": " + e.getMessage());
@@ -115,6 +115,7 @@ record RenewalLoop(
     if (!look.missed().isZero()) {
       lockspace.changed().raise(); // the lease runs out earlier than its monitor knows
     }
+    lockspace.outages().look(area, membership.table());
     for (HostView host : look.changed()) {
       services.tell(listener -> listener.hostChanged(membership.name(), host));
     }

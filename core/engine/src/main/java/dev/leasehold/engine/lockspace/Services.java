@@ -24,7 +24,8 @@ record Services(
     EngineConfig config,
     EngineEvents events,
     HolderSupervision holders,
-    PublishedTimeouts fireTimeouts) {
+    PublishedTimeouts fireTimeouts,
+    OutagePorts outagePorts) {
 
   Clock clock() {
     return ports.clock();

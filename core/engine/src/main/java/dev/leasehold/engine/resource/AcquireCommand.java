@@ -11,6 +11,7 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.LocalTime;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
@@ -305,12 +306,20 @@ record AcquireCommand(
           code == ErrorCode.ACQUIRE_OWNED_RETRY
               ? "; that host shows no sign of life, but is not yet known to be dead"
               : "";
+      String outlook = failed.freeAt().map(this::outlook).orElse("");
       String words =
           failed
               .culprit()
               .map(culprit -> holders.sentence(part.lease, culprit) + addition)
               .orElseGet(() -> part.lease.described() + ": " + failed.why().detail());
-      return part.refusal(code, words, failed.culprit());
+      return part.refusal(code, words + outlook, failed.culprit());
+    }
+
+    private String outlook(Instant freeAt) {
+      LocalTime time = LocalTime.ofInstant(freeAt, context.config().zone());
+      return ("; it may keep its guests through a storage outage, so its leases are free at %tT."
+              + " Try again then, or make sure that it is off and run \"leasehold fenced\"")
+          .formatted(time);
     }
 
     // ---- the end ----

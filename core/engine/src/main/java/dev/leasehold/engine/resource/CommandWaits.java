@@ -11,7 +11,6 @@ import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.OwnerWait;
 import dev.leasehold.lease.Pause;
 import dev.leasehold.ondisk.ErrorCode;
-import dev.leasehold.ondisk.LeaderRecord;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -53,7 +52,9 @@ final class CommandWaits {
     /** Another lease of the same command was refused. */
     OTHER_REFUSED(ErrorCode.EPERM, "another lease of the request was refused"),
     /** The caller does not want to wait any longer. */
-    PATIENCE_OVER(ErrorCode.ACQUIRE_OWNED_RETRY, "the time to wait is over");
+    PATIENCE_OVER(ErrorCode.ACQUIRE_OWNED_RETRY, "the time to wait is over"),
+    /** The owner's outage terms would make the wait last for many minutes. */
+    OWNER_TAKES_LONG(ErrorCode.ACQUIRE_OWNED_RETRY, "its owner may be outliving a storage outage");
 
     final ErrorCode code;
     final String words;
@@ -131,7 +132,7 @@ final class CommandWaits {
     private final long deadline;
     private final StopSwitch stop = new StopSwitch(clock, tasks);
     private volatile @Nullable Reason reason;
-    private volatile @Nullable LeaderRecord lastSeen;
+    private volatile @Nullable OwnerWait lastSeen;
 
     private Wait(HolderId holder, List<MemberLockspace> members, long deadline) {
       this.holder = holder;
@@ -152,13 +153,13 @@ final class CommandWaits {
 
     /** Remembers who is being waited for, for words. */
     void saw(OwnerWait wait) {
-      lastSeen = wait.leader();
+      lastSeen = wait;
     }
 
     /** The owner of that resource if it was the last to be waited for. */
-    Optional<LeaderRecord> lastLeader(Resource resource) {
+    Optional<OwnerWait> lastWait(Resource resource) {
       return Optional.ofNullable(lastSeen)
-          .filter(leader -> leader.resourceName().sameName(resource.id().resource()));
+          .filter(wait -> wait.leader().resourceName().sameName(resource.id().resource()));
     }
 
     /** Why it was called off, if it was. */

@@ -14,10 +14,12 @@ import dev.leasehold.lease.OwnerWait;
 import dev.leasehold.lease.PaxosHold;
 import dev.leasehold.lease.PendingRelease;
 import dev.leasehold.lease.ReleaseTerms;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +40,10 @@ record LeaseAcquirer(
     CommandWaits.Wait waits) {
 
   private static final Duration LONGEST_CREATION = Duration.ofSeconds(5);
+
+  /** An acquisition is refused if outage terms would make it wait this much longer than usual. */
+  private static final Duration LONGEST_EXTRA_WAIT = Duration.ofMinutes(2);
+
   private static final Duration FIRST_PAUSE = Duration.ofMillis(5);
   private static final Duration LONGEST_PAUSE = Duration.ofMillis(250);
 
@@ -45,10 +51,15 @@ record LeaseAcquirer(
    * It is not held. What is to be undone on the disk is being undone, and the resource is given up.
    *
    * @param calledOff only because the wait was called off
+   * @param freeAt when the lease will be free, if that is too late to wait for
    */
-  record Failed(LeaseException why, Optional<LeaseHolder> culprit, boolean calledOff) {
+  record Failed(
+      LeaseException why,
+      Optional<LeaseHolder> culprit,
+      boolean calledOff,
+      Optional<Instant> freeAt) {
     Failed(LeaseException why) {
-      this(why, Optional.empty(), false);
+      this(why, Optional.empty(), false, Optional.empty());
     }
   }
 
@@ -212,8 +223,16 @@ record LeaseAcquirer(
         e.code() == ErrorCode.EPERM ? waits.reason() : Optional.empty();
     if (calledOff.isPresent()) {
       LeaseException why = new LeaseException(calledOff.get().code, calledOff.get().words, e);
-      Optional<LeaderRecord> awaited = waits.lastLeader(resource).filter(_ -> naming);
-      return new Failed(why, awaited.flatMap(leader -> holders.owner(resource, leader)), true);
+      Optional<LeaderRecord> awaited =
+          waits.lastWait(resource).map(OwnerWait::leader).filter(_ -> naming);
+      Optional<Instant> freeAt =
+          waits
+              .lastWait(resource)
+              .filter(_ -> calledOff.get() == CommandWaits.Reason.OWNER_TAKES_LONG)
+              .map(wait -> wait.untilBootNanos() - context.clock().bootNanos())
+              .map(context.clock().wallTime()::plusNanos);
+      Optional<LeaseHolder> owner = awaited.flatMap(leader -> holders.owner(resource, leader));
+      return new Failed(why, owner, freeAt.isEmpty(), freeAt);
     }
     if (!naming) {
       return new Failed(e);
@@ -230,7 +249,7 @@ record LeaseAcquirer(
           case EAGAIN -> holders.sharer(resource);
           default -> Optional.empty();
         };
-    return new Failed(e, culprit, false);
+    return new Failed(e, culprit, false, Optional.empty());
   }
 
   /**
@@ -247,6 +266,18 @@ record LeaseAcquirer(
       ResourceId lease = request.where().id();
       HolderLabel who = options.label().orElse(HolderLabel.NONE);
       context.tell(ear -> ear.ownerSilent(lease, owner, who));
+      if (options.patience().isEmpty() && takesLong(owner)) {
+        waits.callOff(CommandWaits.Reason.OWNER_TAKES_LONG);
+      }
+    }
+
+    /** Until a renewal is missing the owner may well be alive, and the refusal would say that. */
+    private boolean takesLong(OwnerWait owner) {
+      Timing timing = resource.member().timing();
+      long now = context.clock().bootNanos();
+      return owner.hasTerms()
+          && now - owner.sinceBootNanos() > timing.renewedWithin(0).toNanos()
+          && owner.untilBootNanos() - now > timing.hostDead(0).plus(LONGEST_EXTRA_WAIT).toNanos();
     }
 
     @Override

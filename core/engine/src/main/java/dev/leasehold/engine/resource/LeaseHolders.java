@@ -267,8 +267,12 @@ record LeaseHolders(EngineContext context) {
     long now = context.clock().bootNanos();
     long last = seen.lastLive().orElse(seen.firstCheck());
     int ioTimeout = seen.record().ioTimeout();
+    long since = member.timing().silentSince(owner.hostId(), seen.record(), last);
     if (!seen.neverExpires()
-        && member.timing().provenOf(owner.hostId(), last, ioTimeout).isDead(last, now, ioTimeout)) {
+        && member
+            .timing()
+            .provenOf(owner.hostId(), since, ioTimeout)
+            .isDead(since, now, ioTimeout)) {
       return Optional.of(false);
     }
     boolean changed = seen.lastLive().isPresent() && last != seen.firstCheck();

@@ -49,7 +49,13 @@ class HostLeaseTest {
 
   private final HandClock clock = new HandClock();
   private int losses;
-  private final HostLease lease = new HostLease(TIMING, clock, hold(500, 1000), () -> losses++);
+  private final HostLease lease = joined(hold(500, 1000), () -> losses++);
+
+  private HostLease joined(DeltaHold hold, Runnable onLoss) {
+    LeaseTerm term = new LeaseTerm(TIMING, clock);
+    term.confirmed(hold);
+    return new HostLease(TIMING, clock, term, hold, onLoss);
+  }
 
   private static DeltaHold hold(long timestamp, long bootSeconds) {
     return new DeltaHold(new Member(1, 1), timestamp, bootSeconds * SECOND);
@@ -149,7 +155,7 @@ class HostLeaseTest {
   void anotherOwnerEndsTheGraceAtOnceButOtherCorruptionDoesNot() {
     lease.corrupted(new LeaseException(ErrorCode.RENEW_OWNER, "taken"));
     assertThat(lease.graceEnds(40)).isEqualTo(clock.boot);
-    HostLease other = new HostLease(TIMING, clock, hold(500, 1000), () -> {});
+    HostLease other = joined(hold(500, 1000), () -> {});
     other.corrupted(new LeaseException(ErrorCode.LEADER_CHECKSUM, "torn"));
     assertThat(other.graceEnds(40)).isEqualTo(1120 * SECOND);
     other.corrupted(new LeaseException(ErrorCode.RENEW_OWNER, "taken"));

@@ -154,7 +154,11 @@ record StatusCommands(ServerContext context) {
             .add("renewal_last_attempt", view.lastAttempt())
             .add("renewal_last_success", view.lastSuccess());
     if (view.missing()) {
-      words.add("file_missing", true); // a word of ours
+      words.add("file_missing", true); // this word and the next two are ours
+    }
+    view.goodUntil().ifPresent(seconds -> words.add("good_until", seconds));
+    if (view.survivesOutage()) {
+      words.add("survives_outage", true);
     }
     WireLockspace wire = LockspaceCommands.wire(view).withFlags(0);
     return words.state(WireState.LOCKSPACE, 0, wire.hostId(), wire.name()).with(wire);
@@ -234,16 +238,21 @@ record StatusCommands(ServerContext context) {
   }
 
   private static WireState host(HostView host) {
-    return new StateRecord()
-        .add("last_check", host.lastCheck())
-        .add("last_live", host.lastLive())
-        .add("last_req", host.lastRequest())
-        .unsigned("owner_id", host.ownerId())
-        .unsigned("owner_generation", host.generation())
-        .unsigned("timestamp", host.timestamp())
-        .add("io_timeout", host.ioTimeout())
-        .add("owner_name", host.ownerName().toString())
-        .state(WireState.HOST, (int) host.hostId(), host.timestamp(), Name.EMPTY);
+    StateRecord words =
+        new StateRecord()
+            .add("last_check", host.lastCheck())
+            .add("last_live", host.lastLive())
+            .add("last_req", host.lastRequest())
+            .unsigned("owner_id", host.ownerId())
+            .unsigned("owner_generation", host.generation())
+            .unsigned("timestamp", host.timestamp())
+            .add("io_timeout", host.ioTimeout())
+            .add("owner_name", host.ownerName().toString());
+    if (!host.respite().extra().isZero()) { // these two words are ours
+      words.add("respite", host.respite().extra().toSeconds());
+      words.add("promised", host.respite().promised().toSeconds());
+    }
+    return words.state(WireState.HOST, (int) host.hostId(), host.timestamp(), Name.EMPTY);
   }
 
   Answer renewal(Call call) throws LeaseException {

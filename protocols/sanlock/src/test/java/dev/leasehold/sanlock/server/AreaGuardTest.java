@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.linux.io.LinuxStorage;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
@@ -60,7 +61,21 @@ class AreaGuardTest {
   private void joined(long generation, HostState state) {
     HostView host =
         new HostView(
-            2, 2, generation, Name.of("hostB"), 99, 1, 1, 2, 1, 0, state, false, false, 60);
+            2,
+            2,
+            generation,
+            Name.of("hostB"),
+            99,
+            1,
+            1,
+            2,
+            1,
+            0,
+            state,
+            false,
+            false,
+            60,
+            Respite.NONE);
     engine.on("find", arguments -> Optional.of(Scripted.lockspace("S")));
     engine.on("hosts", arguments -> List.of(host));
   }

@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -78,7 +79,9 @@ final class Scripted {
         0,
         Duration.ofSeconds(8),
         false,
-        Optional.empty());
+        Optional.empty(),
+        OptionalLong.empty(),
+        false);
   }
 
   private static EngineSnapshot idle() {

@@ -3,8 +3,10 @@ package dev.leasehold.virtlockd.server;
 
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.PromiseNetwork;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.LostLeaseAction;
+import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.config.WatchdogChoice;
 import dev.leasehold.cluster.host.HostSystem;
@@ -114,6 +116,7 @@ final class TestHost implements AutoCloseable {
         world.tasks(),
         config,
         () -> new HostFacts("test", false, 0),
+        PromiseNetwork.NONE,
         (level, line) -> log.add(level + " " + line));
   }
 
@@ -156,7 +159,8 @@ final class TestHost implements AutoCloseable {
         List.of(),
         RestartPolicy.USUAL,
         List.of(),
-        List.of());
+        List.of(),
+        OutageSettings.USUAL);
   }
 
   /** A process that stands for a guest's; it is gone with this host. */

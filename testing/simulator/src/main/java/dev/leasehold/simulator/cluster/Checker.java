@@ -80,6 +80,12 @@ final class Checker implements SimDisk.Monitor {
   /** A daemon begins to stop a guest. */
   void stopped(Machine machine, SimProcess process) {
     ClusterPlan plan = machine.world().plan();
+    if (plan.statesTerms()
+        && Fault.HARMLESS.containsAll(plan.faults().keySet())
+        && !machine.isShuttingDown()) {
+      scheduler.fail(
+          "stopped", process.name() + " on " + machine + " is stopped by an outage for all");
+    }
     boolean othersAtFault =
         plan.twinIds() || plan.has(Fault.GARBAGE) || plan.has(Fault.STALE_SECTOR);
     if (!othersAtFault && machine.healthy() && holdsSomething(process)) {

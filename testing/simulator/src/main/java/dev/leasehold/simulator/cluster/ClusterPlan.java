@@ -61,6 +61,20 @@ record ClusterPlan(
           Fault.JOURNAL_TORN,
           Fault.JOURNAL_FULL);
 
+  /** Faults that mean something only where hosts state outage terms. */
+  private static final Set<Fault> NEED_TERMS =
+      EnumSet.range(Fault.RESTART_IN_OUTAGE, Fault.FORMAT_CHANGE);
+
+  /** Whether the lockspace begins in Leasehold's format, and its hosts state outage terms. */
+  boolean statesTerms() {
+    return has(Fault.OUTAGE_TERMS) || has(Fault.COMMON_OUTAGE);
+  }
+
+  /** The longest outage that the hosts are to survive, in seconds; 0 if they state no terms. */
+  long tolerance() {
+    return statesTerms() ? 2 * hostDead() : 0;
+  }
+
   /** The room that guests make in leases, if they do; 0 for none. */
   int raisedRoom() {
     return has(Fault.RAISED_NUM_HOSTS) ? 16 : 0;
@@ -114,10 +128,9 @@ record ClusterPlan(
     return 8L * longestTimeout() + watchdogFire;
   }
 
-  static ClusterPlan draw(ClusterRun.Order order) {
+  /** The faults that the seed picks, with their rates. Some of them may exclude each other. */
+  static Map<Fault, Double> pick(ClusterRun.Order order, Dice dice) {
     long seed = order.seed();
-    int hostCount = order.hosts();
-    Dice dice = Dice.named(seed, "plan");
     Map<Fault, Double> faults = new EnumMap<>(Fault.class);
     for (Fault fault : Fault.values()) {
       // Drawn for every fault, so that taking one away leaves the others as they are.
@@ -131,6 +144,14 @@ record ClusterPlan(
         faults.put(fault, rate);
       }
     }
+    return faults;
+  }
+
+  static ClusterPlan draw(ClusterRun.Order order) {
+    long seed = order.seed();
+    int hostCount = order.hosts();
+    Dice dice = Dice.named(seed, "plan");
+    Map<Fault, Double> faults = pick(order, dice);
     if (faults.containsKey(Fault.C_HOSTS)) {
       // The original makes no lease files, so there would soon be none (docs/testing.md).
       faults.remove(Fault.CLEANUP);
@@ -141,6 +162,11 @@ record ClusterPlan(
       // Nor late writes of daemons that are gone: they set a leader record back, and it uses a
       // version twice (docs/testing.md).
       faults.keySet().removeAll(NOT_WITH_ORIGINALS);
+      faults.remove(Fault.OUTAGE_TERMS); // it refuses Leasehold's format
+      faults.remove(Fault.COMMON_OUTAGE);
+    }
+    if (!faults.containsKey(Fault.OUTAGE_TERMS) && !faults.containsKey(Fault.COMMON_OUTAGE)) {
+      faults.keySet().removeAll(NEED_TERMS);
     }
     boolean watchdog = dice.chance(0.7);
     if (!watchdog) {
@@ -244,7 +270,8 @@ record ClusterPlan(
   private static double chance(Fault fault) {
     return switch (fault) {
       case VM_SAVE, RAISED_NUM_HOSTS, NEW_FORMAT, FENCED, COMPARE_AND_WRITE -> 0.3;
-      case TWIN_ID, TWIN_NAME -> 0.1;
+      case TWIN_ID, TWIN_NAME, OUTAGE_TERMS, COMMON_OUTAGE -> 0.1;
+      case FORMAT_CHANGE -> 0.2;
       case GARBAGE, STALE_SECTOR -> 0.1;
       case C_HOSTS, MIXED_TIMEOUTS -> 0.25;
       case STORAGE_LOSS, UNKILLABLE_GUEST, SUSPEND -> 0.3;

@@ -2,6 +2,7 @@
 package dev.leasehold.simulator.cluster;
 
 import dev.leasehold.simulator.host.SimProcess;
+import dev.leasehold.simulator.kernel.Dice;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.Trace;
 import dev.leasehold.simulator.kernel.Violation;
@@ -52,6 +53,11 @@ public final class ClusterRun {
     /** What the seed picks of all faults, three hosts, twenty minutes. */
     public static Order of(long seed) {
       return new Order(seed, 3, 1200, EnumSet.allOf(Fault.class), false, 0, Long.MAX_VALUE, false);
+    }
+
+    /** The allowed faults that the seed picks. */
+    public Set<Fault> picked() {
+      return ClusterPlan.pick(this, Dice.named(seed, "plan")).keySet();
     }
 
     /** The same with other faults allowed. */
@@ -179,7 +185,7 @@ public final class ClusterRun {
 
   /** Long enough for every reset, reboot, join and death that is under way. */
   private static long settle(ClusterPlan plan) {
-    return 3 * plan.hostDead() + 20L * plan.longestTimeout() + 700;
+    return 3 * plan.hostDead() + 2 * plan.tolerance() + 20L * plan.longestTimeout() + 700;
   }
 
   private static void endGuests(World world) {

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.cluster;
 
+import java.util.Collections;
+import java.util.EnumSet;
+import java.util.Set;
+
 /** What can go wrong. A seed picks which of the allowed ones a run has, and how often. */
 public enum Fault {
   /** Transfers that take up to one and a half timeouts. */
@@ -85,7 +89,39 @@ public enum Fault {
   /** A daemon is killed while it writes to its journal: part of the note is there. */
   JOURNAL_TORN(true),
   /** The disk on which a daemon notes who has leases is full for a while. */
-  JOURNAL_FULL(true);
+  JOURNAL_FULL(true),
+  /** The lockspace has Leasehold's format, and hosts prolong their leases by promises. */
+  OUTAGE_TERMS(false),
+  /** The same, and all hosts lose the storage for no longer than they tolerate. */
+  COMMON_OUTAGE(true),
+  /** A daemon is restarted quickly in the middle of such an outage. */
+  RESTART_IN_OUTAGE(false),
+  /** A host is rebooted in order in the middle of such an outage. */
+  REBOOT_IN_OUTAGE(false),
+  /** Hosts state the short time of a fast failover. */
+  FAST_FAILOVER(false),
+  /** Messages between hosts are lost, delayed and repeated. */
+  NETWORK_FAULTS(false),
+  /** The messages of one host do not reach another one for a while. */
+  PARTITION(true),
+  /** An outage is announced, or its announcement ends. */
+  ANNOUNCEMENT(true),
+  /** The administrator asks for the other format of the lockspace. */
+  FORMAT_CHANGE(true);
+
+  /** With these faults alone no guest may be stopped, but those of a host that is rebooted. */
+  public static final Set<Fault> HARMLESS =
+      Collections.unmodifiableSet(
+          EnumSet.of(
+              OUTAGE_TERMS,
+              COMMON_OUTAGE,
+              RESTART_IN_OUTAGE,
+              REBOOT_IN_OUTAGE,
+              FAST_FAILOVER,
+              DRIFT,
+              CLOCK_JUMP,
+              LATE_WATCHDOG,
+              NEW_FORMAT));
 
   private final boolean episode;
 

@@ -48,6 +48,7 @@ final class Machine {
   private ProcessTable processes;
   private SimWdmd watchdog;
   private boolean up;
+  private boolean isShuttingDown;
   private @Nullable Daemon daemon;
   private @Nullable Legacy legacy;
   private long servedSince;
@@ -166,7 +167,7 @@ final class Machine {
 
   /** In seconds. */
   private long hostLease() {
-    return 8L * plan.ioTimeout();
+    return 8L * plan.ioTimeout() + world.plan().tolerance();
   }
 
   /**
@@ -409,6 +410,7 @@ final class Machine {
       return;
     }
     up = false;
+    isShuttingDown = false;
     legacy = null;
     say("machine reset: " + why);
     world.count(why);
@@ -437,6 +439,19 @@ final class Machine {
               watchdog = newWatchdog();
               powerOn();
             });
+  }
+
+  /** Its daemon leaves the lockspace, which stops its guests, and then it boots again. */
+  void rebootInOrder() {
+    Daemon now = daemon;
+    if (now != null && now.operator().joined() && !isShuttingDown) {
+      isShuttingDown = true;
+      now.operator().leaveAndThen(() -> world.scheduler().after(0, () -> crash("orderly reboot")));
+    }
+  }
+
+  boolean isShuttingDown() {
+    return isShuttingDown;
   }
 
   private SimWdmd newWatchdog() {

@@ -24,6 +24,7 @@ final class Nemesis {
   private final ClusterPlan plan;
   private final Map<Fault, Dice> dice = new EnumMap<>(Fault.class);
   private final Map<Integer, byte[]> earlier = new HashMap<>();
+  private final CommonOutage commonOutage;
   private boolean stopped;
   private boolean damaged;
 
@@ -33,6 +34,7 @@ final class Nemesis {
     for (Fault fault : Fault.values()) {
       dice.put(fault, Dice.named(plan.seed(), fault.name()));
     }
+    this.commonOutage = new CommonOutage(world, dice(Fault.COMMON_OUTAGE));
   }
 
   void start() {
@@ -69,6 +71,7 @@ final class Nemesis {
       machine.makeRoom();
       machine.mount();
     }
+    world.witnesses().mend();
     world.disk().letGo();
   }
 
@@ -105,7 +108,7 @@ final class Nemesis {
     return switch (fault) {
       case GUEST_KILL -> 40;
       case PATH_LOSS, DATA_PATH_LOSS, DAEMON_PAUSE, WRITES_HANG -> 150 + plan.hostDead();
-      case CLOCK_JUMP, REQUEST, LEAVE -> 100;
+      case CLOCK_JUMP, REQUEST, LEAVE, PARTITION, COMMON_OUTAGE -> 100;
       case STORAGE_LOSS, GARBAGE, STALE_SECTOR -> 4 * plan.hostDead();
       default -> 150 + 2 * plan.hostDead();
     };
@@ -138,6 +141,10 @@ final class Nemesis {
       case JOURNAL_FULL -> machine.fillJournal(howLong(d), () -> d.chance(0.7));
       case JOURNAL_TORN -> machine.killInNote();
       case FENCED -> fence(machine, d);
+      case COMMON_OUTAGE -> commonOutage.strike();
+      case PARTITION -> world.witnesses().cut(machine, d.pick(world.machines()), howLong(d));
+      case ANNOUNCEMENT -> world.witnesses().announce(!world.witnesses().isAnnounced());
+      case FORMAT_CHANGE -> world.witnesses().changeFormat();
       case GARBAGE -> garbage(d);
       case STALE_SECTOR -> stale(d);
       default -> {}

@@ -36,7 +36,10 @@ final class Nodes {
 
   private final EngineFactory factory;
 
-  Nodes(EngineFactory factory) {
+  private final Witnesses witnesses;
+
+  Nodes(EngineFactory factory, Witnesses witnesses) {
+    this.witnesses = witnesses;
     this.factory = factory;
   }
 
@@ -81,8 +84,10 @@ final class Nodes {
             OptionalInt.empty());
     Lifetime lifetime = host.connections() ? Lifetime.CONNECTION : Lifetime.PROCESS;
     SimJournal journal = new SimJournal(processes.self(), before);
+    LeaseManager manager = factory.start(ports, config, journal);
+    witnesses.attach(seat, manager);
     return new EngineNode(
-        factory.start(ports, config, journal),
+        manager,
         cluster.autoIds() ? 0 : host.hostId(),
         cluster.numHosts(),
         JoinOptions.DEFAULT,

@@ -70,7 +70,7 @@ final class Operator {
       resume(before);
     }
     while (true) {
-      if (!joined()) {
+      if (!joined() && !machine.isShuttingDown()) {
         join();
       }
       tasks.sleep(Duration.ofNanos(dice.around(world.plan().pace() * 1_000_000_000L) + 1));
@@ -156,6 +156,16 @@ final class Operator {
     } catch (NodeException e) {
       machine.say("leaving refused: " + e.code());
     }
+  }
+
+  /** Leaves the lockspace for good, because the machine is shut down. */
+  void leaveAndThen(Runnable powerOff) {
+    tasks.start(
+        "shutdown",
+        () -> {
+          leave();
+          powerOff.run();
+        });
   }
 
   private void request() {

@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /** A cluster: its machines, its storage, and whoever keeps an eye on them. */
@@ -31,7 +32,8 @@ final class World implements AutoCloseable {
   private final SimDisk disk;
   private final Checker checker;
   private final GuestWrites writes;
-  private final Nodes nodes = new Nodes(Engine::start);
+  private final Witnesses witnesses;
+  private final Nodes nodes;
   private final List<Machine> machines = new ArrayList<>();
   private final List<String> resources = new ArrayList<>();
   private final Map<String, Long> counts = new TreeMap<>();
@@ -49,6 +51,8 @@ final class World implements AutoCloseable {
     this.checker = new Checker(scheduler, disk);
     disk.monitor(checker);
     this.writes = new GuestWrites(this);
+    this.witnesses = new Witnesses(this);
+    this.nodes = new Nodes(Engine::start, witnesses);
     for (int i = 1; i <= plan.resources(); i++) {
       resources.add("disk" + i);
     }
@@ -99,7 +103,9 @@ final class World implements AutoCloseable {
     // Hosts that look for their ids believe what the first one had: the shortest is the hardest.
     int ioTimeout = plan.autoIds() ? plan.shortestTimeout() : plan.longestTimeout();
     LeaderRecord slot = LeaderRecord.freshDelta(Name.of(Node.SPACE), geometry, ioTimeout);
-    fill(Node.AREA, AreaImages.lockspace(geometry, plan.format().of(slot)));
+    LeaderRecord plain = plan.format().of(slot);
+    LeaderRecord first = plan.statesTerms() ? plain.inLeaseholdFormat(Optional.empty()) : plain;
+    fill(Node.AREA, AreaImages.lockspace(geometry, first));
   }
 
   /** Somebody puts a new, empty file in the place of the lockspace's: members have the old one. */
@@ -150,6 +156,10 @@ final class World implements AutoCloseable {
 
   GuestWrites writes() {
     return writes;
+  }
+
+  Witnesses witnesses() {
+    return witnesses;
   }
 
   Nodes nodes() {

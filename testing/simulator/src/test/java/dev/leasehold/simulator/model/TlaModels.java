@@ -13,6 +13,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Has TLC check the models of docs/tla (docs/tla.md): no error in them as they are, and every
@@ -21,12 +22,12 @@ import org.junit.jupiter.params.provider.CsvSource;
  */
 class TlaModels {
 
-  private static final long MINUTES = 10;
+  private static final long MINUTES = 30;
 
   @TempDir Path work;
 
   @ParameterizedTest
-  @CsvSource({"DeltaLease", "PaxosLease"})
+  @CsvSource({"DeltaLease", "PaxosLease", "StorageOutage"})
   void hasNoError(String model) throws Exception {
     assertThat(check(model, List.of()))
         .contains("Model checking completed. No error has been found.")
@@ -48,12 +49,51 @@ class TlaModels {
         .contains("Error: Invariant " + invariant + " is violated.");
   }
 
-  private String check(String model, List<String> constants) throws Exception {
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "assume promise",
+        "confirm sharer",
+        "count from the begin",
+        "drop when confirmed",
+        "keep promise",
+        "limit",
+        "margin",
+        "measure from question",
+        "nonce",
+        "note farewell",
+        "note first",
+        "only witnesses",
+        "renewal ends farewell",
+        "renewal voids answer",
+        "steps",
+        "stranger doubts",
+        "two renewals",
+        "watchdog"
+      })
+  void anOutageHasTwoHoldersWithout(String rule) throws Exception {
+    assertThat(check("StorageOutage", List.of("Without = \"" + rule + "\""), "INVARIANT Spared"))
+        .contains("Error: Invariant OneHolder is violated.");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"fence respects announcement", "fence respects promise"})
+  void aHostIsFencedInAnOutageWithout(String rule) throws Exception {
+    assertThat(check("StorageOutage", List.of("Without = \"" + rule + "\"")))
+        .contains("Error: Invariant Spared is violated.");
+  }
+
+  /**
+   * @param leftOut lines of the model's configuration
+   */
+  private String check(String model, List<String> constants, String... leftOut) throws Exception {
     Path models = Path.of(System.getProperty("leasehold.root")).resolve("docs/tla");
     Files.copy(models.resolve(model + ".tla"), work.resolve(model + ".tla"));
     Files.write(
         work.resolve(model + ".cfg"),
-        changed(Files.readAllLines(models.resolve(model + ".cfg")), constants));
+        changed(Files.readAllLines(models.resolve(model + ".cfg")), constants).stream()
+            .filter(line -> !List.of(leftOut).contains(line))
+            .toList());
     Path said = work.resolve("said");
     Process tlc =
         new ProcessBuilder(

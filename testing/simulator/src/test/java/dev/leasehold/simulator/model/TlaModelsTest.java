@@ -10,10 +10,10 @@ import java.util.HexFormat;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The models of docs/tla are those that TLC has checked, for which it needs a minute. */
+/** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "59458cd391bd11c0109178864ede95d22708e067d37678ef19f38a75aa6c834a";
+      "3be2fdd709e03033105dcbf767bf7a66429aa692cfba518deb0f58cfefa08645";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.mutant;
 
+import static dev.leasehold.simulator.cluster.Fault.ANNOUNCEMENT;
 import static dev.leasehold.simulator.cluster.Fault.CLEANUP;
+import static dev.leasehold.simulator.cluster.Fault.COMMON_OUTAGE;
 import static dev.leasehold.simulator.cluster.Fault.COMPARE_AND_WRITE;
 import static dev.leasehold.simulator.cluster.Fault.CRASH;
 import static dev.leasehold.simulator.cluster.Fault.DAEMON_KILL;
@@ -14,6 +16,7 @@ import static dev.leasehold.simulator.cluster.Fault.LATE_IO;
 import static dev.leasehold.simulator.cluster.Fault.LATE_WATCHDOG;
 import static dev.leasehold.simulator.cluster.Fault.LEAVE;
 import static dev.leasehold.simulator.cluster.Fault.MIXED_TIMEOUTS;
+import static dev.leasehold.simulator.cluster.Fault.OUTAGE_TERMS;
 import static dev.leasehold.simulator.cluster.Fault.PATH_LOSS;
 import static dev.leasehold.simulator.cluster.Fault.SLOW_IO;
 import static dev.leasehold.simulator.cluster.Fault.STORAGE_LOSS;
@@ -213,7 +216,7 @@ final class Mutants {
             .patch(
                 "engine",
                 "lockspace.RenewalLoop",
-                "hold.timestamp() + lockspace.timing().renewalFail().toSeconds()",
+                "lockspace.term().expirySeconds()",
                 "hold.timestamp() + 3 * lockspace.timing().renewalFail().toSeconds()")
             .with(DAEMON_PAUSE, DAEMON_KILL, JOURNAL_LOST, UNKILLABLE_GUEST, PATH_LOSS)
             .ioTimeout(5)
@@ -300,8 +303,8 @@ final class Mutants {
             .patch(
                 "engine",
                 "lockspace.LockspaceLife",
-                ".map(runsOut -> Math.max(runsOut, now + timing.io().toNanos()))",
-                "")
+                "Math.max(lockspace.term().runsOut(), firstTryEnds)",
+                "lockspace.term().runsOut()")
             .inScene(Scenes.OLD_JOURNAL)
             .causing("stopped"),
         Mutant.of("after a restart a host is silent since the last note, though it has renewed")
@@ -454,6 +457,28 @@ final class Mutants {
                 "return mayBeUnaware ? Math.max(longest, USUAL) : longest;",
                 "return 0;")
             .inScene(Scenes.SITE)
-            .causing("two-holders"));
+            .causing("two-holders"),
+        Mutant.of("outage: a lease is prolonged without promises")
+            .from(3)
+            .patch(
+                "engine",
+                "lockspace.LeaseTerm",
+                "credits.values().stream().reduce(Math.min(step, limit()), Math::min)",
+                "Math.min(step, limit())")
+            .with(OUTAGE_TERMS, PATH_LOSS)
+            .causing("two-holders"),
+        Mutant.of("outage: a host that is no witness uses the short time")
+            .from(20)
+            .patch("engine", "lockspace.Witness", "terms.witnesses().contains(ownHostId) && ", "")
+            .with(OUTAGE_TERMS, ANNOUNCEMENT, PATH_LOSS)
+            .causing("two-holders"),
+        Mutant.of("outage: the watchdog is not told of a promise")
+            .patch(
+                "engine",
+                "lockspace.LeaseTerm",
+                "expirySeconds = Math.max(expirySeconds, seconds + (end - now) / SECOND);",
+                "")
+            .with(COMMON_OUTAGE)
+            .causing("stopped"));
   }
 }

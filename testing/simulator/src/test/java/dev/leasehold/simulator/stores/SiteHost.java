@@ -3,6 +3,7 @@ package dev.leasehold.simulator.stores;
 
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.PromiseNetwork;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
@@ -180,6 +181,7 @@ final class SiteHost {
             tasks,
             config,
             () -> new HostFacts("simulated", true, 0),
+            PromiseNetwork.NONE,
             (_, line) -> site.say(number, line));
     Daemon started = new Daemon(system, tasks, watchdog, config, manager, cluster);
     daemon = Optional.of(started);

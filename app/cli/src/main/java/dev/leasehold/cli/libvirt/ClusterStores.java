@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cluster.StoreList;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** Finds the stores that a command line means. */
+final class ClusterStores {
+  private ClusterStores() {}
+
+  /**
+   * The store at a path, or all stores of the cluster if no path is given.
+   *
+   * @throws Failure if the path is no store of the cluster, or if the primary store does not answer
+   */
+  static List<LeaseStore> named(LeaseholdConfig config, Optional<String> path) throws Failure {
+    LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
+    List<LeaseStore> stores = new ArrayList<>(List.of(primary));
+    try {
+      primary.requireAnswer();
+      if (primary.supports(LeaseStore.Use.FORWARDING) && primary.hasLockspace()) {
+        StoreList.read(primary)
+            .used()
+            .forEach(it -> stores.add(LeaseStore.at(HostPorts.system(), it)));
+      }
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.IO_ERROR, Printable.line(e.words()), e);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the list of stores in %s cannot be read: %s\nRun this as root, and look at that storage."
+              .formatted(Printable.line(primary.path()), Reason.of(e)),
+          e);
+    }
+    Optional<String> wanted = path.map(it -> Path.of(it).toAbsolutePath().normalize().toString());
+    wanted.ifPresent(it -> stores.removeIf(store -> !store.path().equals(it)));
+    if (stores.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          Printable.line(wanted.orElseThrow())
+              + " is no store of this cluster\n\"leasehold stores\" lists them.");
+    }
+    return stores;
+  }
+
+  /** False also for a store whose lockspace is missing or cannot be read. */
+  static boolean hasLeaseholdFormat(LeaseStore store) {
+    try {
+      return store.lockspace().filter(found -> found.first().hasLeaseholdFormat()).isPresent();
+    } catch (LeaseException e) {
+      return false;
+    }
+  }
+}

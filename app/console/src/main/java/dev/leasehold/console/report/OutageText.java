@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.console.report;
+
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.Printable;
+import java.time.Duration;
+import java.util.List;
+
+/** Says in words what an outage of a store's storage would do to the guests of a host. */
+public final class OutageText {
+  /** The command that gives the stores of a cluster Leasehold's format. */
+  public static final String CONVERT = "leasehold stores convert --to leasehold";
+
+  private OutageText() {}
+
+  /** The predicate of a sentence whose subject is "an outage of the storage". Safe to print. */
+  public static String outlook(Report.Outage outage) {
+    if (outage.obstacle().isPresent()) {
+      return "stops the guests after %d s: %s"
+          .formatted(outage.failoverTime().toSeconds(), Printable.line(outage.obstacle().get()));
+    }
+    return "is survived for %s, because %s"
+        .formatted(length(outage.tolerance()), Printable.line(reason(outage)));
+  }
+
+  /** Why the guests outlive an outage, as a clause. */
+  public static String reason(Report.Outage outage) {
+    List<String> hosts = outage.witnesses().stream().map(Report.Outage.Witness::host).toList();
+    if (!hosts.isEmpty()) {
+      return String.join(", ", hosts) + (hosts.size() == 1 ? " promises" : " promise") + " to wait";
+    }
+    return outage
+        .announcedUntil()
+        .map(
+            end ->
+                "an outage is announced until " + ClockTime.of(end, end) + ", and failover waits")
+        .orElse("no other host needs to be asked");
+  }
+
+  /** For example {@code 15 min}, rounded down; a short time is given in seconds. */
+  public static String length(Duration time) {
+    return time.toMinutes() < 2 ? time.toSeconds() + " s" : time.toMinutes() + " min";
+  }
+}

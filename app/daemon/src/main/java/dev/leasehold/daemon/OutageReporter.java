@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import dev.leasehold.cluster.AnnouncedOutage;
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.OutageStanding;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.console.report.OutageText;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.witness.WitnessSocket;
+import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.ondisk.Name;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Tells people whether the guests of this host would outlive an outage of each store, and that they
+ * are outliving one (docs/outages.md). It answers from memory. Thread-safe.
+ */
+record OutageReporter(
+    DaemonContext context, LeaseholdConfig config, Cluster cluster, WitnessSocket socket)
+    implements LeaseListener {
+
+  /** From now on the begin of an outage is an event. */
+  void start() {
+    context.manager().addListener(this);
+  }
+
+  @Override
+  public void survivesOutage(Name lockspace) {
+    for (OutageStanding standing : cluster.outages()) {
+      if (lockspace.sameName(Name.of(standing.store().lockspace()))) {
+        context.events().storageOutage(lockspace, ProblemText.sentence(underWay(standing)));
+      }
+    }
+  }
+
+  void report(Report.Builder report) {
+    for (OutageStanding standing : cluster.outages()) {
+      Report.Outage outage = outageOf(standing);
+      report.addOutage(outage);
+      if (standing.view().isSurviving()) {
+        report.addProblem(underWay(standing));
+      } else if (isFault(standing)) {
+        outage
+            .obstacle()
+            .map(
+                ProblemKind.OUTAGE_NOT_SURVIVED.problem().with(Field.STORE, outage.store())
+                    ::because)
+            .ifPresent(report::addProblem);
+      }
+    }
+  }
+
+  /** A host that has just joined states its terms with its next renewal, and needs no help. */
+  private boolean isFault(OutageStanding standing) {
+    OutageView view = standing.view();
+    return view.hasLeaseholdFormat()
+        && config.outages().tolerance().isPositive()
+        && (view.terms().isPresent() || view.fault().isPresent() || !view.unconverted().isEmpty());
+  }
+
+  private Problem underWay(OutageStanding standing) {
+    Instant now = context.clock().wallTime();
+    return ProblemKind.STORAGE_OUTAGE
+        .problem()
+        .with(Field.STORE, standing.store().path())
+        .with(Field.SINCE, now.minus(standing.view().unrenewed()).truncatedTo(ChronoUnit.SECONDS))
+        .with(Field.UNTIL, now.plus(standing.view().untilLimit()).truncatedTo(ChronoUnit.SECONDS))
+        .because(OutageText.reason(outageOf(standing)));
+  }
+
+  private Report.Outage outageOf(OutageStanding standing) {
+    OutageView view = standing.view();
+    Duration usual = config.timing().renewalFail();
+    return new Report.Outage(
+        standing.store().path(),
+        view.hasLeaseholdFormat(),
+        obstacle(standing),
+        view.terms()
+            .map(it -> Duration.ofSeconds(it.longTime()).minus(usual))
+            .orElse(Duration.ZERO),
+        view.terms().map(it -> Duration.ofSeconds(it.shortTime())).orElse(usual),
+        view.witnesses().stream()
+            .map(it -> new Report.Outage.Witness(standing.nameOf(it.hostId()), it.promises()))
+            .toList(),
+        standing.announced().map(AnnouncedOutage::until));
+  }
+
+  /** Why the guests would not outlive an outage, and what to do. */
+  private Optional<String> obstacle(OutageStanding standing) {
+    OutageView view = standing.view();
+    if (view.survivesOutage()) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        view.terms().isPresent() ? withoutPromise(standing) : withoutTerms(standing));
+  }
+
+  private String withoutTerms(OutageStanding standing) {
+    OutageView view = standing.view();
+    if (!view.hasLeaseholdFormat()) {
+      return "hosts with sanlock's daemon can join this store, and would not wait longer; if there"
+          + " are none: "
+          + OutageText.CONVERT;
+    }
+    if (!view.unconverted().isEmpty()) {
+      return "the delta lease of %s has sanlock's format; finish the conversion: %s"
+          .formatted(names(standing, view.unconverted().stream()), OutageText.CONVERT);
+    }
+    if (config.outages().tolerance().isZero()) {
+      return "outage_tolerance is 0";
+    }
+    return view.fault().orElse("this host has just joined, and is ready with its next renewal");
+  }
+
+  private String withoutPromise(OutageStanding standing) {
+    List<OutageView.WitnessView> witnesses = standing.view().witnesses();
+    String silent =
+        names(
+            standing,
+            witnesses.stream()
+                .filter(it -> it.answer().isEmpty())
+                .map(OutageView.WitnessView::hostId));
+    if (silent.isEmpty()) {
+      return names(
+              standing,
+              witnesses.stream().filter(it -> !it.promises()).map(OutageView.WitnessView::hostId))
+          + " can reach the storage and wants the disks of this host; look at this host's path to"
+          + " the storage";
+    }
+    return socket
+        .fault()
+        .orElse(
+            "no answer comes from %s; each host must run, have the same cluster key, and be reachable at its UDP port (here %s)"
+                .formatted(silent, config.outages().listen().orElse("")));
+  }
+
+  private static String names(OutageStanding standing, Stream<Long> hostIds) {
+    return hostIds.map(standing::nameOf).collect(Collectors.joining(", "));
+  }
+}

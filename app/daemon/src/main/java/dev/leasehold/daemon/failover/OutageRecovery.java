@@ -1,0 +1,400 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.Service;
+import dev.leasehold.daemon.command.ConfiguredCommand;
+import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceState;
+import dev.leasehold.engine.LossReason;
+import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.resource.DiskLocation;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.engine.resource.ResourceSnapshot;
+import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+
+/**
+ * Brings the guests of this host back after an outage of a store that has Leasehold's format
+ * (docs/outages.md). It resumes the guests that an I/O error has paused, and it starts the guests
+ * that were stopped because their leases were lost, unless failover looks after them.
+ *
+ * <p>Nothing here is a matter of safety: libvirt asks for the leases as at any start. Thread-safe.
+ */
+public final class OutageRecovery implements Service, LeaseListener {
+  private static final Duration POLL = Duration.ofSeconds(2);
+
+  /** After an outage a file server may refuse locks for its grace period, usually 90 s. */
+  private static final Duration RESUMING = Duration.ofMinutes(3);
+
+  private static final Duration BETWEEN_TRIES = Duration.ofSeconds(20);
+
+  /** A stopped guest is tried so often, because its storage may come back later than the leases. */
+  private static final int MOST_STARTS = 10;
+
+  private static final String TOPIC = "stopped-guests";
+  private static final RecordKind KIND = new RecordKind("stopped-guest", 1);
+
+  /** A lease in the version in which the guest had it. */
+  private record Held(String lockspace, String name, String path, long lver) {
+    ResourceLocation where() {
+      return ResourceLocation.of(ResourceId.of(lockspace, name), DiskLocation.of(path));
+    }
+  }
+
+  /** What this host's own disk keeps of a guest that was stopped, also over a reset of the host. */
+  private record Stopped(String name, List<String> disks, List<Held> leases) {
+    Fields encode() {
+      return new Fields()
+          .put("name", name)
+          .putAll("disk", disks)
+          .putItems(
+              "lease",
+              leases.stream()
+                  .map(
+                      it ->
+                          new Fields()
+                              .put("lockspace", it.lockspace())
+                              .put("name", it.name())
+                              .put("path", it.path())
+                              .put("lver", it.lver()))
+                  .toList());
+    }
+
+    static Stopped decode(Fields fields) throws DamagedRecordException {
+      List<Held> leases = new ArrayList<>();
+      for (Fields it : fields.items("lease")) {
+        leases.add(
+            new Held(
+                it.text("lockspace"),
+                it.text("name"),
+                it.text("path"),
+                it.get("lver", Long::parseLong)));
+      }
+      return new Stopped(fields.text("name"), fields.all("disk"), leases);
+    }
+  }
+
+  private final DaemonContext context;
+  private final LeaseManager manager;
+  private final LeaseholdConfig config;
+  private final Records memory;
+  private final VirshStarts virsh;
+
+  /** The guests that have just lost their leases, until they are written down. */
+  private final Map<UUID, Stopped> unsaved = new ConcurrentHashMap<>();
+
+  /** The failed starts of each guest. Only the thread that recovers uses this field. */
+  private final Map<UUID, Integer> failures = new HashMap<>();
+
+  private final Semaphore losses = new Semaphore(0);
+  private volatile long resumesUntil = Long.MIN_VALUE;
+  private volatile boolean retired;
+
+  /** Creates the service of a daemon that serves libvirt. */
+  public OutageRecovery(DaemonContext context, LeaseholdConfig config) {
+    Path state = context.environment().stateDirectory();
+    this.context = context;
+    this.manager = context.manager();
+    this.config = config;
+    this.memory = new LinuxHost(context.ports().storage(), context.clock(), state).memory(TOPIC);
+    this.virsh = new VirshStarts(context, config, state, () -> retired);
+  }
+
+  @Override
+  public String name() {
+    return "recovery";
+  }
+
+  @Override
+  public void start() {
+    manager.addListener(this);
+    // A start may take minutes, and a loss must be written down before the watchdog fires.
+    Threads.start("leasehold-stopped-guests", this::keepSaving);
+    Threads.start("leasehold-recovery", this::keepRecovering);
+  }
+
+  @Override
+  public void retire() {
+    retired = true;
+  }
+
+  @Override
+  public void close() {
+    retired = true;
+    losses.release();
+  }
+
+  // ---- what the engine tells ----
+
+  private boolean hasLeaseholdFormat(Name lockspace) {
+    return StoreAddress.isStore(lockspace.toString())
+        && manager.outages().view(lockspace).filter(OutageView::hasLeaseholdFormat).isPresent();
+  }
+
+  @Override
+  public void outOfRisk(Name lockspace) {
+    if (hasLeaseholdFormat(lockspace)) {
+      resumesUntil = context.clock().bootNanos() + RESUMING.toNanos();
+    }
+  }
+
+  @Override
+  public void lost(Name lockspace, LossReason reason, String words) {
+    if (reason != LossReason.EXPIRED || !hasLeaseholdFormat(lockspace)) {
+      return;
+    }
+    ResourceSnapshot now = manager.leases().snapshot();
+    for (HolderSnapshot holder : now.holdersIn(lockspace)) {
+      List<LeaseSnapshot> own =
+          now.leases().stream()
+              .filter(lease -> lease.mode() == HoldMode.EXCLUSIVE && lease.diskPath().isPresent())
+              .filter(
+                  lease -> lease.holders().stream().anyMatch(it -> it.holder().equals(holder.id())))
+              .toList();
+      // Without an exclusive lease it could not be told whether the guest has run elsewhere.
+      if (!own.isEmpty() && !holder.ended()) {
+        holder.label().guestUuid().ifPresent(guest -> unsaved.put(guest, stopped(holder, own)));
+      }
+    }
+    losses.release();
+  }
+
+  private static Stopped stopped(HolderSnapshot holder, List<LeaseSnapshot> leases) {
+    return new Stopped(
+        holder.label().name(),
+        leases.stream().flatMap(lease -> lease.diskPath().stream()).toList(),
+        leases.stream()
+            .map(
+                it ->
+                    new Held(
+                        it.where().id().lockspace().toString(),
+                        it.where().id().resource().toString(),
+                        it.where().disks().getFirst().path(),
+                        it.lver()))
+            .toList());
+  }
+
+  private void keepSaving() {
+    do {
+      losses.acquireUninterruptibly();
+      for (UUID guest : List.copyOf(unsaved.keySet())) {
+        Optional.ofNullable(unsaved.remove(guest)).ifPresent(stopped -> save(guest, stopped));
+      }
+    } while (!retired);
+  }
+
+  private void save(UUID guest, Stopped stopped) {
+    boolean isSuspended =
+        DomainStatus.read(ConfigFiles.RUNNING_GUESTS, stopped.name())
+            .filter(DomainStatus::isSuspended)
+            .isPresent();
+    try {
+      if (!isSuspended && !config.restarts().wants(GuestFiles.isMarked(stopped.name()))) {
+        memory.replace(guest.toString(), KIND.encode(stopped.encode()));
+      }
+    } catch (IOException e) {
+      warn(
+          stopped.name(),
+          memory.describe(guest.toString()) + " cannot be written: " + Reason.of(e));
+    }
+  }
+
+  private void warn(String guest, String cause) {
+    context
+        .log()
+        .warn("guest " + guest + " is not started again after the outage, because " + cause);
+  }
+
+  // ---- after the outage ----
+
+  private void keepRecovering() {
+    while (!retired) {
+      boolean hasTried = false;
+      try {
+        hasTried = resumePaused();
+        hasTried |= startStopped();
+      } catch (IOException | RuntimeException e) {
+        context.log().warn("guests cannot be brought back after an outage: " + Reason.of(e));
+        hasTried = true;
+      }
+      context.tasks().sleep(hasTried ? BETWEEN_TRIES : POLL);
+    }
+  }
+
+  /** Returns whether a guest was tried. */
+  private boolean resumePaused() throws IOException {
+    if (context.clock().bootNanos() >= resumesUntil) {
+      return false;
+    }
+    boolean hasTried = false;
+    for (HolderSnapshot holder : manager.leases().snapshot().holdersOf(LeaseSnapshot::granted)) {
+      String name = holder.label().name();
+      Optional<UUID> guest = holder.label().guestUuid();
+      if (guest.isPresent()
+          && holder.killAttempts() == 0
+          && DomainStatus.read(ConfigFiles.RUNNING_GUESTS, name)
+              .filter(DomainStatus::isPausedByIoError)
+              .isPresent()) {
+        hasTried = true;
+        ConfiguredCommand.Result result = virsh.virsh("resume", guest.get());
+        if (result.succeeded()) {
+          tell(
+              EventName.GUEST_RESUMED,
+              guest.get(),
+              name,
+              "was paused by an I/O error during a storage outage, and is resumed");
+        } else {
+          context.log().warn("guest " + name + " cannot be resumed: " + result.failure());
+        }
+      }
+    }
+    return hasTried;
+  }
+
+  /** Returns whether a start has failed. */
+  private boolean startStopped() throws IOException {
+    boolean hasFailed = false;
+    for (String record : memory.names("")) {
+      try {
+        Optional<Fields> fields = memory.read(record, KIND);
+        if (fields.isPresent() && !retired) {
+          hasFailed |= !recover(UUID.fromString(record), Stopped.decode(fields.get()));
+        }
+      } catch (DamagedRecordException | IllegalArgumentException e) {
+        warn(record, memory.describe(record) + " is damaged; start the guest by hand");
+        memory.remove(record);
+      }
+    }
+    return hasFailed;
+  }
+
+  /** Starts a guest once this host has joined its stores again. Returns false if that failed. */
+  private boolean recover(UUID guest, Stopped stopped) throws IOException {
+    if (!stopped.leases().stream().map(Held::lockspace).allMatch(this::isJoined)) {
+      return true;
+    }
+    Optional<String> fault;
+    try {
+      Optional<String> obstacle = obstacle(guest, stopped);
+      if (obstacle.isPresent()) {
+        warn(stopped.name(), obstacle.get());
+        forget(guest);
+        return true;
+      }
+      fault = start(guest, stopped);
+    } catch (LeaseException e) {
+      fault = Optional.of("one of its leases cannot be read: " + e.detail());
+    }
+    if (fault.isEmpty()) {
+      tell(
+          EventName.GUEST_RESTARTED,
+          guest,
+          stopped.name(),
+          "was stopped when a storage outage had lasted too long, and runs again");
+      forget(guest);
+    } else if (failures.merge(guest, 1, Integer::sum) >= MOST_STARTS) {
+      tell(
+          EventName.GUEST_DOWN,
+          guest,
+          stopped.name(),
+          "was stopped by a storage outage, and cannot be started: " + fault.get());
+      forget(guest);
+    }
+    return fault.isEmpty();
+  }
+
+  /** Returns why the guest did not start, if it did not. */
+  private Optional<String> start(UUID guest, Stopped stopped) throws IOException, LeaseException {
+    ConfiguredCommand.Result result = virsh.virsh("start", guest);
+    if (result.succeeded()) {
+      return Optional.empty();
+    }
+    // The failed start may have had the leases. That must not look like a run on another host.
+    List<Held> leases = new ArrayList<>();
+    for (Held lease : stopped.leases()) {
+      LeaderRecord leader = manager.leases().readResource(lease.where());
+      boolean isOurs =
+          leader.lver() == lease.lver() + 1
+              && manager.lockspaces().find(Name.of(lease.lockspace())).stream()
+                  .anyMatch(own -> own.spec().hostId() == leader.ownerId());
+      leases.add(
+          isOurs ? new Held(lease.lockspace(), lease.name(), lease.path(), leader.lver()) : lease);
+    }
+    memory.replace(
+        guest.toString(),
+        KIND.encode(new Stopped(stopped.name(), stopped.disks(), leases).encode()));
+    return Optional.of(result.failure());
+  }
+
+  private boolean isJoined(String lockspace) {
+    return manager
+        .lockspaces()
+        .find(Name.of(lockspace))
+        .filter(
+            view ->
+                view.state() == LockspaceState.JOINED
+                    && !view.dead()
+                    && view.lastResult().isEmpty())
+        .isPresent();
+  }
+
+  private Optional<String> obstacle(UUID guest, Stopped stopped) throws LeaseException {
+    if (GuestFiles.of(stopped.name()).isPresent()) {
+      return Optional.of("it has a process on this host");
+    }
+    if (!GuestFiles.uuidOf(stopped.name()).equals(Optional.of(guest))
+        || !Set.copyOf(GuestFiles.definedDisks(stopped.name()))
+            .equals(Set.copyOf(stopped.disks()))) {
+      return Optional.of("it is not defined on this host with the disks that it had");
+    }
+    for (Held lease : stopped.leases()) {
+      if (manager.leases().readResource(lease.where()).lver() != lease.lver()) {
+        return Optional.of("somebody has had one of its disks since");
+      }
+    }
+    return Optional.empty();
+  }
+
+  private void forget(UUID guest) throws IOException {
+    failures.remove(guest);
+    memory.remove(guest.toString());
+  }
+
+  private void tell(EventName event, UUID guest, String name, String words) {
+    Map<String, Object> facts = new TreeMap<>(Map.of("guest", name, "uuid", guest.toString()));
+    context.events().add(event, FailoverService.LOCKSPACE, facts, "guest " + name + " " + words);
+  }
+}

@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.witness;
+
+import dev.leasehold.cluster.PromiseNetwork;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.MessageTags;
+import dev.leasehold.engine.outage.PromiseMessage;
+import dev.leasehold.linux.Pace;
+import dev.leasehold.linux.Threads;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.DatagramChannel;
+import java.nio.channels.SelectionKey;
+import java.nio.channels.Selector;
+import java.nio.channels.UnsupportedAddressTypeException;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+
+/**
+ * The UDP socket at which a daemon asks its witnesses and answers other hosts. It is open only
+ * while a store has Leasehold's format and this host has the cluster key.
+ *
+ * <p>One thread receives. Another one reads the key and this host's addresses, so that a disk which
+ * hangs delays no answer. Thread-safe.
+ */
+public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
+  /** A daemon that is restarted during an outage must be heard again soon. */
+  private static final long POLL_MILLIS = 250;
+
+  /** While the socket is open, the key and the addresses are read once in so many polls. */
+  private static final int POLLS_FOR_A_READ = 8;
+
+  /** A bridge for each guest makes the list of interfaces long, so it is read more rarely. */
+  private static final int POLLS_FOR_ADDRESSES = 120;
+
+  /** A flood must not take the processors from the renewals. It then counts as a lost network. */
+  private static final int DATAGRAMS_PER_SECOND = 5000;
+
+  /** Takes the messages that arrive. */
+  @FunctionalInterface
+  public interface Receiver {
+    /** Returns the answer to send back, if there is one. Must not wait for storage. */
+    Optional<PromiseMessage.Answer> receive(UUID store, PromiseMessage message);
+  }
+
+  private final Optional<String> listen;
+  private final Path keyFile;
+  private final Consumer<String> warning;
+  private final Pace pace = new Pace(DATAGRAMS_PER_SECOND);
+
+  private volatile Optional<DatagramChannel> channel = Optional.empty();
+  private volatile Optional<MessageTags> tags = Optional.empty();
+  private volatile List<String> addresses = List.of();
+  private volatile Optional<String> fault = Optional.empty();
+  private volatile boolean closed;
+
+  /**
+   * Opens nothing before {@link #start}.
+   *
+   * @param listen the value of {@code witness_listen}; empty if this host is not to listen
+   */
+  public WitnessSocket(Optional<String> listen, Path keyFile, Consumer<String> warning) {
+    this.listen = listen;
+    this.keyFile = keyFile;
+    this.warning = warning;
+  }
+
+  /**
+   * Begins to open and close the socket as it is needed, and returns at once.
+   *
+   * @param isNeeded whether a store has Leasehold's format; asked four times a second
+   */
+  public void start(BooleanSupplier isNeeded, Receiver receiver) {
+    Threads.start(
+        "leasehold-witness-socket",
+        () -> {
+          long unneeded = 0;
+          for (long poll = 0; !closed; poll++) {
+            // Between two memberships of a store nobody needs the socket, but soon somebody will.
+            unneeded = isNeeded.getAsBoolean() ? 0 : unneeded + 1;
+            if (unneeded == 0
+                && (poll % POLLS_FOR_A_READ == 0 || (channel.isEmpty() && fault.isEmpty()))) {
+              maintain(receiver, poll % POLLS_FOR_ADDRESSES == 0);
+            } else if (unneeded > POLLS_FOR_ADDRESSES) {
+              shut();
+              fault = Optional.empty();
+            }
+            Threads.sleep(POLL_MILLIS);
+          }
+          shut();
+        });
+  }
+
+  private void maintain(Receiver receiver, boolean readsAddresses) {
+    try {
+      tags = Optional.of(ClusterKey.read(keyFile).messageTags());
+      if (channel.isEmpty()) {
+        open(receiver);
+      }
+      if (readsAddresses || addresses.isEmpty()) {
+        addresses =
+            WitnessAddresses.of((InetSocketAddress) channel.orElseThrow().getLocalAddress());
+      }
+      fault = Optional.empty();
+    } catch (IOException e) {
+      // An open socket goes on with the key that was read last: guests may depend on it just now.
+      Optional<String> cause = Optional.of(String.valueOf(e.getMessage()));
+      if (!cause.equals(fault) && channel.isEmpty()) {
+        warning.accept("this host cannot talk to its witnesses: " + cause.get());
+      }
+      fault = cause;
+    }
+  }
+
+  private void open(Receiver receiver) throws IOException {
+    if (listen.isEmpty()) {
+      throw new IOException("witness_listen is \"\" in leasehold.conf; remove that line");
+    }
+    String setting = "witness_listen = \"" + listen.get() + "\"";
+    InetSocketAddress address =
+        WitnessAddresses.parse(listen.get())
+            .orElseThrow(
+                () ->
+                    new IOException(
+                        setting
+                            + " is not a port, or an IP address with a port; correct it in"
+                            + " leasehold.conf"));
+    DatagramChannel opened = DatagramChannel.open();
+    try {
+      opened.bind(address);
+    } catch (IOException | UnsupportedAddressTypeException e) {
+      opened.close();
+      throw new IOException(
+          "the UDP port of %s cannot be opened: %s; free it, or choose another one in leasehold.conf"
+              .formatted(setting, e.getMessage()),
+          e);
+    }
+    // A send to a path whose buffer is full must not hold up the questions on the other paths.
+    opened.configureBlocking(false);
+    channel = Optional.of(opened);
+    Threads.start("leasehold-witness", () -> serve(opened, receiver));
+  }
+
+  private void serve(DatagramChannel open, Receiver receiver) {
+    // One byte more than a message has, by which a longer datagram is known.
+    ByteBuffer buffer = ByteBuffer.allocate(PromiseDatagram.SIZE + 1);
+    try (Selector selector = Selector.open()) {
+      SelectionKey _ = open.register(selector, SelectionKey.OP_READ);
+      while (open.isOpen()) {
+        SocketAddress from = open.receive(buffer.clear());
+        if (from == null) {
+          int _ = selector.select(_ -> {}, POLL_MILLIS * POLLS_FOR_A_READ);
+        } else {
+          pace.await();
+          answer(Arrays.copyOf(buffer.array(), buffer.position()), from, receiver);
+        }
+      }
+    } catch (IOException | RuntimeException e) {
+      if (open.isOpen()) {
+        warning.accept("the socket for witnesses has failed, and is opened again: " + e);
+        shut();
+      }
+    }
+  }
+
+  private void answer(byte[] bytes, SocketAddress from, Receiver receiver) {
+    Optional<PromiseDatagram> datagram = tags.flatMap(key -> PromiseDatagram.decode(bytes, key));
+    if (datagram.isPresent()) {
+      UUID store = datagram.get().store();
+      receiver
+          .receive(store, datagram.get().message())
+          .ifPresent(answer -> sendTo(from, new PromiseDatagram(store, answer)));
+    }
+  }
+
+  @Override
+  public void send(UUID store, List<String> to, PromiseMessage.Question question) {
+    PromiseDatagram datagram = new PromiseDatagram(store, question);
+    to.forEach(text -> WitnessAddresses.parse(text).ifPresent(it -> sendTo(it, datagram)));
+  }
+
+  private void sendTo(SocketAddress address, PromiseDatagram datagram) {
+    Optional<DatagramChannel> open = channel;
+    Optional<MessageTags> key = tags;
+    try {
+      if (open.isPresent() && key.isPresent()) {
+        int _ = open.get().send(ByteBuffer.wrap(datagram.encode(key.get())), address);
+      }
+    } catch (IOException | UnsupportedAddressTypeException e) {
+      // This path is down. The status names a witness that answers on none of its paths.
+    }
+  }
+
+  /** The addresses at which this host can be asked; none while it does not listen. */
+  public List<String> addresses() {
+    return addresses;
+  }
+
+  /** Why the socket is not open although it is needed, with what to do. */
+  public Optional<String> fault() {
+    return fault.filter(_ -> channel.isEmpty());
+  }
+
+  private void shut() {
+    Optional<DatagramChannel> open = channel;
+    channel = Optional.empty();
+    addresses = List.of();
+    try {
+      if (open.isPresent()) {
+        open.get().close();
+      }
+    } catch (IOException e) {
+      // The descriptor is closed all the same.
+    }
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    shut();
+  }
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.OutageSettings;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+
+/**
+ * An outage of a store's storage that an administrator has announced (docs/outages.md). It is a
+ * record in that store. While it runs, no host names a witness, so every host keeps its leases
+ * without a network. The wall clock decides only when hosts name their witnesses again, and that is
+ * no matter of safety.
+ *
+ * @param until when the announcement ends
+ * @param length how long the outage may last
+ */
+public record AnnouncedOutage(Instant until, Duration length) {
+  private static final String RECORD = "maintenance";
+  private static final RecordKind KIND = new RecordKind("maintenance", 1);
+
+  /**
+   * Reads the last announcement, which may have ended.
+   *
+   * @throws IOException also if the record is damaged
+   */
+  public static Optional<AnnouncedOutage> read(Records store) throws IOException {
+    Optional<Fields> fields = store.read(RECORD, KIND);
+    if (fields.isEmpty()) {
+      return Optional.empty();
+    }
+    long seconds = fields.get().get("seconds", Long::parseLong);
+    return Optional.of(
+        new AnnouncedOutage(
+            fields.get().get("until", Instant::parse),
+            Duration.ofSeconds(Math.clamp(seconds, 0, OutageSettings.LONGEST.toSeconds()))));
+  }
+
+  /** Announces this outage, in the place of any other one. */
+  public void write(Records store) throws IOException {
+    store.replace(
+        RECORD, KIND.encode(new Fields().put("until", until).put("seconds", length.toSeconds())));
+  }
+
+  /** Ends the announcement, if there is one. */
+  public static void end(Records store) throws IOException {
+    store.remove(RECORD);
+  }
+
+  /** Whether it runs. One that would end much later than its length allows is a mistake. */
+  public boolean runs(Instant now) {
+    return now.isBefore(until) && until.isBefore(now.plus(OutageSettings.LONGEST.multipliedBy(2)));
+  }
+}

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.LockspaceSnapshot;
+import dev.leasehold.lease.FormatConversion;
+import dev.leasehold.lease.LeaseArea;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.BlockStore;
+import dev.leasehold.storage.Reason;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * What an administrator does to one store before an outage of its storage (docs/outages.md): he
+ * converts it to another format, or announces the outage. Both write a record that the daemons
+ * follow, and then watch the delta leases until every live host has done so. Both may be
+ * interrupted and repeated.
+ *
+ * <p>All methods block on storage. Thread-safe.
+ *
+ * @param sleep waits
+ */
+public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Duration> sleep) {
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+  private static final Duration POLL = Duration.ofSeconds(1);
+
+  /** The longest change, back to sanlock's format, takes each host five renewals. */
+  private static final int MOST_RENEWALS = 8;
+
+  /**
+   * The hosts that have not followed a change.
+   *
+   * @param live those that renew all the same
+   * @param silent those that do not renew
+   */
+  public record Stragglers(List<LeaderRecord> live, List<LeaderRecord> silent) {}
+
+  /** Is called once a second while hosts are waited for. */
+  @FunctionalInterface
+  private interface Round {
+    void run(LockspaceSnapshot lockspace) throws LeaseException, StorageException;
+  }
+
+  /**
+   * Converts the store.
+   *
+   * @param progress is told the names of the hosts that are waited for
+   */
+  public void convert(StoreFormat format, Consumer<String> progress) throws LeaseFailure {
+    boolean toLeasehold = format == StoreFormat.LEASEHOLD;
+    try {
+      if (toLeasehold) {
+        requireNoSanlockHost(read());
+      }
+      format.want(store.records());
+      progress.accept("the unused host ids");
+      Stragglers left =
+          await(
+              member -> member.hasLeaseholdFormat() == toLeasehold,
+              lockspace -> convertUnused(lockspace, toLeasehold),
+              progress);
+      List<LeaderRecord> pending =
+          Stream.concat(left.live().stream(), left.silent().stream()).toList();
+      if (!pending.isEmpty()) {
+        throw LeaseFailure.unavailable(
+            ("the conversion of %s is not finished, because %s has not followed it. Start this"
+                    + " version of Leasehold there, or run \"leasehold fenced\" for a host that is"
+                    + " off; then run this again")
+                .formatted(store.path(), names(pending)));
+      }
+    } catch (IOException | StorageException | LeaseException e) {
+      throw failure(e);
+    }
+  }
+
+  /** Such a host could not join again after its next boot. */
+  private void requireNoSanlockHost(LockspaceSnapshot lockspace) throws IOException, LeaseFailure {
+    List<LeaderRecord> others = new ArrayList<>();
+    for (LeaderRecord member : members(lockspace)) {
+      boolean isLeasehold =
+          member.hasLeaseholdFormat()
+              || HostNames.isRun(member.resourceName().toString())
+              || HostNames.isOfOurs(member.resourceName())
+              || HostRecord.read(store.records(), member.ownerId())
+                  .filter(record -> record.member().generation() == member.ownerGeneration())
+                  .isPresent();
+      if (!isLeasehold) {
+        others.add(member);
+      }
+    }
+    if (!others.isEmpty()) {
+      throw LeaseFailure.unavailable(
+          ("%s is not converted, because %s may run sanlock's daemon, which could not join it any"
+               + " more. Change that host to Leasehold first, or run \"leasehold fenced\" if it is"
+               + " off for good")
+              .formatted(store.path(), names(others)));
+    }
+  }
+
+  private void convertUnused(LockspaceSnapshot lockspace, boolean toLeasehold)
+      throws LeaseException, StorageException {
+    try (BlockStore file = host.storage().open(store.address().lockspacePath(), TIMEOUT)) {
+      try {
+        FormatConversion.convertUnused(
+            new LeaseArea(file, 0, lockspace.geometry()),
+            Name.of(store.address().lockspace()),
+            toLeasehold,
+            TIMEOUT,
+            host.clock());
+      } finally {
+        file.awaitWritesSettled();
+      }
+    }
+  }
+
+  /**
+   * Announces an outage, in the place of any other one.
+   *
+   * @param progress is told the names of the hosts that are waited for
+   * @return the hosts whose guests the outage would still stop
+   */
+  public Stragglers announce(AnnouncedOutage outage, Consumer<String> progress)
+      throws LeaseFailure {
+    try {
+      outage.write(store.records());
+      return await(
+          member ->
+              member
+                  .outageTerms()
+                  .filter(terms -> terms.witnesses().isEmpty())
+                  .filter(terms -> terms.longTime() > outage.length().toSeconds())
+                  .isPresent(),
+          _ -> {},
+          progress);
+    } catch (IOException | StorageException | LeaseException e) {
+      throw failure(e);
+    }
+  }
+
+  /** Waits until each host has followed, is silent, or has had all the time that it needs. */
+  private Stragglers await(
+      Predicate<LeaderRecord> hasFollowed, Round round, Consumer<String> progress)
+      throws LeaseException, StorageException, LeaseFailure {
+    List<LeaderRecord> atFirst = members(read());
+    long begun = host.clock().bootNanos();
+    while (true) {
+      // Before the read, which shows nothing of the time that the round takes.
+      Duration waited = Duration.ofNanos(host.clock().bootNanos() - begun);
+      LockspaceSnapshot lockspace = read();
+      round.run(lockspace);
+      List<LeaderRecord> pending =
+          members(lockspace).stream().filter(hasFollowed.negate()).toList();
+      Predicate<LeaderRecord> isSilent =
+          it ->
+              atFirst.contains(it)
+                  && waited.compareTo(Timing.DEFAULT.renewedWithin(it.ioTimeout())) > 0;
+      List<LeaderRecord> live = pending.stream().filter(isSilent.negate()).toList();
+      int slowest = members(lockspace).stream().mapToInt(LeaderRecord::ioTimeout).max().orElse(0);
+      Duration patience = Timing.DEFAULT.renewedWithin(slowest).multipliedBy(MOST_RENEWALS);
+      if (live.isEmpty() || waited.compareTo(patience) > 0) {
+        return new Stragglers(live, pending.stream().filter(isSilent).toList());
+      }
+      progress.accept(names(live));
+      sleep.accept(POLL);
+    }
+  }
+
+  private static List<LeaderRecord> members(LockspaceSnapshot lockspace) {
+    return lockspace.members().stream()
+        .filter(it -> !it.hasFlag(LeaderRecord.DECLARED_DEAD))
+        .toList();
+  }
+
+  private LockspaceSnapshot read() throws LeaseException, LeaseFailure {
+    return store
+        .lockspace()
+        .filter(found -> found.address().equals(store.address()))
+        .orElseThrow(
+            () ->
+                LeaseFailure.unavailable(
+                    "the cluster's lockspace is not in %s; mount its storage, or set this host up first"
+                        .formatted(store.path())));
+  }
+
+  /** The names of the hosts that have these delta leases, for people. */
+  public static String names(List<LeaderRecord> members) {
+    return members.stream()
+        .map(it -> HostNames.shown(it.resourceName()) + " (host id " + it.ownerId() + ")")
+        .collect(Collectors.joining(", "));
+  }
+
+  private LeaseFailure failure(Exception e) {
+    return LeaseFailure.unavailable(
+        "%s cannot be read or written: %s; look at that storage, and run this again as root"
+            .formatted(
+                store.path(), e instanceof LeaseException fault ? fault.detail() : Reason.of(e)));
+  }
+}

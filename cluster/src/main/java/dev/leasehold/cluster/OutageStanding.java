@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.engine.outage.OutageView;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * How this host stands in one store with regard to an outage of its storage. It is known from
+ * memory, also during an outage.
+ *
+ * @param hostNames the names of the store's hosts by their host ids, as far as they are known
+ * @param announced the announced outage that runs, if there is one
+ */
+public record OutageStanding(
+    StoreAddress store,
+    OutageView view,
+    Map<Long, String> hostNames,
+    Optional<AnnouncedOutage> announced) {
+
+  /** Copies the map. */
+  public OutageStanding {
+    hostNames = Map.copyOf(hostNames);
+  }
+
+  /** The name of a host for people, or its host id if the name is not known. */
+  public String nameOf(long hostId) {
+    return hostNames.getOrDefault(hostId, "host id " + hostId);
+  }
+}

@@ -1,0 +1,309 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.OutageSettings;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.BoundedCalls;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.engine.outage.OutagePolicy;
+import dev.leasehold.engine.outage.OutagePort;
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.outage.Outages;
+import dev.leasehold.engine.outage.PromiseMessage;
+import dev.leasehold.engine.outage.WitnessNotes;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.OutageTerms;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+
+/**
+ * Gives the engine what it needs to keep the leases of one store through an outage
+ * (docs/outage-design.md): what the administrator wants, the way to the witnesses, and a place for
+ * its notes. The witnesses' addresses are kept on this host's own disk, too, because a daemon that
+ * is restarted during an outage cannot read them from the store.
+ *
+ * <p>Thread-safe. Only {@link #refresh} touches the store, and one task calls it.
+ */
+final class StoreOutagePort implements OutagePort {
+  private static final String TOPIC = "witnesses";
+  private static final RecordKind NOTES = new RecordKind("witness-notes", 1);
+  private static final RecordKind CONTACTS = new RecordKind("witness-contacts", 1);
+
+  /** The addresses of a witness that answers are read again after this time. */
+  private static final Duration ADDRESS_AGE = Duration.ofMinutes(1);
+
+  /** What the records of the store say. */
+  private record Wishes(Optional<StoreFormat> format, Optional<AnnouncedOutage> outage) {}
+
+  private record Contact(String name, List<String> addresses) {}
+
+  /**
+   * @param store the identity of the store
+   * @param byHostId the witnesses
+   */
+  private record Contacts(UUID store, Map<Long, Contact> byHostId) {}
+
+  private final ClusterServices services;
+  private final LeaseStore store;
+  private final Name lockspace;
+  private final Records memory;
+  private final String name;
+  private final BoundedCalls reads;
+
+  private volatile Optional<Wishes> wishes = Optional.empty();
+  private volatile Optional<Contacts> contacts = Optional.empty();
+  private Optional<Contacts> savedContacts = Optional.empty();
+  private long contactsReadAt;
+
+  StoreOutagePort(ClusterServices services, LeaseStore store) {
+    this.services = services;
+    this.store = store;
+    this.lockspace = Name.of(store.address().lockspace());
+    this.memory = services.host().memory(TOPIC);
+    this.name = LeaseName.ofPath(store.path());
+    this.reads = services.host().calls(ClusterServices.CALL, 1);
+  }
+
+  /** Recalls the witnesses of the daemon before this one, and offers itself to the engine. */
+  void start() {
+    contacts = loadContacts();
+    savedContacts = contacts;
+    outages().use(lockspace, store.address().lockspacePath(), this);
+  }
+
+  private Outages outages() {
+    return services.manager().outages();
+  }
+
+  // ---- for the engine ----
+
+  @Override
+  public Optional<OutagePolicy> policy() {
+    OutageSettings settings = services.config().outages();
+    Optional<Duration> announced = announced().map(AnnouncedOutage::length);
+    return wishes.map(
+        known ->
+            new OutagePolicy(
+                known.format().map(StoreFormat.LEASEHOLD::equals),
+                Collections.max(List.of(settings.tolerance(), announced.orElse(Duration.ZERO))),
+                announced.isPresent(),
+                settings.failsOverFast()));
+  }
+
+  private Optional<AnnouncedOutage> announced() {
+    return wishes.flatMap(Wishes::outage).filter(it -> it.runs(services.clock().wallTime()));
+  }
+
+  @Override
+  public void send(PromiseMessage.Question question) {
+    contacts.ifPresent(
+        known ->
+            Optional.ofNullable(known.byHostId().get(question.witness()))
+                .ifPresent(to -> services.network().send(known.store(), to.addresses(), question)));
+  }
+
+  @Override
+  public Optional<WitnessNotes> loadNotes() {
+    try {
+      Optional<Fields> fields = memory.read(name, NOTES).filter(this::isOfThisMachine);
+      return fields.isEmpty() ? Optional.empty() : Optional.of(notesIn(fields.get()));
+    } catch (IOException e) {
+      return Optional.empty(); // without notes the engine assumes the worst
+    }
+  }
+
+  /** A clone of a machine has its notes, but not its network cards. */
+  private boolean isOfThisMachine(Fields notes) {
+    List<String> cards = notes.all("network_card");
+    return cards.isEmpty() || !Collections.disjoint(cards, services.host().networkCards());
+  }
+
+  private static WitnessNotes notesIn(Fields fields) throws DamagedRecordException {
+    long generation = fields.get("generation", Long::parseUnsignedLong);
+    Member member = fields.get("host_id", hostId -> new Member(Long.parseLong(hostId), generation));
+    Optional<OutageTerms> terms = Optional.empty();
+    if (fields.find("short_time").isPresent()) {
+      terms =
+          Optional.of(
+              new OutageTerms(
+                  fields.get("short_time", Integer::parseInt),
+                  fields.get("long_time", Integer::parseInt),
+                  Set.copyOf(fields.all("witness", Long::parseLong))));
+    }
+    return new WitnessNotes(member, terms, Set.copyOf(fields.all("doubted", Long::parseLong)));
+  }
+
+  @Override
+  public void saveNotes(WitnessNotes notes) throws IOException {
+    Fields fields =
+        new Fields()
+            .put("host_id", notes.member().hostId())
+            .put("generation", Long.toUnsignedString(notes.member().generation()))
+            .putAll("network_card", services.host().networkCards())
+            .putAll("doubted", notes.doubted());
+    notes
+        .terms()
+        .ifPresent(
+            terms ->
+                fields
+                    .put("short_time", terms.shortTime())
+                    .put("long_time", terms.longTime())
+                    .putAll("witness", terms.witnesses()));
+    try {
+      memory.replace(name, NOTES.encode(fields));
+    } catch (IOException e) {
+      throw new IOException(memory.describe(name) + " cannot be written: " + Reason.of(e), e);
+    }
+  }
+
+  // ---- for the cluster ----
+
+  /** Passes a message to the engine if it is about this store, and returns the answer. */
+  Optional<PromiseMessage.Answer> receive(UUID about, PromiseMessage message) {
+    return contacts
+        .filter(known -> known.store().equals(about))
+        .flatMap(_ -> outages().receive(lockspace, message));
+  }
+
+  boolean hasLeaseholdFormat() {
+    return outages().view(lockspace).filter(OutageView::hasLeaseholdFormat).isPresent();
+  }
+
+  /** Empty while this host has no delta lease in the store. */
+  Optional<OutageStanding> standing() {
+    Map<Long, String> names = new TreeMap<>();
+    contacts.ifPresent(known -> known.byHostId().forEach((id, its) -> names.put(id, its.name())));
+    services
+        .manager()
+        .lockspaces()
+        .hostsIfKnown(lockspace)
+        .forEach(host -> names.putIfAbsent(host.hostId(), HostNames.shown(host.ownerName())));
+    return outages()
+        .view(lockspace)
+        .map(view -> new OutageStanding(store.address(), view, names, announced()));
+  }
+
+  /**
+   * Reads what the administrator wants, and where the witnesses are. While that fails, what was
+   * read last stays the best that is known.
+   *
+   * @param identity of the lockspace that this host has joined, if it has
+   */
+  void refresh(Optional<UUID> identity) {
+    try {
+      reads.run(
+          "the records in " + store.path(),
+          () -> {
+            try {
+              readWishes();
+              if (identity.isPresent()) {
+                readContacts(identity.get());
+              }
+            } catch (IOException e) {
+              services.log().debug("the witnesses in " + store.path() + ": " + Reason.of(e));
+            }
+          });
+    } catch (LeaseFailure e) {
+      // Storage that hangs is reported by the renewals.
+    }
+  }
+
+  @FunctionalInterface
+  private interface RecordReader<T> {
+    Optional<T> read(Records records) throws IOException;
+  }
+
+  private void readWishes() throws IOException {
+    wishes = Optional.of(new Wishes(sound(StoreFormat::wanted), sound(AnnouncedOutage::read)));
+  }
+
+  /** A damaged record wishes nothing. The command that writes it makes it anew. */
+  private <T> Optional<T> sound(RecordReader<T> reader) throws IOException {
+    try {
+      return reader.read(store.records());
+    } catch (DamagedRecordException e) {
+      return Optional.empty();
+    }
+  }
+
+  private void readContacts(UUID identity) throws IOException {
+    Optional<OutageView> view = outages().view(lockspace).filter(OutageView::hasLeaseholdFormat);
+    if (view.isEmpty()) {
+      return;
+    }
+    long now = services.clock().bootNanos();
+    boolean areOld = now - contactsReadAt >= ADDRESS_AGE.toNanos();
+    Map<Long, Contact> before = contacts.map(Contacts::byHostId).orElse(Map.of());
+    Map<Long, Contact> found = new TreeMap<>();
+    for (OutageView.WitnessView witness : view.get().witnesses()) {
+      Optional<Contact> contact = Optional.ofNullable(before.get(witness.hostId()));
+      if (areOld || contact.isEmpty() || witness.answer().isEmpty()) {
+        // A daemon publishes no address in the moment after its start, before it listens.
+        Optional<Contact> known = contact;
+        contact =
+            HostRecord.read(store.records(), witness.hostId())
+                .map(record -> new Contact(record.name(), record.facts().addresses()))
+                .filter(published -> !published.addresses().isEmpty())
+                .or(() -> known);
+      }
+      contact.ifPresent(it -> found.put(witness.hostId(), it));
+    }
+    contactsReadAt = areOld ? now : contactsReadAt;
+    contacts = Optional.of(new Contacts(identity, found));
+    if (!contacts.equals(savedContacts)) {
+      saveContacts(identity, found);
+      savedContacts = contacts;
+    }
+  }
+
+  private String contactsName() {
+    return name + "-contacts";
+  }
+
+  private void saveContacts(UUID identity, Map<Long, Contact> witnesses) throws IOException {
+    List<Fields> items = new ArrayList<>();
+    witnesses.forEach(
+        (hostId, contact) ->
+            items.add(
+                new Fields()
+                    .put("host_id", hostId)
+                    .put("name", contact.name())
+                    .putAll("address", contact.addresses())));
+    Fields fields = new Fields().put("store", identity).putItems("witness", items);
+    memory.replace(contactsName(), CONTACTS.encode(fields));
+  }
+
+  private Optional<Contacts> loadContacts() {
+    try {
+      Optional<Fields> fields = memory.read(contactsName(), CONTACTS);
+      if (fields.isEmpty()) {
+        return Optional.empty();
+      }
+      Map<Long, Contact> witnesses = new TreeMap<>();
+      for (Fields item : fields.get().items("witness")) {
+        witnesses.put(
+            item.get("host_id", Long::parseLong),
+            new Contact(item.text("name"), item.all("address")));
+      }
+      return Optional.of(new Contacts(fields.get().get("store", UUID::fromString), witnesses));
+    } catch (IOException e) {
+      return Optional.empty(); // they are read from the store again
+    }
+  }
+}

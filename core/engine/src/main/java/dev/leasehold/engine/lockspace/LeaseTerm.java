@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.engine.lockspace;
+
+import dev.leasehold.engine.Resumption;
+import dev.leasehold.engine.outage.PromiseMessage;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.DeltaHold;
+import dev.leasehold.lease.RenewalTerms;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.OutageTerms;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * Until when this host's delta lease in one lockspace is good (docs/outage-design.md). In sanlock's
+ * format that is 8N after the last renewal. A delta lease that states {@link OutageTerms} is good
+ * for their short time, and can be prolonged up to their long time for as long as every witness
+ * promises to wait.
+ *
+ * <p>The end never moves back, and is never more than the short time ahead. So whatever the
+ * watchdog, the guard and the journal were told stays true, however late they hear of a change.
+ *
+ * <p>Times are boot-time nanoseconds. Thread-safe.
+ */
+final class LeaseTerm implements RenewalTerms {
+  private static final long SECOND = 1_000_000_000L;
+
+  /** The credit from a farewell. */
+  private static final long FOR_GOOD = Long.MAX_VALUE;
+
+  /** Answers are accepted to so many of the latest rounds of questions. */
+  private static final int OPEN_ROUNDS = 8;
+
+  /**
+   * How the next renewals are to be written.
+   *
+   * @param terms empty for none
+   */
+  record Offer(boolean hasLeaseholdFormat, Optional<OutageTerms> terms) {}
+
+  /** One question to all witnesses. */
+  private record Round(long nonce, long sentAt, Duration length) {}
+
+  private final Timing timing;
+  private final Clock clock;
+
+  /** For each counted witness, until when it will not assume that the lease has run out. */
+  private final Map<Long, Long> credits = new TreeMap<>();
+
+  private final Deque<Round> rounds = new ArrayDeque<>();
+
+  /** The strictest terms of all records that may be on the disk; empty if one may have none. */
+  private Optional<OutageTerms> counted = Optional.empty();
+
+  /** Empty while the record is to stay as it is found. */
+  private Optional<Offer> offer = Optional.empty();
+
+  /** Whether this program has seen its record on the disk, and so needs no notes about it. */
+  private boolean knowsRecord;
+
+  private boolean isFrozen;
+  private long renewed;
+  private long end = Long.MIN_VALUE;
+  private long expirySeconds;
+
+  LeaseTerm(Timing timing, Clock clock) {
+    this.timing = timing;
+    this.clock = clock;
+  }
+
+  // ---- after a restart ----
+
+  /** Begins with what the journal of the program before this one says. */
+  synchronized void resume(Resumption.Joined noted) {
+    renewed = noted.renewed().bootNanos();
+    end = renewed + noted.goodFor().toNanos();
+    expirySeconds = noted.expirySeconds(clock);
+  }
+
+  /** Obeys the terms from this host's notes until the record itself can be read. */
+  synchronized void recall(OutageTerms noted) {
+    if (!knowsRecord) {
+      counted = Optional.of(noted);
+      noted.witnesses().forEach(witness -> credits.put(witness, end));
+    }
+  }
+
+  // ---- renewals ----
+
+  /** The terms that may be on the disk now or after the next renewal, at their strictest. */
+  synchronized Optional<OutageTerms> possible() {
+    return offer.map(next -> OutageTerms.strictest(counted, next.terms())).orElse(counted);
+  }
+
+  /** Has the next renewals written in this way. The host's notes must allow for it already. */
+  synchronized void offer(Offer next) {
+    offer = Optional.of(next);
+  }
+
+  /** Whether the next renewal is going to be written in this way. */
+  synchronized boolean offers(Offer next) {
+    return offer.equals(Optional.of(next));
+  }
+
+  @Override
+  public synchronized long runsOut() {
+    return end;
+  }
+
+  /** A witness counts from the moment at which a write that names it begins. */
+  @Override
+  public synchronized LeaderRecord state(LeaderRecord renewal, long bootNanos) {
+    Offer next = offer.orElse(new Offer(renewal.hasLeaseholdFormat(), renewal.outageTerms()));
+    // A shorter time comes in steps, so that no record undercuts what the watchdog was told.
+    int granted = (int) Math.ceilDiv(Math.max(0, end - bootNanos), SECOND);
+    Optional<OutageTerms> terms =
+        next.terms().map(it -> it.withShortTime(Math.max(it.shortTime(), granted)));
+    counted = OutageTerms.strictest(counted, terms);
+    long safeUntil = bootNanos + goodFor(terms).toNanos();
+    // The renewal ends every farewell, and voids the answers that are on their way: the successor
+    // of a witness that has left uses the short time again when it has seen two renewals.
+    credits.replaceAll((_, credit) -> Math.min(credit, safeUntil));
+    rounds.clear();
+    terms.ifPresent(it -> it.witnesses().forEach(named -> credits.putIfAbsent(named, safeUntil)));
+    return next.hasLeaseholdFormat() ? renewal.inLeaseholdFormat(terms) : renewal.inSanlockFormat();
+  }
+
+  /** A record is known to be the one on the disk. Only now are its former witnesses dropped. */
+  synchronized void confirmed(DeltaHold hold) {
+    Duration goodFor = goodFor(hold.terms());
+    long safeUntil = hold.bootNanos() + goodFor.toNanos();
+    Set<Long> witnesses = hold.terms().map(OutageTerms::witnesses).orElse(Set.of());
+    knowsRecord = true;
+    counted = hold.terms();
+    credits.keySet().retainAll(witnesses);
+    witnesses.forEach(witness -> credits.merge(witness, safeUntil, Math::max));
+    renewed = hold.bootNanos();
+    end = Math.max(end, safeUntil);
+    expirySeconds = Math.max(expirySeconds, hold.timestamp() + goodFor.toSeconds());
+  }
+
+  private Duration goodFor(Optional<OutageTerms> terms) {
+    return terms.map(it -> Duration.ofSeconds(it.shortTime())).orElse(timing.renewalFail());
+  }
+
+  // ---- promises ----
+
+  /** Notes that all witnesses are asked now, for a promise of this length. */
+  synchronized void asking(long nonce, Duration length) {
+    rounds.addLast(new Round(nonce, clock.bootNanos(), length));
+    if (rounds.size() > OPEN_ROUNDS) {
+      rounds.removeFirst();
+    }
+  }
+
+  /**
+   * Credits a promise from the moment at which its question was sent.
+   *
+   * @return false if the answer fits no open question, or is not from a witness
+   */
+  synchronized boolean hear(PromiseMessage.Answer answer) {
+    Optional<Round> round = rounds.stream().filter(it -> it.nonce() == answer.nonce()).findAny();
+    if (round.isEmpty() || !credits.containsKey(answer.witness())) {
+      return false;
+    }
+    long length = Math.min(answer.length().toNanos(), round.get().length().toNanos());
+    boolean isFarewell = answer.verdict() == PromiseMessage.Verdict.FAREWELL;
+    credits.merge(
+        answer.witness(), isFarewell ? FOR_GOOD : round.get().sentAt() + length, Math::max);
+    return true;
+  }
+
+  /** Whether a witness has left, and need not answer any more. */
+  synchronized boolean hasFarewellOf(long witness) {
+    return credits.getOrDefault(witness, 0L) == FOR_GOOD;
+  }
+
+  /**
+   * Moves the end as far as the witnesses and the long time allow, if a renewal is overdue.
+   *
+   * @return whether the end has moved
+   */
+  synchronized boolean prolong() {
+    long seconds = clock.monotonicSeconds();
+    long now = clock.bootNanos();
+    if (counted.isEmpty() || isFrozen || now >= end || !isOverdue()) {
+      return false;
+    }
+    long step = now + shortTime().toNanos();
+    long allowed = credits.values().stream().reduce(Math.min(step, limit()), Math::min);
+    if (allowed <= end) {
+      return false;
+    }
+    end = allowed;
+    expirySeconds = Math.max(expirySeconds, seconds + (end - now) / SECOND);
+    return true;
+  }
+
+  /** The lease is lost, and is never prolonged again. */
+  synchronized void freeze() {
+    isFrozen = true;
+  }
+
+  // ---- questions ----
+
+  synchronized boolean isFrozen() {
+    return isFrozen;
+  }
+
+  /** The terms that this host obeys; empty if its lease is good for 8N after a renewal. */
+  synchronized Optional<OutageTerms> counted() {
+    return counted;
+  }
+
+  /** For how long a renewal is good by itself. */
+  synchronized Duration shortTime() {
+    return goodFor(counted);
+  }
+
+  /** When the long time is over; without terms, when the lease runs out. */
+  synchronized long limit() {
+    return counted.map(terms -> renewed + terms.longTime() * SECOND).orElse(end);
+  }
+
+  /** The time since the last successful renewal began. */
+  synchronized Duration unrenewed() {
+    return Duration.ofNanos(clock.bootNanos() - renewed);
+  }
+
+  /** Whether a renewal, which is due after a quarter of the short time, is late by half of that. */
+  synchronized boolean isOverdue() {
+    return unrenewed().compareTo(shortTime().multipliedBy(3).dividedBy(8)) > 0;
+  }
+
+  /** The end as the watchdog is to be told it, in whole seconds of CLOCK_MONOTONIC. */
+  synchronized long expirySeconds() {
+    return expirySeconds;
+  }
+
+  /** The end for the journal; empty if it is simply 8N after the last renewal. */
+  synchronized OptionalLong goodUntil() {
+    boolean isUsual = counted.isEmpty() && end == renewed + timing.renewalFail().toNanos();
+    return isUsual ? OptionalLong.empty() : OptionalLong.of(end);
+  }
+}

@@ -1,0 +1,543 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.engine.lockspace;
+
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.LockspaceState;
+import dev.leasehold.engine.lockspace.LeaseTerm.Offer;
+import dev.leasehold.engine.outage.OutagePolicy;
+import dev.leasehold.engine.outage.OutagePort;
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.outage.PromiseMessage;
+import dev.leasehold.engine.outage.PromiseMessage.Answer;
+import dev.leasehold.engine.outage.PromiseMessage.Question;
+import dev.leasehold.engine.outage.PromiseMessage.Verdict;
+import dev.leasehold.engine.outage.WitnessNotes;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.engine.port.Watchdog.WatchdogException;
+import dev.leasehold.engine.spi.StopSwitch;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.OutageTerms;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+/**
+ * Carries one lockspace through an outage of its storage (docs/outage-design.md). It connects this
+ * host's {@link LeaseTerm} and its {@link Witness} to the {@link OutagePort}, by two tasks that
+ * never touch the shared storage. One task asks the witnesses and prolongs the lease. The other one
+ * chooses the terms of the next renewals, and saves the notes that must precede them.
+ *
+ * <p>The tasks start when the lockspace first meets Leasehold's format or a wish for it, and when a
+ * restart finds terms. Thread-safe.
+ */
+final class OutageKeeper {
+  /** The short time of a fast failover, and the pause between its renewals. */
+  private static final Duration FAST_SHORT_TIME = Duration.ofSeconds(16);
+
+  private static final Duration FAST_RENEWAL = FAST_SHORT_TIME.dividedBy(4);
+
+  /** The longest pause between two questions, and that while a renewal is overdue. */
+  private static final Duration CALM_ROUND = Duration.ofSeconds(5);
+
+  private static final Duration URGENT_ROUND = Duration.ofSeconds(1);
+
+  /** A witness counts as not answering after so many rounds without an answer. */
+  private static final int MISSED_ROUNDS = 4;
+
+  /** A renewal waits this long for the notes, so that it can name a new member at once. */
+  private static final Duration NOTES_PATIENCE = Duration.ofMillis(250);
+
+  /** So many unconverted host ids are named to people. */
+  private static final int MOST_UNCONVERTED = 4;
+
+  private record Heard(Verdict verdict, long at) {}
+
+  private final Lockspace lockspace;
+  private final Services services;
+  private final LeaseTerm term;
+  private final Witness witness;
+  private final StopSwitch stop;
+  private final Tasks.Signal notesDue;
+  private final Tasks.Signal notesDone;
+  private final AtomicBoolean isRunning = new AtomicBoolean();
+  private final Map<Long, Heard> heard = new ConcurrentHashMap<>();
+
+  private volatile Optional<Member> member = Optional.empty();
+  private volatile Optional<WatchdogGuard> watchdog = Optional.empty();
+
+  /** Whether the lockspace has Leasehold's format, or is being converted to it. */
+  private volatile boolean hasLeaseholdFormat;
+
+  /** The first host ids under which sanlock's daemon could still join such a lockspace. */
+  private volatile List<Long> unconverted = List.of();
+
+  private volatile boolean hasLooked;
+
+  /** After this time another machine may have this host id, and this host must not answer. */
+  private volatile long answersUntil = Long.MAX_VALUE;
+
+  private volatile boolean couldNotRelease;
+  private volatile Optional<String> fault = Optional.empty();
+
+  /** Only the task that saves the notes uses this field. */
+  private Optional<WitnessNotes> saved = Optional.empty();
+
+  OutageKeeper(Lockspace lockspace, LeaseTerm term, Witness witness) {
+    this.lockspace = lockspace;
+    this.services = lockspace.services();
+    this.term = term;
+    this.witness = witness;
+    this.stop = new StopSwitch(services.clock(), services.tasks());
+    this.notesDue = services.tasks().newSignal();
+    this.notesDone = services.tasks().newSignal();
+  }
+
+  // ---- the life of the lockspace ----
+
+  /** This host has a delta lease, which the watchdog guards. */
+  void hold(Member own, WatchdogGuard guard) {
+    watchdog = Optional.of(guard);
+    member = Optional.of(own);
+  }
+
+  /** Starts the tasks, unless they run. */
+  void start() {
+    if (isRunning.compareAndSet(false, true)) {
+      services.tasks().start("promises in " + lockspace.spec().name(), this::keepAsking);
+      services.tasks().start("notes of " + lockspace.spec().name(), this::keepNotes);
+    }
+  }
+
+  /** Takes a read of the area by a renewal, which the table of hosts has evaluated already. */
+  void look(MemorySegment area, HostStatusTable hosts) {
+    readFormat(area, hosts.geometry());
+    hasLooked = true;
+    boolean isWished = policy().flatMap(OutagePolicy::leaseholdFormat).orElse(false);
+    boolean hasFormat =
+        hosts.sighting(lockspace.spec().hostId()).stream()
+            .anyMatch(own -> own.record().hasLeaseholdFormat());
+    if (!hasLeaseholdFormat && !isWished && !hasFormat && !isRunning.get()) {
+      return;
+    }
+    start();
+    for (long hostId : witness.doubted()) {
+      hosts.sighting(hostId).ifPresent(seen -> witness.look(hostId, seen.record()));
+    }
+    if (port().isEmpty()) {
+      // Without a port no terms change. The format follows the others, so that they can state
+      // terms.
+      if (term.counted().isEmpty()) {
+        term.offer(new Offer(hasLeaseholdFormat, Optional.empty()));
+      }
+    } else if (wishedOffer().filter(offer -> !term.offers(offer)).isPresent()) {
+      long seen = notesDone.version();
+      notesDue.raise();
+      boolean _ = notesDone.await(seen, NOTES_PATIENCE);
+    }
+  }
+
+  /** A conversion in either direction begins with the last delta lease. */
+  private void readFormat(MemorySegment area, Geometry geometry) {
+    LeaderRecord last = LeaderRecord.decode(area, geometry.deltaOffset(geometry.maxHosts()));
+    boolean isConverted =
+        last.isDelta(lockspace.spec().name()) ? last.hasLeaseholdFormat() : hasLeaseholdFormat;
+    if (isConverted) {
+      unconverted =
+          LongStream.rangeClosed(1, geometry.maxHosts())
+              .filter(hostId -> LeaderRecord.admitsSanlockAt(area, geometry.deltaOffset(hostId)))
+              .limit(MOST_UNCONVERTED)
+              .boxed()
+              .toList();
+    }
+    hasLeaseholdFormat = isConverted;
+  }
+
+  /** The pause between two renewals. */
+  Duration renewalPause() {
+    boolean isFast =
+        term.counted().isPresent() && policy().stream().anyMatch(OutagePolicy::failsOverFast);
+    Duration quarter = term.shortTime().dividedBy(4);
+    return isFast ? shorter(quarter, FAST_RENEWAL) : quarter;
+  }
+
+  /** The host id is about to be given back. Whoever takes it needs two io timeouts to join. */
+  void releasing() {
+    answersUntil = services.clock().bootNanos() + lockspace.timing().renewal().toNanos();
+  }
+
+  /**
+   * The host id could not be given back, so the other hosts go on naming this one. Stays for as
+   * long as they need to ask twice, and so to get their farewells.
+   */
+  void sayFarewell() {
+    couldNotRelease = true;
+    if (term.counted().filter(terms -> !terms.witnesses().isEmpty()).isPresent() && mayAnswer()) {
+      boolean _ = stop.sleep(round().multipliedBy(2));
+    }
+  }
+
+  /** The membership is over. No promise is given or asked for from now on. */
+  void end() {
+    term.freeze();
+    stop.callOff();
+    notesDue.raise();
+  }
+
+  private Optional<OutagePort> port() {
+    return services.outagePorts().of(lockspace.spec());
+  }
+
+  private Optional<OutagePolicy> policy() {
+    return port().flatMap(OutagePort::policy);
+  }
+
+  private static Duration shorter(Duration one, Duration other) {
+    return one.compareTo(other) < 0 ? one : other;
+  }
+
+  /** A fault of ours in one round must not end the task. */
+  private void guarded(Runnable round) {
+    try {
+      round.run();
+    } catch (RuntimeException e) {
+      services.note("internal fault in the promises of " + lockspace.spec().name() + ": " + e);
+    }
+  }
+
+  // ---- asking the witnesses ----
+
+  private void keepAsking() {
+    do {
+      guarded(this::askAndProlong);
+    } while (stop.sleep(round()));
+  }
+
+  private Duration round() {
+    return term.isOverdue() ? shorter(calmRound(), URGENT_ROUND) : calmRound();
+  }
+
+  private Duration calmRound() {
+    return shorter(term.shortTime().dividedBy(16), CALM_ROUND);
+  }
+
+  /** The witnesses are asked in good times, too. So it is known whether they would answer. */
+  private void askAndProlong() {
+    noticeTrouble();
+    prolong();
+    Optional<OutagePort> port = port();
+    Optional<OutageTerms> terms = term.counted();
+    if (port.isEmpty() || terms.isEmpty() || term.isFrozen()) {
+      return;
+    }
+    long nonce = services.ports().random().nextLong();
+    Duration length = Duration.ofSeconds(terms.get().shortTime());
+    term.asking(nonce, length);
+    for (long hostId : terms.get().witnesses()) {
+      port.get()
+          .send(
+              new Question(
+                  member.orElseThrow(),
+                  services.config().hostName(),
+                  hostId,
+                  nonce,
+                  services.clock().monotonicSeconds(),
+                  length,
+                  term.isOverdue()));
+    }
+  }
+
+  private void noticeTrouble() {
+    if (term.unrenewed().compareTo(lockspace.timing().io().multipliedBy(4)) > 0) {
+      witness.troubled();
+    }
+  }
+
+  private void prolong() {
+    Optional<HostLease> lease = lockspace.membership().map(Membership::lease);
+    // The lease may have run out by a clock that the term does not know. Then this freezes the
+    // term.
+    lease.ifPresent(HostLease::check);
+    if (!term.prolong()) {
+      return;
+    }
+    try {
+      watchdog.orElseThrow().live(services.clock().monotonicSeconds(), term.expirySeconds());
+      lease.ifPresent(HostLease::watchdogFed);
+    } catch (WatchdogException e) {
+      services.note(
+          "the watchdog did not take the longer time of %s: %s"
+              .formatted(lockspace.spec().name(), e.getMessage()));
+    }
+    services.tell(listener -> listener.prolonged(lockspace.spec().name()));
+  }
+
+  // ---- messages ----
+
+  /** See {@link Outages#receive}. */
+  Optional<Answer> receive(PromiseMessage message) {
+    return switch (message) {
+      case Question question -> answer(question);
+      case Answer answer -> {
+        if (member.equals(Optional.of(answer.asker())) && term.hear(answer)) {
+          heard.put(answer.witness(), new Heard(answer.verdict(), services.clock().bootNanos()));
+        }
+        yield Optional.empty();
+      }
+    };
+  }
+
+  private Optional<Answer> answer(Question question) {
+    long hostId = question.asker().hostId();
+    if (question.witness() != lockspace.spec().hostId() || !mayAnswer()) {
+      return Optional.empty();
+    }
+    noticeTrouble();
+    boolean isLeaving = term.isFrozen() || lockspace.leaving().isPresent();
+    boolean isOutage = question.isOverdue() || term.isOverdue() || couldNotRelease;
+    if (isLeaving && isOutage && witness.partFrom(hostId)) {
+      notesDue.raise();
+    }
+    Optional<Answer> answer = witness.answer(question, seen(hostId), lockspace.timing());
+    // This process may have been paused since the first look.
+    return answer.filter(_ -> mayAnswer());
+  }
+
+  /** Whether no other machine can have this host id yet, and so be a witness in its place. */
+  private boolean mayAnswer() {
+    if (member.isEmpty() || stop.calledOff()) {
+      return false;
+    }
+    long halfFire = Duration.ofSeconds(lockspace.timing().watchdogFire()).dividedBy(2).toNanos();
+    Optional<HostLease> lease = lockspace.membership().map(Membership::lease);
+    long end = lease.map(HostLease::expiresAt).orElseGet(term::runsOut);
+    return lease.filter(HostLease::tooLateForWatchdog).isEmpty()
+        && services.clock().bootNanos() < Math.min(answersUntil, end + halfFire);
+  }
+
+  private Optional<Witness.Seen> seen(long hostId) {
+    Optional<HostStatusTable> hosts = lockspace.seenHosts();
+    return hosts
+        .flatMap(table -> table.sighting(hostId))
+        .filter(sighting -> sighting.lastLive().isPresent())
+        .map(
+            sighting ->
+                new Witness.Seen(
+                    sighting.record(),
+                    sighting.lastLive().orElseThrow(),
+                    isGone(hosts.orElseThrow().view(hostId, services.clock().bootNanos()))));
+  }
+
+  private static boolean isGone(HostView host) {
+    return host.state() == HostState.FREE || host.state() == HostState.DEAD;
+  }
+
+  /** See {@link Outages#want}. */
+  void want(Member host) {
+    seen(host.hostId())
+        .map(Witness.Seen::record)
+        .filter(record -> record.ownerGeneration() == host.generation())
+        .ifPresent(record -> witness.want(host.hostId(), record));
+  }
+
+  // ---- the terms, and the notes that precede them ----
+
+  private void keepNotes() {
+    while (!stop.calledOff()) {
+      long seen = notesDue.version();
+      guarded(() -> port().ifPresent(this::updateNotes));
+      notesDone.raise();
+      boolean _ = notesDue.await(seen, isRecalling() ? NOTES_PATIENCE : renewalPause());
+    }
+  }
+
+  /** After a restart the port may come a moment later, and the lease cannot wait long for it. */
+  private boolean isRecalling() {
+    return port().isEmpty() && lockspace.state() == LockspaceState.ADDING;
+  }
+
+  private void updateNotes(OutagePort port) {
+    Member own = member.orElseThrow();
+    if (!witness.knowsDoubts() && !recall(port, own)) {
+      return;
+    }
+    policy().ifPresent(policy -> witness.announced(policy.isAnnounced()));
+    Optional<Offer> offer = wishedOffer();
+    Optional<OutageTerms> possible = term.possible();
+    Optional<OutageTerms> terms =
+        offer.map(next -> OutageTerms.strictest(possible, next.terms())).orElse(possible);
+    Set<Long> parting = witness.parting();
+    WitnessNotes notes = new WitnessNotes(own, terms, witness.doubted());
+    try {
+      if (!saved.equals(Optional.of(notes))) {
+        saved = Optional.empty();
+        port.saveNotes(notes);
+        saved = Optional.of(notes);
+      }
+      witness.noted(parting);
+      offer.ifPresent(term::offer);
+      fault = Optional.empty();
+    } catch (IOException e) {
+      fault = Optional.of(String.valueOf(e.getMessage()));
+    }
+  }
+
+  /**
+   * Finds out whom this host must doubt. Its notes tell that if no other machine has had the host
+   * id since they were written.
+   *
+   * @return false if that cannot be known before the area is read
+   */
+  private boolean recall(OutagePort port, Member own) {
+    Optional<WitnessNotes> notes =
+        port.loadNotes()
+            .filter(it -> it.member().hostId() == own.hostId())
+            .filter(
+                it -> it.member().equals(own) || it.member().generation() + 1 == own.generation());
+    if (notes.isPresent()) {
+      notes
+          .filter(it -> it.member().equals(own))
+          .flatMap(WitnessNotes::terms)
+          .ifPresent(term::recall);
+      witness.doubt(notes.get().doubted());
+    } else if (own.generation() == 1 && lockspace.options().former().isEmpty()) {
+      witness.doubt(Set.of()); // nobody has had this host id before
+    } else if (hasLooked) {
+      witness.doubt(
+          others()
+              .filter(host -> host.state() != HostState.FREE)
+              .map(HostView::hostId)
+              .collect(Collectors.toSet()));
+    }
+    return witness.knowsDoubts();
+  }
+
+  private Stream<HostView> others() {
+    long now = services.clock().bootNanos();
+    return lockspace.seenHosts().stream()
+        .flatMap(hosts -> hosts.views(now).stream())
+        .filter(host -> host.hostId() != lockspace.spec().hostId());
+  }
+
+  /** The host ids of the other members whose records pass a test. */
+  private List<Long> membersWith(Predicate<LeaderRecord> test) {
+    return others()
+        .filter(host -> !isGone(host))
+        .map(HostView::hostId)
+        .filter(hostId -> seen(hostId).map(Witness.Seen::record).filter(test).isPresent())
+        .toList();
+  }
+
+  /** How the next renewal should be written; empty while that cannot be known. */
+  private Optional<Offer> wishedOffer() {
+    return policy().filter(_ -> hasLooked && !term.isFrozen()).map(this::offerBy);
+  }
+
+  private Offer offerBy(OutagePolicy policy) {
+    if (!policy.leaseholdFormat().orElse(hasLeaseholdFormat)) {
+      // sanlock's daemon is let in only when no host relies on its absence any more.
+      boolean isReliedOn =
+          term.counted().isPresent() || !membersWith(it -> it.outageTerms().isPresent()).isEmpty();
+      return new Offer(hasLeaseholdFormat && isReliedOn, Optional.empty());
+    }
+    if (!hasLeaseholdFormat || !unconverted.isEmpty() || policy.tolerance().isZero()) {
+      return new Offer(true, Optional.empty());
+    }
+    Duration usual = lockspace.timing().renewalFail();
+    Set<Long> witnesses = policy.isAnnounced() ? Set.of() : candidates();
+    // While a witness does not answer, a stall of the storage must have all the usual time.
+    boolean isFast =
+        policy.failsOverFast()
+            && !witnesses.isEmpty()
+            && witnesses.stream().allMatch(hostId -> answerOf(hostId).isPresent());
+    Duration shortTime = isFast ? shorter(usual, FAST_SHORT_TIME) : usual;
+    // The last renewal may lie before the outage, and the next one needs its time after it.
+    Duration longTime = policy.tolerance().plus(usual);
+    OutageTerms terms =
+        new OutageTerms((int) shortTime.toSeconds(), (int) longTime.toSeconds(), witnesses);
+    return new Offer(true, Optional.of(terms.fitting()));
+  }
+
+  /**
+   * The hosts that are to be witnesses: all that live. A record that has long been unchanged, or
+   * was never seen to change, may be that of a dead host, whose promise could never be had.
+   */
+  private Set<Long> candidates() {
+    Set<Long> named = term.counted().map(OutageTerms::witnesses).orElse(Set.of());
+    return others()
+        .filter(host -> !isGone(host))
+        .filter(host -> host.lastLive() > host.firstCheck() || named.contains(host.hostId()))
+        .filter(
+            host ->
+                host.lastCheck() - host.lastLive()
+                        <= lockspace.timing().hostDead(host.ioTimeout()).toSeconds()
+                    || answerOf(host.hostId()).equals(Optional.of(Verdict.PROMISED)))
+        .map(HostView::hostId)
+        .collect(Collectors.toSet());
+  }
+
+  // ---- for people ----
+
+  private Optional<Verdict> answerOf(long hostId) {
+    if (term.hasFarewellOf(hostId)) {
+      return Optional.of(Verdict.FAREWELL);
+    }
+    long oldest = services.clock().bootNanos() - MISSED_ROUNDS * calmRound().toNanos();
+    return Optional.ofNullable(heard.get(hostId))
+        .filter(last -> last.at() >= oldest)
+        .map(Heard::verdict);
+  }
+
+  /**
+   * Whether a renewal is overdue, and the lease will be prolonged for a good while yet unless
+   * something else fails.
+   */
+  boolean isSurviving() {
+    Duration untilLimit = Duration.ofNanos(term.limit() - services.clock().bootNanos());
+    return term.isOverdue()
+        && !term.isFrozen()
+        && untilLimit.compareTo(lockspace.timing().io().multipliedBy(4)) > 0
+        && term.counted().stream()
+            .anyMatch(
+                terms -> witnessesOf(terms).stream().allMatch(OutageView.WitnessView::promises));
+  }
+
+  private List<OutageView.WitnessView> witnessesOf(OutageTerms terms) {
+    return terms.witnesses().stream()
+        .map(hostId -> new OutageView.WitnessView(hostId, answerOf(hostId)))
+        .toList();
+  }
+
+  /** See {@link Outages#view}. */
+  Optional<OutageView> view() {
+    if (member.isEmpty()) {
+      return Optional.empty();
+    }
+    long now = services.clock().bootNanos();
+    Optional<OutageTerms> terms = term.counted();
+    return Optional.of(
+        new OutageView(
+            hasLeaseholdFormat || terms.isPresent(),
+            hasLeaseholdFormat ? unconverted : List.of(),
+            terms,
+            term.unrenewed(),
+            term.isOverdue(),
+            isSurviving(),
+            lockspace.view().remaining(),
+            Duration.ofNanos(terms.isEmpty() ? 0 : Math.max(0, term.limit() - now)),
+            terms.map(this::witnessesOf).orElse(List.of()),
+            fault));
+  }
+}

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.engine.lockspace;
+
+import dev.leasehold.engine.outage.OutagePort;
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.outage.Outages;
+import dev.leasehold.engine.outage.PromiseMessage;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.Name;
+import java.util.Optional;
+
+/** Passes what a program says about outages to the lockspace that it concerns. Thread-safe. */
+record OutageManager(Services services, LockspaceTable table) implements Outages {
+  @Override
+  public void use(Name lockspace, String path, OutagePort port) {
+    services.outagePorts().set(lockspace, path, port);
+  }
+
+  @Override
+  public Optional<PromiseMessage.Answer> receive(Name lockspace, PromiseMessage message) {
+    return keeper(lockspace).flatMap(keeper -> keeper.receive(message));
+  }
+
+  @Override
+  public void want(Name lockspace, Member host) {
+    keeper(lockspace).ifPresent(keeper -> keeper.want(host));
+  }
+
+  @Override
+  public Optional<OutageView> view(Name lockspace) {
+    return keeper(lockspace).flatMap(OutageKeeper::view);
+  }
+
+  private Optional<OutageKeeper> keeper(Name lockspace) {
+    return table.find(lockspace).filter(found -> !found.over()).map(Lockspace::outages);
+  }
+}

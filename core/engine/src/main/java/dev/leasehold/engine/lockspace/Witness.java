@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.engine.lockspace;
+
+import dev.leasehold.engine.outage.PromiseMessage.Answer;
+import dev.leasehold.engine.outage.PromiseMessage.Question;
+import dev.leasehold.engine.outage.PromiseMessage.Verdict;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.Promises;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.OutageTerms;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * This host as a witness of the other hosts in one lockspace (docs/outage-design.md). It decides
+ * which promises are given, remembers them, and says whose short time this host may use.
+ *
+ * <p>Only two things here are a matter of safety: a promise is recorded before it is answered, and
+ * a host that may rely on a farewell is doubted. When to promise is a matter of availability.
+ *
+ * <p>Times are boot-time nanoseconds. Thread-safe. The {@link HostStatusTable} calls this class
+ * under its own lock, so this class is given what that table has seen, and never calls it.
+ */
+final class Witness implements Promises {
+  /** After an outage the clients of a file server reconnect at different times, up to this late. */
+  private static final Duration RECONNECT = Duration.ofMinutes(3);
+
+  /** A question may seem this much older than it is, since timestamps are whole seconds. */
+  private static final Duration SLACK = Duration.ofSeconds(5);
+
+  /** One renewal may have been under way when a farewell was given. The second one has ended it. */
+  private static final int RENEWALS_THAT_END_DOUBT = 2;
+
+  /**
+   * What was last read of the asker.
+   *
+   * @param since when its record was first seen as it is
+   * @param isGone whether it has left, is fenced, or has been found dead
+   */
+  record Seen(LeaderRecord record, long since, boolean isGone) {}
+
+  /**
+   * A host that may rely on a farewell which was given under this host id.
+   *
+   * @param newest its newest record since the doubt began; empty before the first read
+   * @param renewals how many newer records have followed the first one
+   */
+  private record Doubt(Optional<LeaderRecord> newest, int renewals) {
+    static final Doubt NEW = new Doubt(Optional.empty(), 0);
+
+    Doubt after(LeaderRecord record) {
+      if (newest.isEmpty()) {
+        return new Doubt(Optional.of(record), 0);
+      }
+      int age = Long.compareUnsigned(record.ownerGeneration(), newest.get().ownerGeneration());
+      boolean isNewer = age > 0 || (age == 0 && record.timestamp() > newest.get().timestamp());
+      return isNewer ? new Doubt(Optional.of(record), renewals + 1) : this;
+    }
+  }
+
+  private final long ownHostId;
+  private final Clock clock;
+  private final long started;
+  private final Map<Long, Long> promised = new TreeMap<>();
+  private final Map<Long, Doubt> doubts = new TreeMap<>();
+
+  /** For each host whose disks are wanted, its record at that time. A renewal ends the wish. */
+  private final Map<Long, LeaderRecord> wanted = new TreeMap<>();
+
+  /** The hosts that are due a farewell. They stay doubted for as long as this membership lasts. */
+  private final Set<Long> parting = new TreeSet<>();
+
+  /** The hosts that the notes on this host's own disk doubt, and will go on doubting. */
+  private Set<Long> notedParting = Set.of();
+
+  private boolean knowsDoubts;
+  private boolean isAnnounced;
+  private OptionalLong lastTrouble = OptionalLong.empty();
+
+  Witness(long ownHostId, Clock clock) {
+    this.ownHostId = ownHostId;
+    this.clock = clock;
+    this.started = clock.bootNanos();
+  }
+
+  // ---- what this host must wait for ----
+
+  @Override
+  public synchronized boolean isWitness(long hostId, OutageTerms terms) {
+    return terms.witnesses().contains(ownHostId) && knowsDoubts && !doubted().contains(hostId);
+  }
+
+  /** Whoever had this host id before may have promised until the moment at which this one began. */
+  @Override
+  public synchronized long promisedUntil(long hostId, LeaderRecord record) {
+    long assumed =
+        record
+            .outageTerms()
+            .map(terms -> started + Duration.ofSeconds(terms.shortTime()).toNanos())
+            .orElse(Long.MIN_VALUE);
+    return Math.max(assumed, promised.getOrDefault(hostId, Long.MIN_VALUE));
+  }
+
+  @Override
+  public synchronized boolean spares(long hostId, LeaderRecord record, long usualEnd) {
+    long now = clock.bootNanos();
+    boolean isProlonged = promised.getOrDefault(hostId, Long.MIN_VALUE) > Math.max(now, usualEnd);
+    return record.outageTerms().isPresent() && (isProlonged || isAnnounced || isReconnecting(now));
+  }
+
+  // ---- doubts ----
+
+  /** Begins to act as a witness of all hosts but these. */
+  synchronized void doubt(Set<Long> hostIds) {
+    hostIds.forEach(hostId -> doubts.put(hostId, Doubt.NEW));
+    knowsDoubts = true;
+  }
+
+  synchronized boolean knowsDoubts() {
+    return knowsDoubts;
+  }
+
+  /** The hosts whose short time this host must not use. */
+  synchronized Set<Long> doubted() {
+    Set<Long> all = new TreeSet<>(doubts.keySet());
+    all.addAll(parting);
+    return all;
+  }
+
+  /** Takes the record of a doubted host from a read that began after this host had joined. */
+  synchronized void look(long hostId, LeaderRecord record) {
+    doubts.computeIfPresent(hostId, (_, doubt) -> doubt.after(record));
+    doubts.values().removeIf(doubt -> doubt.renewals() >= RENEWALS_THAT_END_DOUBT);
+  }
+
+  /** Makes a host due a farewell, and returns whether it was not before. */
+  synchronized boolean partFrom(long hostId) {
+    return knowsDoubts && parting.add(hostId);
+  }
+
+  synchronized Set<Long> parting() {
+    return Set.copyOf(parting);
+  }
+
+  /** Notes that doubt these hosts are saved, so the farewells can be given. */
+  synchronized void noted(Set<Long> partingHosts) {
+    notedParting = partingHosts;
+  }
+
+  // ---- promises ----
+
+  /** This host cannot reach the storage just now. */
+  synchronized void troubled() {
+    lastTrouble = OptionalLong.of(clock.bootNanos());
+  }
+
+  synchronized void announced(boolean isOutageAnnounced) {
+    isAnnounced = isOutageAnnounced;
+  }
+
+  /** Somebody wants the disks of the host that has this record. */
+  synchronized void want(long hostId, LeaderRecord record) {
+    wanted.put(hostId, record);
+  }
+
+  private boolean isReconnecting(long now) {
+    return lastTrouble.stream().anyMatch(at -> now - at < RECONNECT.toNanos());
+  }
+
+  /**
+   * Decides on a question.
+   *
+   * @param seen empty if this host has not read the asker's record
+   * @param timing this host's, for a record without an io timeout
+   * @return empty if the question is an old one that somebody plays again
+   */
+  synchronized Optional<Answer> answer(Question question, Optional<Seen> seen, Timing timing) {
+    long now = clock.bootNanos();
+    // A record of an earlier generation says nothing: this host has not yet seen the asker join.
+    long generation = question.asker().generation();
+    Optional<Seen> current =
+        seen.filter(it -> Long.compareUnsigned(it.record().ownerGeneration(), generation) >= 0);
+    if (current.filter(it -> it.isGone() || !isSignedBy(it.record(), question)).isPresent()) {
+      return Optional.of(answer(question, Verdict.REFUSED, 0));
+    }
+    if (current.filter(it -> isOld(question, it, now)).isPresent()) {
+      return Optional.empty();
+    }
+    long hostId = question.asker().hostId();
+    if (notedParting.contains(hostId)) {
+      return Optional.of(answer(question, Verdict.FAREWELL, 0));
+    }
+    long until = now + question.length().toNanos();
+    Verdict verdict = Verdict.PROMISED;
+    if (current.isPresent() && !isReconnecting(now)) {
+      long io = Duration.ofSeconds(timing.orOwn(current.get().record().ioTimeout())).toNanos();
+      long silence = now - current.get().since();
+      boolean isWanted = current.get().record().equals(wanted.get(hostId));
+      // A promise up to the usual time delays no failover. A longer one is given only when a
+      // failover would have asked for the disks already.
+      if (isWanted || silence < 5 * io) {
+        until = Math.min(until, current.get().since() + 8 * io);
+      }
+      verdict = isWanted && silence >= 5 * io ? Verdict.REFUSED : verdict;
+    }
+    promised.merge(hostId, until, Math::max);
+    return Optional.of(answer(question, verdict, Math.max(0, until - now)));
+  }
+
+  private Answer answer(Question question, Verdict verdict, long nanos) {
+    return new Answer(
+        question.asker(), ownHostId, question.nonce(), verdict, Duration.ofNanos(nanos));
+  }
+
+  /** The mark of {@code leasehold fenced} replaces the name, as does another host's late write. */
+  private static boolean isSignedBy(LeaderRecord record, Question question) {
+    return record.ownerGeneration() == question.asker().generation()
+        && record.resourceName().sameName(question.signature());
+  }
+
+  /** The asker's clock has run on since it wrote its record, at least as long as that is known. */
+  private static boolean isOld(Question question, Seen seen, long now) {
+    Duration passed = Duration.ofNanos(now - seen.since());
+    Duration atLeast = passed.minus(Timing.drift(passed)).minus(SLACK);
+    return question.timestamp() < seen.record().timestamp() + atLeast.toSeconds();
+  }
+}

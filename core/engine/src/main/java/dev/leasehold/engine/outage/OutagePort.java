@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.engine.outage;
+
+import java.io.IOException;
+import java.util.Optional;
+
+/**
+ * What the engine needs, beside the storage, to keep the leases of one lockspace through an outage.
+ * Thread-safe. No method may wait for the shared storage.
+ */
+public interface OutagePort {
+  /** What this host is to do now; empty while that is not known yet. Answers from memory. */
+  Optional<OutagePolicy> policy();
+
+  /**
+   * Sends a question to its witness, and does not wait. It may be lost, delayed or repeated. Only
+   * messages that a host of the cluster has really sent may be given to the engine.
+   */
+  void send(PromiseMessage.Question question);
+
+  /**
+   * Reads the notes that this machine has saved last.
+   *
+   * @return empty if there are none, if they are damaged, or if another machine has written them
+   */
+  Optional<WitnessNotes> loadNotes();
+
+  /**
+   * Replaces the notes, and returns when they would outlive a power cut.
+   *
+   * @throws IOException with words for an administrator; the notes may be replaced all the same
+   */
+  void saveNotes(WitnessNotes notes) throws IOException;
+}

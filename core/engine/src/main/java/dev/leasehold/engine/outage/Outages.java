@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.engine.outage;
+
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.Name;
+import java.util.Optional;
+
+/** Keeping leases through an outage of the storage (docs/outage-design.md). Thread-safe. */
+public interface Outages {
+  /**
+   * From now on, the lockspace with this name and path uses this port. The lockspace may be joined
+   * before or after this call. A lockspace without a port states no new terms, and is no witness.
+   */
+  void use(Name lockspace, String path, OutagePort port);
+
+  /**
+   * Takes a message of another host. Does no I/O.
+   *
+   * @return the answer to send back, if there is one
+   */
+  Optional<PromiseMessage.Answer> receive(Name lockspace, PromiseMessage message);
+
+  /**
+   * Says that somebody wants the disks of another host. Until that host renews again, it gets no
+   * promise beyond 8 io timeouts after its last renewal, unless this host has lately missed the
+   * storage, too.
+   */
+  void want(Name lockspace, Member host);
+
+  /** How this host stands; empty if it has no delta lease in the lockspace. Does no I/O. */
+  Optional<OutageView> view(Name lockspace);
+}

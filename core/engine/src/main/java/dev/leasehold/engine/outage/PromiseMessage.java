@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.engine.outage;
+
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.Name;
+import java.time.Duration;
+
+/** A message between a host and one of its witnesses. */
+public sealed interface PromiseMessage {
+  /**
+   * Asks a witness to promise that it will not count the asker's leases as run out.
+   *
+   * @param signature the name in the asker's delta lease
+   * @param witness the host id that is asked
+   * @param nonce is repeated in the answer, so that no older answer fits
+   * @param timestamp the asker's CLOCK_MONOTONIC in seconds, by which an old question is known
+   * @param length for how long the promise is wanted
+   * @param isOverdue whether the asker has missed a renewal
+   */
+  record Question(
+      Member asker,
+      Name signature,
+      long witness,
+      long nonce,
+      long timestamp,
+      Duration length,
+      boolean isOverdue)
+      implements PromiseMessage {}
+
+  /**
+   * What a witness answers.
+   *
+   * @param witness the host id that answers
+   * @param nonce that of the question
+   * @param length for how long it promises, counted from the moment when the question was sent
+   */
+  record Answer(Member asker, long witness, long nonce, Verdict verdict, Duration length)
+      implements PromiseMessage {}
+
+  /** The kinds of answer. */
+  enum Verdict {
+    /** The witness promises, and will do so again. */
+    PROMISED,
+    /** Somebody wants the asker's disks, or the asker is fenced: no longer promise will follow. */
+    REFUSED,
+    /** The witness leaves, and gives up the short time until the asker renews again. */
+    FAREWELL
+  }
+}

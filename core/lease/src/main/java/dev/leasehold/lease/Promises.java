@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.lease;
+
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.OutageTerms;
+
+/**
+ * What this host has promised to the other hosts of one lockspace, as their witness
+ * (docs/outage-design.md). Thread-safe; the methods answer from memory.
+ */
+public interface Promises {
+  /** For a host that is nobody's witness, and so waits for the long time of every record. */
+  Promises NONE =
+      new Promises() {
+        @Override
+        public boolean isWitness(long hostId, OutageTerms terms) {
+          return false;
+        }
+
+        @Override
+        public long promisedUntil(long hostId, LeaderRecord record) {
+          return Long.MIN_VALUE;
+        }
+
+        @Override
+        public boolean spares(long hostId, LeaderRecord record, long usualEnd) {
+          return false;
+        }
+      };
+
+  /** Whether this host may judge the host that states these terms by their short time. */
+  boolean isWitness(long hostId, OutageTerms terms);
+
+  /**
+   * Until when a host may rely on a promise of this host, in boot-time nanoseconds; {@link
+   * Long#MIN_VALUE} if it has none.
+   */
+  long promisedUntil(long hostId, LeaderRecord record);
+
+  /**
+   * Whether a silent host may be riding out an outage, so that it must not be fenced.
+   *
+   * @param usualEnd 8 io timeouts after its last renewal was seen, in boot-time nanoseconds
+   */
+  boolean spares(long hostId, LeaderRecord record, long usualEnd);
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.lease;
+
+import dev.leasehold.ondisk.LeaderRecord;
+
+/** What a renewal must know of a delta lease that may be good for another time than 8N. */
+public interface RenewalTerms {
+  /** When the delta lease runs out, in boot-time nanoseconds. The time may grow at any moment. */
+  long runsOut();
+
+  /**
+   * Gives a renewal its format and its {@link OutageTerms}. The record that is returned may be on
+   * the disk from now on.
+   *
+   * @param bootNanos when its write begins
+   */
+  LeaderRecord state(LeaderRecord renewal, long bootNanos);
+}

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.check;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.linux.Mounts;
+import dev.leasehold.linux.SystemProgram;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Finds what would turn an outage of the storage into I/O errors of guests whose processes outlive
+ * it, and what delays a fast failover (docs/outages.md). It does not touch the shared storage.
+ */
+public final class OutageCheck {
+  private static final String RECOVER_LOST_LOCKS = "/sys/module/nfs/parameters/recover_lost_locks";
+
+  private OutageCheck() {}
+
+  /**
+   * Checks the storage of the stores, and of the disks of this host's guests.
+   *
+   * @param stores the paths of the stores that have Leasehold's format
+   */
+  public static List<Finding> of(Surroundings host, LeaseholdConfig config, List<String> stores) {
+    List<String> paths = Stream.concat(stores.stream(), GuestDisks.ofThisHost().stream()).toList();
+    return of(host.root(), config.outages().failsOverFast(), paths, SystemProgram.REAL);
+  }
+
+  static List<Finding> of(
+      Path root, boolean failsOverFast, List<String> paths, SystemProgram programs) {
+    Mounts mounts = Mounts.below(root);
+    List<Finding> found = new ArrayList<>();
+    paths.stream()
+        .filter(path -> path.startsWith("/"))
+        .flatMap(path -> mounts.above(path).stream())
+        .filter(Mounts.Mount::isNfs)
+        .distinct()
+        .forEach(mount -> found.addAll(nfs(mount, root, failsOverFast)));
+    found.addAll(multipath(programs));
+    if (failsOverFast) {
+      found.add(
+          Finding.ok(
+              Topic.OUTAGE,
+              "fast_failover is on. Its price: a host that loses the storage and the other hosts at"
+                  + " once stops its guests after 16 s, not after 8 io timeouts"));
+    }
+    return found;
+  }
+
+  private static List<Finding> nfs(Mounts.Mount mount, Path root, boolean failsOverFast) {
+    List<String> options = List.of(mount.options().split(",", -1));
+    boolean isVersion4 = mount.type().equals("nfs4");
+    boolean hasServerLocks =
+        !options.contains("nolock")
+            && !options.contains("local_lock=all")
+            && !options.contains("local_lock=posix");
+    List<Finding> found = new ArrayList<>();
+    if (options.contains("soft") || options.contains("softerr")) {
+      found.add(
+          Finding.warning(
+              Topic.OUTAGE,
+              mount.point() + " is a soft mount, so an outage gives the guests I/O errors",
+              "mount it with the option hard"));
+    }
+    if (isVersion4 && !recoversLostLocks(root)) {
+      found.add(
+          Finding.warning(
+              Topic.OUTAGE,
+              ("if the server of %s stays up and cannot be reached for longer than its lease time"
+                   + " (usually 90 s), it may drop QEMU's file locks, and the guests then get I/O"
+                   + " errors")
+                  .formatted(mount.point()),
+              "echo 1 > "
+                  + RECOVER_LOST_LOCKS
+                  + ", and put \"options nfs recover_lost_locks=1\" in /etc/modprobe.d"));
+    }
+    if (failsOverFast && hasServerLocks) {
+      found.add(
+          Finding.warning(
+              Topic.OUTAGE,
+              "the server of %s keeps QEMU's file locks of a dead host %s, and no guest of that host starts before"
+                  .formatted(
+                      mount.point(),
+                      isVersion4
+                          ? "for its lease time (usually 90 s)"
+                          : "until that host has booted again"),
+              isVersion4
+                  ? "set the server's lease time to 20 s (lease-time in nfs.conf), if you have not"
+                      + " done so"
+                  : "mount it with the option nolock; the leases protect the disks"));
+    }
+    return found;
+  }
+
+  private static boolean recoversLostLocks(Path root) {
+    try {
+      return Files.readString(root.resolve(RECOVER_LOST_LOCKS.substring(1))).strip().equals("Y");
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** A line is {@code NAME: START LENGTH multipath COUNT FEATURE… …}, as dmsetup(8) prints it. */
+  private static List<Finding> multipath(SystemProgram programs) {
+    return programs.run("dmsetup", "table", "--target", "multipath").orElse(List.of()).stream()
+        .filter(line -> line.contains(": ") && line.contains(" multipath "))
+        .filter(line -> !line.contains(" queue_if_no_path "))
+        .map(
+            line ->
+                Finding.warning(
+                    Topic.OUTAGE,
+                    "the multipath device %s does not queue while it has no path, so an outage gives I/O errors"
+                        .formatted(line.substring(0, line.indexOf(": "))),
+                    "if guests have disks there, set no_path_retry to queue in multipath.conf"))
+        .toList();
+  }
+}

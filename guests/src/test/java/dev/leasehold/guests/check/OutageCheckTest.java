@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.check;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.linux.SystemProgram;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class OutageCheckTest {
+  private static final SystemProgram NO_MULTIPATH = _ -> Optional.of(List.of("No devices found"));
+
+  @TempDir Path root;
+
+  @BeforeEach
+  void mount() throws IOException {
+    write(
+        "proc/self/mountinfo",
+        """
+        1 0 8:1 / / rw - ext4 /dev/sda1 rw
+        2 1 0:40 / /four rw - nfs4 nas:/a rw,vers=4.2,hard,local_lock=none
+        3 1 0:41 / /soft rw - nfs nas:/b rw,vers=3,soft,nolock,local_lock=all
+        4 1 0:42 / /three rw - nfs nas:/c rw,vers=3,hard,local_lock=none
+        """);
+  }
+
+  private void write(String file, String text) throws IOException {
+    Files.createDirectories(root.resolve(file).getParent());
+    Files.writeString(root.resolve(file), text);
+  }
+
+  private List<String> warnings(boolean failsOverFast, SystemProgram programs, String... paths) {
+    return OutageCheck.of(root, failsOverFast, List.of(paths), programs).stream()
+        .filter(finding -> finding.level() == Finding.Level.WARNING)
+        .map(Finding::words)
+        .toList();
+  }
+
+  @Test
+  void aSoftMountIsNamedOnceAndOnlyIfItIsUsed() {
+    assertThat(warnings(false, NO_MULTIPATH, "/three/leases", "/var/disk")).isEmpty();
+    assertThat(warnings(false, NO_MULTIPATH, "/soft/a", "/soft/b"))
+        .singleElement()
+        .asString()
+        .startsWith("/soft is a soft mount");
+  }
+
+  @Test
+  void locksOfVersion4AreNamedUnlessTheyAreRecovered() throws IOException {
+    assertThat(warnings(false, NO_MULTIPATH, "/four/a"))
+        .singleElement()
+        .asString()
+        .contains("may drop");
+    write("sys/module/nfs/parameters/recover_lost_locks", "Y\n");
+    assertThat(warnings(false, NO_MULTIPATH, "/four/a")).isEmpty();
+  }
+
+  @Test
+  void aFastFailoverIsWarnedOfTheLocksOfADeadHost() {
+    assertThat(warnings(true, NO_MULTIPATH, "/three/a"))
+        .singleElement()
+        .asString()
+        .contains("until that host has booted again");
+    assertThat(warnings(true, NO_MULTIPATH, "/soft/a"))
+        .noneMatch(words -> words.contains("file locks"));
+  }
+
+  @Test
+  void aMultipathDeviceIsNamedUnlessItQueues() {
+    SystemProgram dmsetup =
+        _ ->
+            Optional.of(
+                List.of(
+                    "good: 0 2097152 multipath 1 queue_if_no_path 1 alua 1 1 service-time 0 1 2"
+                        + " 8:16 1 1",
+                    "bad: 0 2097152 multipath 0 1 alua 1 1 service-time 0 1 2 8:32 1 1"));
+    assertThat(warnings(false, dmsetup))
+        .singleElement()
+        .asString()
+        .contains("device bad does not queue");
+  }
+}

@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.leasehold.interop.FaultFs;
+import dev.leasehold.interop.Programs;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+
+/**
+ * Two libvirt hosts lose the storage of their leases (docs/outages.md). The stories mostly wait, so
+ * they run side by side.
+ */
+@Tag("lab")
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Order(1)
+class StorageOutageTest {
+  private static final Path FAULT_FS =
+      Path.of(System.getProperty("leasehold.root"), "testing", "lab", "faultfs", "faultfs.c");
+  private static final String LEASES = "/var/lib/libvirt/sanlock";
+  private static final Duration LONG = Duration.ofMinutes(8);
+  private static final int IO_TIMEOUT = 5;
+  private static final int FIRE_TIMEOUT = 20;
+
+  /** Without promises the guests would be stopped, and the hosts reset, by then. */
+  private static final int BEYOND_RESET = 8 * IO_TIMEOUT + FIRE_TIMEOUT + 5;
+
+  private static final Pattern UNRENEWED = Pattern.compile("not renewed for ([0-9]+) s");
+
+  private final SideBySide stories = new SideBySide();
+
+  @BeforeAll
+  void begin() {
+    LibvirtLab.require();
+    assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
+    stories.begin("promises", () -> play(Map.of(), StorageOutageTest::byPromises));
+    stories.begin(
+        "announced",
+        () ->
+            play(
+                Map.of("WDMD_FIRE", Integer.toString(FIRE_TIMEOUT)),
+                StorageOutageTest::withoutNetwork));
+  }
+
+  @AfterAll
+  void end() {
+    stories.close();
+  }
+
+  @Test
+  void guestsOutliveAnOutageByPromisesUntilTheirDisksAreWanted() throws Exception {
+    stories.await("promises");
+  }
+
+  @Test
+  void withoutANetworkOnlyAnAnnouncedOutageIsSurvivedAndStoppedGuestsRunAgain() throws Exception {
+    stories.await("announced");
+  }
+
+  private static void play(Map<String, String> more, Consumer<LibvirtLab> story) throws Exception {
+    Map<String, String> settings = new HashMap<>(more);
+    settings.put("LEASES_FS", FaultFs.compiled(FAULT_FS).toString());
+    settings.put(
+        "CONF_LINES",
+        "io_timeout = %d\nwatchdog_fire_timeout = %d\ngrace_period = 2"
+            .formatted(IO_TIMEOUT, FIRE_TIMEOUT));
+    try (LibvirtLab lab = LibvirtLab.up(settings)) {
+      lab.explained(
+          () -> {
+            String web = lab.disk("web.raw");
+            lab.define("a", "web", web);
+            lab.define("b", "web", web);
+            lab.define("b", "db", lab.disk("db.raw"));
+            lab.start("a", "web").succeeded();
+            lab.start("b", "db").succeeded();
+            assertThat(status(lab, "a")).contains("storage outage   stops the guests after 40 s");
+            lab.leasehold("a", "maintenance", "storage", "20m").failed();
+            lab.leasehold("a", "stores", "convert", "--to", "leasehold").succeeded();
+            story.accept(lab);
+          });
+    }
+  }
+
+  private static void byPromises(LibvirtLab lab) {
+    awaitStatus(lab, "a", "would stop the guests: this host has no cluster key");
+    lab.run("connect").succeeded();
+    lab.leasehold("a", "key", "new").succeeded();
+    String key = lab.leasehold("a", "key", "export").succeeded().output();
+    lab.on("b", "sh", "-c", "echo '%s' | %s key import".formatted(key, lab.leasehold()))
+        .succeeded();
+    awaitStatus(lab, "a", "is survived for 15 min, because labb promises to wait");
+    awaitStatus(lab, "b", "is survived for 15 min, because laba promises to wait");
+    oneHostIsCutOff(lab);
+    bothHostsAreCutOff(lab);
+  }
+
+  private static void oneHostIsCutOff(LibvirtLab lab) {
+    String before = processes(lab);
+    storage(lab, "hang", "a");
+    awaitUnrenewed(lab, "a", BEYOND_RESET);
+    assertThat(lab.leasehold("b", "fenced", "--yes", "laba").failed().output())
+        .contains("was heard on the network");
+    assertThat(processes(lab)).isEqualTo(before);
+    lab.start("b", "web").succeeded();
+    lab.on("a", "pgrep", "-f", "^[^ ]*qemu-system.*guest=web").failed();
+    storage(lab, "ok", "a");
+    eventually(
+        "a leaves web alone",
+        LONG,
+        () -> lab.log("a").contains("somebody has had one of its disks since"));
+  }
+
+  private static void bothHostsAreCutOff(LibvirtLab lab) {
+    lab.define("a", "mail", lab.disk("mail.raw"));
+    lab.start("a", "mail").succeeded();
+    String run =
+        "setsid %s run --lease-dir %s --disk %s -- sleep 3000 </dev/null >/dev/null 2>&1 &";
+    lab.on("b", "sh", "-c", run.formatted(lab.leasehold(), LEASES, lab.disk("run.raw")))
+        .succeeded();
+    eventually(
+        "the command runs", LONG, () -> lab.on("b", "pgrep", "-x", "-f", "sleep 3000").code() == 0);
+    awaitStatus(lab, "a", "because labb promises to wait");
+    awaitStatus(lab, "b", "because laba promises to wait");
+    String before = processes(lab);
+
+    storage(lab, "hang", "a", "b");
+    assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE"))
+        .contains("guests are kept until", "because labb promises to wait");
+    storage(lab, "eio", "a"); // unlike with NFS, a process that waits for FUSE cannot be killed
+    lab.run("stop-svc", "a", "virtlockd", "KILL").succeeded();
+    storage(lab, "hang", "a");
+    lab.run("start-svc", "a", "virtlockd").succeeded();
+    awaitUnrenewed(lab, "b", BEYOND_RESET + 4 * IO_TIMEOUT);
+    assertThat(status(lab, "a")).startsWith("STORAGE OUTAGE");
+    storage(lab, "ok", "a", "b");
+    awaitEvent(lab, "b", "lease_safe_again");
+    awaitStatus(lab, "a", "protected: guest mail");
+    assertThat(processes(lab)).isEqualTo(before);
+    assertThat(lab.log("b")).contains("event=storage_outage").doesNotContain("event=lease_lost");
+    lab.define("b", "mail", "/var/lib/libvirt/images/mail.raw");
+    assertThat(lab.start("b", "mail").failed().output()).contains("is in use by guest mail");
+  }
+
+  private static void withoutNetwork(LibvirtLab lab) {
+    String before = processes(lab);
+    assertThat(lab.leasehold("b", "maintenance", "storage", "20m").succeeded().output())
+        .contains("Every live host has confirmed", "failover waits");
+    storage(lab, "hang", "a", "b");
+    assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE")).contains("an outage is announced until");
+    storage(lab, "ok", "b");
+    awaitEvent(lab, "b", "lease_safe_again");
+    assertThat(lab.start("b", "web").failed().output())
+        .contains("through a storage outage, so its leases are free at");
+    awaitUnrenewed(lab, "a", BEYOND_RESET);
+    storage(lab, "ok", "a");
+    awaitEvent(lab, "a", "lease_safe_again");
+    assertThat(processes(lab)).isEqualTo(before);
+
+    lab.leasehold("a", "maintenance", "storage", "0").succeeded();
+    awaitStatus(lab, "a", "would stop the guests");
+    storage(lab, "hang", "a");
+    awaitStatus(lab, "a", "guest web was stopped");
+    storage(lab, "ok", "a");
+    awaitEvent(lab, "a", "guest_restarted");
+    assertThat(lab.state("a", "web")).isEqualTo("running");
+
+    lab.leasehold("a", "stores", "convert", "--to", "sanlock").succeeded();
+    assertThat(
+            lab.on("b", "sanlock", "direct", "dump", LEASES + "/__LIBVIRT__DISKS__")
+                .succeeded()
+                .output())
+        .contains("laba", "labb");
+    awaitStatus(lab, "b", "hosts with sanlock's daemon can join");
+  }
+
+  /** The process ids of the guests, and of the command of {@code leasehold run}. */
+  private static String processes(LibvirtLab lab) {
+    return Stream.of("a", "b")
+        .map(
+            host ->
+                lab.on(host, "pgrep", "-f", "^[^ ]*qemu-system.*guest=|^sleep 3000")
+                    .succeeded()
+                    .output())
+        .collect(Collectors.joining());
+  }
+
+  private static void storage(LibvirtLab lab, String how, String... hosts) {
+    String each = "for kind in read write open stat; do echo $kind %s >%s/.fault; done";
+    for (String host : hosts) {
+      lab.on(host, "sh", "-ec", each.formatted(how, LEASES)).succeeded();
+    }
+  }
+
+  private static String status(LibvirtLab lab, String host) {
+    return lab.leasehold(host, "status", "--no-wait").output();
+  }
+
+  private static String awaitStatus(LibvirtLab lab, String host, String words) {
+    return awaitStatus(lab, host, words, text -> text.contains(words));
+  }
+
+  private static String awaitStatus(
+      LibvirtLab lab, String host, String what, Predicate<String> test) {
+    AtomicReference<String> last = new AtomicReference<>("");
+    try {
+      eventually(what, LONG, () -> test.test(last.updateAndGet(_ -> status(lab, host))));
+    } catch (AssertionError e) {
+      throw new AssertionError("host " + host + " does not say " + what + ", but\n" + last, e);
+    }
+    return last.get();
+  }
+
+  private static void awaitUnrenewed(LibvirtLab lab, String host, int seconds) {
+    String status =
+        awaitStatus(
+            lab,
+            host,
+            "that it has not renewed for " + seconds + " s",
+            text ->
+                text.contains("LOST")
+                    || UNRENEWED
+                        .matcher(text)
+                        .results()
+                        .anyMatch(it -> Integer.parseInt(it.group(1)) >= seconds));
+    assertThat(status).startsWith("STORAGE OUTAGE");
+  }
+
+  private static void awaitEvent(LibvirtLab lab, String host, String event) {
+    eventually(event + " on host " + host, LONG, () -> lab.log(host).contains("event=" + event));
+  }
+}

@@ -1,0 +1,76 @@
+#!/bin/bash
+# SPDX-License-Identifier: Apache-2.0
+# outage.sh [SCENE...]: guests that write all the time, on two booted hosts with a watchdog, while their NFS server is away
+# (docs/outages.md). Both daemons are killed in the middle of each outage. kvm1 has NFS 4.2, and kvm2 has NFS 3 with locks. The scenes, of which "off off off cable fast" is the default:
+#   off    the server loses its power for OUTAGE seconds (300)
+#   cable  the server's cable is pulled for as long
+#   fast   with fast_failover, kvm2 loses its power, and the time until its guest runs on kvm1 is measured
+. "$(dirname "$0")/scene.sh"
+outage=${OUTAGE:-300}
+
+# With each tick of the clock the boot sector writes itself to the next sector, and so that sector's number:
+#   xor ax,ax; mov ds,ax; L: sti; hlt; inc word [0x7c88]; mov si,0x7c80; mov ax,0x4300; mov dx,0x80; int 0x13; jmp L
+writer() { # HOST GUEST NUMBER
+  local disk=/mnt/share/$2.raw
+  define "$1" "$2" "$3" "$disk" && must "$1" "truncate -s 32M $disk
+    perl -e 'print pack q(H256 H16), qw(31c08ed8fbf4ff06887cbe807cb80043ba8000cd13ebed 10000100007c0000)' | dd of=$disk conv=notrunc,fsync
+    virsh start $2 && virsh autostart $2 && sync"
+}
+# Prints how many sectors a guest has written, and fails if one is missing before the last.
+written() { # GUEST
+  on srv "perl -e 'open F, q(/exp/$1.raw); \$/ = \\512; <F>; while (<F>) { \$n++; next if unpack(q(x136 v), \$_) != \$n; \$last = \$n; \$count++ }
+    print 0 + \$count; exit(\$count != \$last)'"
+}
+writes_on() { # GUEST
+  local before now end=$((SECONDS + 400))
+  before=$(written "$1")
+  until now=$(written "$1") && [ "$now" -gt "$before" ]; do
+    [ $SECONDS -lt $end ] || { echo "$1 has lost a write, or writes no more: $now sectors"; return 1; }
+    sleep 2
+  done
+}
+processes() { on kvm1 'pgrep -f "guest=we[b]"'; on kvm2 'pgrep -f "guest=d[b]"'; }
+survivable() { both 'until leasehold status --no-wait | grep "is survived for"; do sleep 3; done'; }
+
+prepare() {
+  must kvm2 "echo '$(on kvm1 'leasehold key export')' | leasehold key import" && must kvm1 'leasehold stores convert --to leasehold' &&
+    both 'echo 1 > /sys/module/nfs/parameters/recover_lost_locks' &&
+    writer kvm1 web 1 && writer kvm2 db 2 && writes_on web && writes_on db
+}
+outlives() { # BEGIN END: the commands that take the server away, and bring it back
+  local before from
+  survivable && before=$(processes) && $1 && sleep $((outage / 2)) &&
+    both 'systemctl kill -s KILL --kill-whom=main leasehold' && sleep $((outage / 2)) && both 'leasehold status --monitor | grep "STORAGE OUTAGE"' && $2 || return
+  from=$SECONDS
+  writes_on web && writes_on db && echo -n ": both write again after $((SECONDS - from)) s" &&
+    [ "$(processes)" = "$before" ] && not_reset kvm1 && not_reset kvm2 && both '! leasehold events | grep lease_lost'
+}
+power_off() { "$L" stop srv; }
+power_on() { "$L" start srv 1 && must srv /lab/srv.sh; }
+pull() { "$L" mute srv on; }
+plug() { "$L" mute srv off; }
+fast() {
+  local from
+  both 'virsh list --name | xargs -rn 1 virsh destroy' && must kvm2 'sed -i s/3,lock/3,nolock/ /etc/fstab' &&
+    must kvm1 'leasehold settings fast_failover 1 && leasehold settings io_timeout 10' && sleep 20 &&
+    both 'systemctl stop leasehold && umount /mnt/share && mount /mnt/share && systemctl start leasehold' &&
+    must kvm2 'virsh start db && sync' && writes_on db &&
+    both 'until leasehold status --json --no-wait | grep -E "failover_seconds.: ?16"; do sleep 3; done' && sleep 60 || return
+  from=$SECONDS
+  "$L" stop kvm2 && must kvm1 'until leasehold events | grep "guest db runs again"; do sleep 1; done' && echo ": after $((SECONDS - from)) s"
+}
+
+up; "$L" start srv 1; boot kvm1; boot kvm2
+must srv /lab/srv.sh || fail "the file server did not come up"
+step "kvm1 is set up, with NFS 4.2" must kvm1 '/lab/kvm-host.sh 4.2'
+step "kvm2 is set up, with NFS 3 and locks" must kvm2 '/lab/kvm-host.sh 3,lock'
+step "the store is converted, and a guest writes on each host" prepare
+[ $# -gt 0 ] || set -- off off off cable fast
+for scene; do
+  case $scene in
+    off) step "the server is off for $outage s; no write and no process is lost" outlives power_off power_on ;;
+    cable) step "the server's cable is pulled for $outage s; no write and no process is lost" outlives pull plug ;;
+    fast) step "with fast_failover kvm2 loses its power; its guest runs on kvm1" fast ;;
+    *) fail "there is no scene $scene" ;;
+  esac
+done

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.cluster;
+
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.simulator.disk.DiskFaults;
+import dev.leasehold.simulator.kernel.Dice;
+import java.util.function.Predicate;
+
+/**
+ * An outage of the storage that no guest may suffer from: all hosts lose it, for no longer than the
+ * tolerance, at a time when each of them says that it would survive that. An outage may be
+ * announced, and then there is no network either. In the middle of it a daemon may be restarted, or
+ * a host may be rebooted in order.
+ */
+final class CommonOutage {
+  private static final long SECOND = 1_000_000_000L;
+
+  /** The hosts have their storage back at most so many seconds apart. */
+  private static final long RECONNECT = 150;
+
+  private final World world;
+  private final Dice dice;
+  private boolean isUnderWay;
+
+  CommonOutage(World world, Dice dice) {
+    this.world = world;
+    this.dice = dice;
+  }
+
+  /** Begins an outage, or its announcement, unless one is under way. */
+  void strike() {
+    if (isUnderWay || !allSay(OutageView::survivesOutage)) {
+      return;
+    }
+    isUnderWay = true;
+    if (dice.chance(0.3)) {
+      world.witnesses().announce(true);
+      world.scheduler().after(8L * world.plan().longestTimeout() * SECOND, this::beginAnnounced);
+    } else {
+      begin();
+    }
+  }
+
+  private boolean allSay(Predicate<OutageView> good) {
+    return world.machines().stream()
+        .allMatch(
+            machine ->
+                world
+                    .witnesses()
+                    .viewOf(machine)
+                    .filter(view -> !view.isOverdue())
+                    .filter(good)
+                    .isPresent());
+  }
+
+  private void beginAnnounced() {
+    if (!world.closing()
+        && allSay(view -> view.terms().filter(it -> it.witnesses().isEmpty()).isPresent())) {
+      long nanos = begin();
+      for (Machine from : world.machines()) {
+        world.machines().forEach(to -> world.witnesses().cut(from, to, nanos));
+      }
+    } else {
+      end();
+    }
+  }
+
+  /** Returns after how many nanoseconds all hosts have the storage again. */
+  private long begin() {
+    ClusterPlan plan = world.plan();
+    long io = plan.shortestTimeout() * SECOND;
+    long longest = plan.tolerance() * SECOND;
+    long shortest = dice.between(io, longest);
+    // Else it is not an outage for all, but one of the host that comes back last.
+    boolean isFeltByAll = shortest > 8L * plan.longestTimeout() * SECOND;
+    long spread = isFeltByAll ? Math.min(RECONNECT * SECOND, longest - shortest) : 0;
+    DiskFaults.Outage how = dice.chance(0.7) ? DiskFaults.Outage.HANGS : DiskFaults.Outage.FAILS;
+    for (Machine machine : world.machines()) {
+      long nanos = shortest + dice.between(0, spread + 1);
+      world.scheduler().after(dice.between(0, io), () -> machine.losePath(how, nanos));
+    }
+    Machine victim = dice.pick(world.machines());
+    long when = dice.between(io, shortest + 1);
+    if (plan.has(Fault.RESTART_IN_OUTAGE) && plan.resumes(victim.plan()) && dice.chance(0.5)) {
+      world.scheduler().after(when, () -> victim.killDaemon(dice.between(SECOND / 10, SECOND)));
+    } else if (plan.has(Fault.REBOOT_IN_OUTAGE) && isFeltByAll) {
+      world.scheduler().after(when / 2 + io, victim::rebootInOrder);
+    }
+    world.count("COMMON_OUTAGE_BEGUN");
+    long over = io + shortest + spread;
+    world.scheduler().after(over + plan.hostDead() * SECOND, this::end);
+    return over;
+  }
+
+  private void end() {
+    isUnderWay = false;
+    if (world.witnesses().isAnnounced()) {
+      world.witnesses().announce(false);
+    }
+  }
+}

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.cluster;
+
+import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.outage.OutagePolicy;
+import dev.leasehold.engine.outage.OutagePort;
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.outage.Outages;
+import dev.leasehold.engine.outage.PromiseMessage;
+import dev.leasehold.engine.outage.WitnessNotes;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.lease.Member;
+import dev.leasehold.lease.OwnerWait;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.simulator.host.Seat;
+import dev.leasehold.simulator.host.SimTasks;
+import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.node.Node;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * What the hosts of a simulated cluster have for an outage of the storage: the administrator's
+ * wishes, notes on each machine's own disk, and a network that loses, delays and repeats messages
+ * and is cut in one direction.
+ */
+final class Witnesses {
+  private static final long SECOND = 1_000_000_000L;
+  private static final Name SPACE = Name.of(Node.SPACE);
+
+  /** One direction between two machines. */
+  private record Link(int from, int to) {}
+
+  /** The engine of a daemon, and where it runs. */
+  private record Endpoint(int lane, Seat seat, Outages outages) {}
+
+  private final World world;
+  private final Dice dice;
+
+  /** Whether a host that waits for a lease refuses promises to its owner. */
+  private final boolean areDisksWanted;
+
+  private final Map<Integer, Endpoint> endpoints = new TreeMap<>();
+  private final Map<Integer, WitnessNotes> notes = new HashMap<>();
+
+  /** Until when each link is cut. */
+  private final Map<Link, Long> cuts = new HashMap<>();
+
+  private Optional<Boolean> wishedFormat = Optional.empty();
+  private boolean isAnnounced;
+
+  Witnesses(World world) {
+    this.world = world;
+    this.dice = Dice.named(world.plan().seed(), "witnesses");
+    this.areDisksWanted = dice.chance(0.6);
+  }
+
+  /** Connects an engine that has just been started. */
+  void attach(Seat seat, LeaseManager manager) {
+    if (!world.plan().statesTerms()) {
+      return;
+    }
+    Endpoint endpoint = new Endpoint(seat.lane(), seat, manager.outages());
+    endpoints.put(seat.lane(), endpoint);
+    manager.outages().use(SPACE, Node.AREA, new Port(endpoint));
+    manager.addListener(
+        new LeaseListener() {
+          @Override
+          public void ownerSilent(ResourceId lease, OwnerWait owner, HolderLabel who) {
+            if (areDisksWanted) {
+              LeaderRecord leader = owner.leader();
+              manager.outages().want(SPACE, new Member(leader.ownerId(), leader.ownerGeneration()));
+            }
+          }
+
+          @Override
+          public void prolonged(Name lockspace) {
+            world.count("PROLONGED");
+          }
+        });
+  }
+
+  /**
+   * What the daemon of a machine would tell an administrator; empty if none runs, or has joined.
+   */
+  Optional<OutageView> viewOf(Machine machine) {
+    return Optional.ofNullable(endpoints.get(machine.plan().lane()))
+        .filter(endpoint -> !endpoint.seat().group().dead())
+        .flatMap(endpoint -> endpoint.outages().view(SPACE));
+  }
+
+  // ---- the administrator ----
+
+  void announce(boolean isRunning) {
+    say(isRunning ? "an outage is announced" : "no outage is announced");
+    isAnnounced = isRunning;
+  }
+
+  boolean isAnnounced() {
+    return isAnnounced;
+  }
+
+  /** Asks for the other format. Only the members convert their records. */
+  void changeFormat() {
+    wishedFormat = Optional.of(!wishedFormat.orElse(true));
+    say("Leasehold's format is wanted: " + wishedFormat.get());
+  }
+
+  // ---- the network ----
+
+  /** Nothing from one machine reaches another one for a while. */
+  void cut(Machine from, Machine to, long nanos) {
+    from.say("its messages do not reach " + to + " for " + nanos / 1_000_000 + " ms");
+    Link link = new Link(from.plan().lane(), to.plan().lane());
+    cuts.merge(link, world.scheduler().now() + nanos, Math::max);
+  }
+
+  void mend() {
+    cuts.clear();
+    isAnnounced = false;
+  }
+
+  private void transmit(int from, int to, PromiseMessage message) {
+    if (cuts.getOrDefault(new Link(from, to), 0L) > world.scheduler().now() || isFaulty(0.05)) {
+      return;
+    }
+    long longest = world.plan().hostDead() * SECOND;
+    long delay = isFaulty(0.05) ? dice.around(longest / 16) : dice.between(100_000, 2_000_000);
+    world.scheduler().after(delay, () -> deliver(from, to, message));
+    if (isFaulty(0.02)) {
+      world.scheduler().after(dice.between(0, 2 * longest), () -> deliver(from, to, message));
+    }
+  }
+
+  private boolean isFaulty(double chance) {
+    return !world.closing() && world.chance(dice, Fault.NETWORK_FAULTS, chance);
+  }
+
+  /** A daemon that stands still finds the message in its socket when it continues. */
+  private void deliver(int from, int to, PromiseMessage message) {
+    Endpoint endpoint = endpoints.get(to);
+    if (endpoint == null || endpoint.seat().group().dead()) {
+      return;
+    }
+    Runnable receive =
+        () -> endpoint.outages().receive(SPACE, message).ifPresent(it -> answer(to, from, it));
+    if (!endpoint.seat().group().paused()) {
+      receive.run();
+    } else if (dice.chance(0.1)) {
+      world.scheduler().start(endpoint.seat().group(), "late message", receive);
+    }
+  }
+
+  private void answer(int from, int to, PromiseMessage.Answer answer) {
+    if (answer.verdict() != PromiseMessage.Verdict.PROMISED) {
+      world.count(answer.verdict().name());
+    }
+    transmit(from, to, answer);
+  }
+
+  private void say(String text) {
+    world.scheduler().trace().line(world.scheduler().now(), 0, 7004, () -> text);
+  }
+
+  private final class Port implements OutagePort {
+    private final Endpoint own;
+
+    Port(Endpoint own) {
+      this.own = own;
+    }
+
+    @Override
+    public Optional<OutagePolicy> policy() {
+      ClusterPlan plan = world.plan();
+      return Optional.of(
+          new OutagePolicy(
+              wishedFormat,
+              Duration.ofSeconds(plan.tolerance()),
+              isAnnounced,
+              plan.has(Fault.FAST_FAILOVER)));
+    }
+
+    /** Every machine gets the question, since an address may be that of a former owner of an id. */
+    @Override
+    public void send(PromiseMessage.Question question) {
+      own.seat().enter();
+      for (int lane : endpoints.keySet()) {
+        if (lane != own.lane()) {
+          transmit(own.lane(), lane, question);
+        }
+      }
+    }
+
+    @Override
+    public Optional<WitnessNotes> loadNotes() {
+      return Optional.ofNullable(notes.get(own.lane()))
+          .filter(_ -> !world.chance(dice, Fault.JOURNAL_LOST, 0.1));
+    }
+
+    /** The daemon may be killed before or after the notes are replaced. */
+    @Override
+    public void saveNotes(WitnessNotes saved) throws IOException {
+      SimTasks tasks = new SimTasks(own.seat());
+      tasks.sleep(Duration.ofNanos(dice.around(SECOND / 100)));
+      if (!world.closing() && world.chance(dice, Fault.JOURNAL_FULL, 0.2)) {
+        throw new IOException("the disk is full");
+      }
+      notes.put(own.lane(), saved);
+      tasks.sleep(Duration.ofNanos(dice.around(SECOND / 100)));
+    }
+  }
+}

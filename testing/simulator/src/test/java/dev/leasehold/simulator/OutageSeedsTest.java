@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.simulator.cluster.ClusterRun;
+import dev.leasehold.simulator.cluster.Fault;
+import java.util.EnumSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Simulated clusters whose hosts keep their leases through outages of the storage. {@code
+ * -Dleasehold.simulate.outages=20000} runs so many seeds of each kind, from {@code
+ * -Dleasehold.simulate.seed}.
+ */
+class OutageSeedsTest {
+  private static final long FIRST = Long.getLong("leasehold.simulate.seed", 1);
+  private static final long SEEDS = Long.getLong("leasehold.simulate.outages", 8);
+
+  /** The faults that the cluster needs more than leases for, or that are not about outages. */
+  private static final Set<Fault> LEFT_OUT = EnumSet.of(Fault.VM_SAVE, Fault.C_HOSTS);
+
+  @Test
+  void noFaultGivesALeaseTwoHolders() {
+    Map<String, Long> counts =
+        run(EnumSet.complementOf(EnumSet.copyOf(LEFT_OUT)), Fault.OUTAGE_TERMS);
+    assertThat(counts).containsKeys("PROLONGED", "REFUSED", "FAREWELL");
+  }
+
+  /** The checker fails a run with only these faults as soon as a guest is stopped. */
+  @Test
+  void anOutageForAllStopsNoGuest() {
+    Map<String, Long> counts = run(Fault.HARMLESS, Fault.COMMON_OUTAGE);
+    assertThat(counts)
+        .containsKeys("PROLONGED", "FAREWELL", "RESUME")
+        .doesNotContainKey("watchdog");
+  }
+
+  private static Map<String, Long> run(Set<Fault> allowed, Fault always) {
+    System.out.println("simulator: " + SEEDS + " seeds with " + always + " from " + FIRST);
+    Map<String, Long> counts = new TreeMap<>();
+    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
+      ClusterRun.Order order = orderOf(seed, allowed, always);
+      ClusterRun.Result result = ClusterRun.run(order);
+      assertThat(result.violation()).as("%s", order).isEmpty();
+      result.counts().forEach((what, count) -> counts.merge(what, count, Long::sum));
+    }
+    System.out.println("simulator: " + counts);
+    return counts;
+  }
+
+  /** The faults that a seed picks, and one more. */
+  static ClusterRun.Order orderOf(long seed, Set<Fault> allowed, Fault always) {
+    Set<Fault> faults = EnumSet.of(always);
+    faults.addAll(ClusterRun.Order.of(seed).withFaults(allowed).picked());
+    return ClusterRun.Order.of(seed).withFaults(faults).withEveryFault();
+  }
+}
