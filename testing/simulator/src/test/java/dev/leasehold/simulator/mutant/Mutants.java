@@ -446,7 +446,7 @@ final class Mutants {
             .patch(
                 "cluster",
                 "Heartbeat",
-                "Optional.of(deadAfter(timing));",
+                "Optional.of(deadAfter(timing, respite));",
                 "Optional.of(lostAfter());")
             .inScene(Scenes.SITE)
             .causing("two-holders"),
