@@ -80,8 +80,11 @@ final class LeaseTerm implements RenewalTerms {
   /** Begins with what the journal of the program before this one says. */
   synchronized void resume(Resumption.Joined noted) {
     renewed = noted.renewed().bootNanos();
-    end = renewed + noted.goodFor().toNanos();
-    expirySeconds = noted.expirySeconds(clock);
+    end = noted.goodUntil().orElse(renewed + timing.renewalFail().toNanos());
+    expirySeconds =
+        noted.goodUntil().isPresent()
+            ? noted.expirySeconds(clock)
+            : noted.renewed().timestamp() + timing.renewalFail().toSeconds();
   }
 
   /** Obeys the terms from this host's notes until the record itself can be read. */

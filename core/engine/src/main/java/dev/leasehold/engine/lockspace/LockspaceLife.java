@@ -409,9 +409,7 @@ final class LockspaceLife {
       services.note(
           "the host id in " + spec + " is not given back: a write to a lease may still land");
     }
-    if (!isReleased) {
-      lockspace.outages().sayFarewell();
-    }
+    lockspace.outages().sayFarewell(isReleased);
     membership.events().close();
     services.holders().lockspaceGone(membership);
   }

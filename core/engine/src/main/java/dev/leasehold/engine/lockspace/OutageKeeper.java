@@ -89,6 +89,9 @@ final class OutageKeeper {
   /** After this time another machine may have this host id, and this host must not answer. */
   private volatile long answersUntil = Long.MAX_VALUE;
 
+  /** When a host has last asked that cannot renew, and so cannot read the storage either. */
+  private volatile long overdueAskerAt = Long.MIN_VALUE;
+
   private volatile boolean couldNotRelease;
   private volatile Optional<String> fault = Optional.empty();
 
@@ -179,12 +182,14 @@ final class OutageKeeper {
   }
 
   /**
-   * The host id could not be given back, so the other hosts go on naming this one. Stays for as
-   * long as they need to ask twice, and so to get their farewells.
+   * Stays for as long as the other hosts need to ask twice, and so to get their farewells. That is
+   * needless if they can read that the host id is given back.
    */
-  void sayFarewell() {
-    couldNotRelease = true;
-    if (term.counted().filter(terms -> !terms.witnesses().isEmpty()).isPresent() && mayAnswer()) {
+  void sayFarewell(boolean isReleased) {
+    couldNotRelease = !isReleased;
+    boolean hasWitnesses = term.counted().filter(terms -> !terms.witnesses().isEmpty()).isPresent();
+    long lately = services.clock().bootNanos() - MISSED_ROUNDS * calmRound().toNanos();
+    if (hasWitnesses && (!isReleased || overdueAskerAt > lately) && mayAnswer()) {
       boolean _ = stop.sleep(round().multipliedBy(2));
     }
   }
@@ -305,6 +310,9 @@ final class OutageKeeper {
       return Optional.empty();
     }
     noticeTrouble();
+    if (question.isOverdue()) {
+      overdueAskerAt = services.clock().bootNanos();
+    }
     boolean isLeaving = term.isFrozen() || lockspace.leaving().isPresent();
     boolean isOutage = question.isOverdue() || term.isOverdue() || couldNotRelease;
     if (isLeaving && isOutage && witness.partFrom(hostId)) {

@@ -45,7 +45,7 @@ final class Witnesses {
   private final Dice dice;
 
   /** Whether a host that waits for a lease refuses promises to its owner. */
-  private final boolean areDisksWanted;
+  private boolean areDisksWanted;
 
   private final Map<Integer, Endpoint> endpoints = new TreeMap<>();
   private final Map<Integer, WitnessNotes> notes = new HashMap<>();
@@ -94,6 +94,11 @@ final class Witnesses {
     return Optional.ofNullable(endpoints.get(machine.plan().lane()))
         .filter(endpoint -> !endpoint.seat().group().dead())
         .flatMap(endpoint -> endpoint.outages().view(SPACE));
+  }
+
+  /** From now on a host that waits for a lease promises all the same. */
+  void alwaysPromise() {
+    areDisksWanted = false;
   }
 
   // ---- the administrator ----

@@ -303,6 +303,70 @@ public enum Scenes {
     }
   },
 
+  /**
+   * A host loses the storage. Another host waits for its disk, and promises all the same, as it
+   * does after an outage of its own.
+   */
+  PROMISES {
+    @Override
+    Optional<String> play(long seed) {
+      try (Stage stage = withTerms(seed)) {
+        SimProcess first = cutOff(stage);
+        return outlivesThenYields(stage, first, stage.guest(2));
+      }
+    }
+  },
+
+  /** A host loses the storage during an announced outage, and another host waits for its disk. */
+  ANNOUNCED_OUTAGE {
+    @Override
+    Optional<String> play(long seed) {
+      try (Stage stage = withTerms(seed)) {
+        stage.world().witnesses().announce(true);
+        SimProcess first = cutOff(stage);
+        return outlivesThenYields(stage, first, stage.guest(2));
+      }
+    }
+  },
+
+  /** A witness is rebooted in order while a host relies on it, and then wants that host's disk. */
+  FAREWELL {
+    @Override
+    Optional<String> play(long seed) {
+      try (Stage stage = withTerms(seed)) {
+        SimProcess first = cutOff(stage);
+        stage.pass(20);
+        stage.host(2).rebootInOrder();
+        stage.pass(15);
+        stage.world().witnesses().cut(stage.host(1), stage.host(2), HOUR);
+        stage.pass(85);
+        Optional<String> stopped = stoppedForNothing(first);
+        stage.passUntilJoined(2, 600);
+        stage.guest(2);
+        stage.pass(400);
+        return stage.violation().or(() -> stopped).or(() -> stillAlive(first));
+      }
+    }
+  },
+
+  /** The daemon of a witness is restarted right after a promise, and then it wants the disk. */
+  RESTARTED_WITNESS {
+    @Override
+    Optional<String> play(long seed) {
+      try (Stage stage = withTerms(seed)) {
+        SimProcess first = cutOff(stage);
+        stage.pass(150);
+        Optional<String> stopped = stoppedForNothing(first);
+        stage.world().witnesses().cut(stage.host(1), stage.host(2), HOUR);
+        stage.host(2).killDaemon(Stage.SECOND);
+        stage.pass(2);
+        stage.passUntilJoined(2, 60);
+        stage.passUntilHeld(stage.guest(2), 200);
+        return stage.violation().or(() -> stopped);
+      }
+    }
+  },
+
   /** A random {@link Site}, whose hosts have several stores. */
   SITE {
     @Override
@@ -325,6 +389,33 @@ public enum Scenes {
     stage.passUntilHeld(first, 20);
     stage.pass(5);
     return first;
+  }
+
+  /** Two hosts with a short time of 40 s and a long time of 240 s, which refuse no promise. */
+  private static Stage withTerms(long seed) {
+    Stage stage =
+        new Stage(seed, false, Map.of(Fault.OUTAGE_TERMS, 1.0, Fault.PATH_LOSS, 1.0), 5, 5);
+    stage.world().witnesses().alwaysPromise();
+    return stage;
+  }
+
+  /** Returns the guest of the first host, which has just lost the storage. */
+  private static SimProcess cutOff(Stage stage) {
+    SimProcess first = begin(stage);
+    stage.pass(30);
+    stage.host(1).losePath(DiskFaults.Outage.HANGS, HOUR);
+    return first;
+  }
+
+  private static Optional<String> outlivesThenYields(
+      Stage stage, SimProcess first, SimProcess second) {
+    stage.pass(200);
+    Optional<String> stopped = stoppedForNothing(first);
+    stage.pass(300);
+    return stage
+        .violation()
+        .or(() -> stopped)
+        .or(() -> stage.holds(second) ? Optional.empty() : NOBODY);
   }
 
   private static void restartWhileWritesHang(Stage stage) {

@@ -179,6 +179,17 @@ final class Stage implements AutoCloseable {
     return world.checker().holdsSomething(guest);
   }
 
+  /** Lets time pass until a host is a member. */
+  void passUntilJoined(int lane, int mostSeconds) {
+    for (int i = 0; i < mostSeconds; i++) {
+      Machine.Daemon daemon = host(lane).daemon();
+      if (daemon != null && daemon.operator().joined()) {
+        return;
+      }
+      pass(1);
+    }
+  }
+
   /** Lets time pass until a guest has the disk. */
   void passUntilHeld(SimProcess guest, int mostSeconds) {
     for (int i = 0; i < mostSeconds && !holds(guest); i++) {

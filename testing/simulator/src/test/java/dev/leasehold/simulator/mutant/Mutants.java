@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.mutant;
 
-import static dev.leasehold.simulator.cluster.Fault.ANNOUNCEMENT;
 import static dev.leasehold.simulator.cluster.Fault.CLEANUP;
 import static dev.leasehold.simulator.cluster.Fault.COMMON_OUTAGE;
 import static dev.leasehold.simulator.cluster.Fault.COMPARE_AND_WRITE;
@@ -467,10 +466,25 @@ final class Mutants {
                 "Math.min(step, limit())")
             .with(OUTAGE_TERMS, PATH_LOSS)
             .causing("two-holders"),
+        Mutant.of("outage: a witness forgets its promise")
+            .patch("engine", "lockspace.Witness", "promised.merge(hostId, until, Math::max);", "")
+            .inScene(Scenes.PROMISES)
+            .causing("two-holders"),
+        Mutant.of("outage: a lease is prolonged beyond the long time")
+            .patch("engine", "lockspace.LeaseTerm", "Math.min(step, limit())", "step")
+            .inScene(Scenes.ANNOUNCED_OUTAGE)
+            .causing("two-holders"),
         Mutant.of("outage: a host that is no witness uses the short time")
-            .from(20)
             .patch("engine", "lockspace.Witness", "terms.witnesses().contains(ownHostId) && ", "")
-            .with(OUTAGE_TERMS, ANNOUNCEMENT, PATH_LOSS)
+            .inScene(Scenes.ANNOUNCED_OUTAGE)
+            .causing("two-holders"),
+        Mutant.of("outage: the successor of a farewell uses the short time")
+            .patch("engine", "lockspace.Witness", " && !doubted().contains(hostId)", "")
+            .inScene(Scenes.FAREWELL)
+            .causing("two-holders"),
+        Mutant.of("outage: a restarted witness assumes no promise")
+            .patch("engine", "lockspace.Witness", "Math.max(assumed, ", "Math.max(Long.MIN_VALUE, ")
+            .inScene(Scenes.RESTARTED_WITNESS)
             .causing("two-holders"),
         Mutant.of("outage: the watchdog is not told of a promise")
             .patch(
