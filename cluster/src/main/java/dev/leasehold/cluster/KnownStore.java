@@ -233,9 +233,13 @@ public final class KnownStore {
         .map(self -> new Predecessor(self.signature(), self.member().generation()));
   }
 
-  /** The member that this machine was last, in whichever boot; empty if the memory is a copy. */
-  Optional<Predecessor> unprovenPredecessor() {
-    return self()
+  /**
+   * The member that a daemon of this very boot was. That daemon has ended, but its guests may not.
+   *
+   * @param bootId of the present boot
+   */
+  Optional<Predecessor> unprovenPredecessor(String bootId) {
+    return self(bootId)
         .filter(self -> self.networkCards().isEmpty() || isThisMachine(self))
         .map(self -> Predecessor.unproven(self.signature(), self.member().generation()));
   }

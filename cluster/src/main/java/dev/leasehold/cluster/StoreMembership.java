@@ -313,14 +313,14 @@ final class StoreMembership implements AutoCloseable {
 
   /**
    * The member that this machine was last. Only a boot proves that it is gone, and not in a virtual
-   * machine, which may have been started a second time while the first copy is unresponsive.
+   * machine: that may have been started a second time, while the first copy has lost the storage
+   * and prolongs its leases.
    */
   private Optional<Predecessor> predecessor() {
+    String bootId = services.manager().state().bootId();
     Optional<Predecessor> proven =
-        services.clock().mayStandStill()
-            ? Optional.empty()
-            : known.predecessor(services.manager().state().bootId());
-    return proven.or(known::unprovenPredecessor);
+        services.clock().mayStandStill() ? Optional.empty() : known.predecessor(bootId);
+    return proven.or(() -> known.unprovenPredecessor(bootId));
   }
 
   /** The engine is still busy with the lockspace: it is joining it, leaving it, or has lost it. */

@@ -128,10 +128,18 @@ final class StoreOutagePort implements OutagePort {
     }
   }
 
-  /** A clone of a machine has its notes, but not its network cards. */
+  /**
+   * A clone of a machine has its notes, but not its network cards. A virtual machine that was
+   * started a second time has both, while the first copy may have gone on promising.
+   */
   private boolean isOfThisMachine(Fields notes) {
     List<String> cards = notes.all("network_card");
-    return cards.isEmpty() || !Collections.disjoint(cards, services.host().networkCards());
+    return (cards.isEmpty() || !Collections.disjoint(cards, services.host().networkCards()))
+        && (!services.clock().mayStandStill() || notes.all("boot_id").contains(bootId()));
+  }
+
+  private String bootId() {
+    return services.manager().state().bootId();
   }
 
   private static WitnessNotes notesIn(Fields fields) throws DamagedRecordException {
@@ -155,6 +163,7 @@ final class StoreOutagePort implements OutagePort {
         new Fields()
             .put("host_id", notes.member().hostId())
             .put("generation", Long.toUnsignedString(notes.member().generation()))
+            .put("boot_id", bootId())
             .putAll("network_card", services.host().networkCards())
             .putAll("doubted", notes.doubted());
     notes

@@ -13,6 +13,7 @@ import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EngineSnapshot;
+import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceSpec;
@@ -20,11 +21,15 @@ import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.outage.Outages;
+import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.engine.resource.ResourceSnapshot;
+import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
+import dev.leasehold.lease.Predecessor;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.VirtualTasks;
 import dev.leasehold.linux.io.LinuxStorage;
+import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Name;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
@@ -38,6 +43,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
@@ -134,8 +140,32 @@ class StoreMembershipTest {
         false);
   }
 
+  /** The clock of a virtual machine, whatever machine runs the test. */
+  private record VirtualMachineClock(Clock real) implements Clock {
+    @Override
+    public long monotonicSeconds() {
+      return real.monotonicSeconds();
+    }
+
+    @Override
+    public long bootNanos() {
+      return real.bootNanos();
+    }
+
+    @Override
+    public boolean mayStandStill() {
+      return true;
+    }
+
+    @Override
+    public Instant wallTime() {
+      return real.wallTime();
+    }
+  }
+
   private HostSystem host() {
-    return new LinuxHost(new LinuxStorage(), new LinuxClock(), directory.resolve("state"));
+    Clock clock = new VirtualMachineClock(new LinuxClock());
+    return new LinuxHost(new LinuxStorage(), clock, directory.resolve("state"));
   }
 
   private StoreMembership membership(LeaseManager manager, LeaseholdConfig config) {
@@ -259,8 +289,12 @@ class StoreMembershipTest {
   }
 
   private static EngineSnapshot withoutLeases() {
+    return inBoot("boot");
+  }
+
+  private static EngineSnapshot inBoot(String bootId) {
     return new EngineSnapshot(
-        Name.of("kvm1"), "boot", false, 0, List.of(), new ResourceSnapshot(List.of(), List.of()));
+        Name.of("kvm1"), bootId, false, 0, List.of(), new ResourceSnapshot(List.of(), List.of()));
   }
 
   /** Also through the sanlock socket: that it was about to join must not stay on record. */
@@ -291,5 +325,64 @@ class StoreMembershipTest {
       listeners.getFirst().joined(joined);
       assertThat(known.self("boot")).isPresent();
     }
+  }
+
+  /** The predecessor with which a daemon in the given boot asks its engine to join. */
+  private Optional<Predecessor> predecessorIn(String bootId, LeaseholdConfig config)
+      throws Exception {
+    CompletableFuture<JoinOptions> asked = new CompletableFuture<>();
+    Object lockspaces =
+        Proxy.newProxyInstance(
+            Lockspaces.class.getClassLoader(),
+            new Class<?>[] {Lockspaces.class},
+            (_, method, arguments) -> {
+              if (!method.getName().equals("addLockspace")) {
+                return method.invoke(noLockspaces(), arguments);
+              }
+              asked.complete((JoinOptions) arguments[arguments.length - 1]);
+              throw ErrorCode.HOSTID_BUSY.fault("not now");
+            });
+    StoreMembership member = membership(engineIn(bootId, lockspaces), config);
+    try (member) {
+      member.start(() -> _ -> {});
+      return asked.get(2, TimeUnit.MINUTES).predecessor();
+    }
+  }
+
+  private static LeaseManager engineIn(String bootId, Object lockspaces) {
+    return proxy(
+        LeaseManager.class,
+        Map.of(
+            "lockspaces", () -> lockspaces,
+            "state", () -> inBoot(bootId),
+            "outages", () -> proxy(Outages.class, Map.of("use", () -> null)),
+            "addListener", () -> null,
+            "removeListener", () -> null));
+  }
+
+  /**
+   * A predecessor is waited for by 8 N + W, whatever terms it states. The first copy of a virtual
+   * machine may be alive, and keep its guests for much longer.
+   */
+  @Test
+  void aVirtualMachineHasNoPredecessorInAnotherBoot() throws Exception {
+    LeaseholdConfig config = config("disk_lease_dir = \"" + directory + "\"\n");
+    KnownStore known = KnownStore.at(host(), config.primary());
+    assertThat(known.rememberMember(3, 7, Name.ofOwner("kvm1"), "first")).isEmpty();
+    assertThat(predecessorIn("first", config))
+        .contains(Predecessor.unproven(Name.ofOwner("kvm1"), 7));
+    assertThat(predecessorIn("second", config)).isEmpty();
+  }
+
+  /** The first copy of a virtual machine may have promised more than these notes know. */
+  @Test
+  void aVirtualMachineHasNoWitnessNotesFromAnotherBoot() throws Exception {
+    LeaseholdConfig config = config("disk_lease_dir = \"" + directory + "\"\n");
+    StoreOutagePort first = membership(engineIn("first", noLockspaces()), config).outages();
+    StoreOutagePort second = membership(engineIn("second", noLockspaces()), config).outages();
+    WitnessNotes notes = new WitnessNotes(new Member(3, 7), Optional.empty(), Set.of());
+    first.saveNotes(notes);
+    assertThat(first.loadNotes()).contains(notes);
+    assertThat(second.loadNotes()).isEmpty();
   }
 }

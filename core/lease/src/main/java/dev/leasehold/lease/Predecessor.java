@@ -13,9 +13,8 @@ import java.util.OptionalLong;
  * @param owner how it signed its delta lease
  * @param generation of its host id: one has one user only
  * @param renewed the timestamp that it wrote last; empty if that is not known
- * @param isProven false if only its daemon is known to be gone, or if this machine is a virtual one
- *     that may have been started twice. Such a member is waited for like any other host, but by the
- *     usual time: a daemon that is gone prolongs no lease
+ * @param isProven false if only its daemon is known to be gone. Such a member is waited for like
+ *     any other host, but by the usual time: a daemon that is gone prolongs no lease
  */
 public record Predecessor(Name owner, long generation, OptionalLong renewed, boolean isProven) {
 

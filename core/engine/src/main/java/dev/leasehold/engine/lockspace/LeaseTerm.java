@@ -155,12 +155,18 @@ final class LeaseTerm implements RenewalTerms {
 
   // ---- promises ----
 
-  /** Notes that all witnesses are asked now, for a promise of this length. */
-  synchronized void asking(long nonce, Duration length) {
-    rounds.addLast(new Round(nonce, clock.bootNanos(), length));
+  /**
+   * Notes that all witnesses are asked now.
+   *
+   * @return the length of the promise to ask for. It is the short time of this very moment, because
+   *     a witness that is restarted assumes no longer promise
+   */
+  synchronized Duration asking(long nonce) {
+    rounds.addLast(new Round(nonce, clock.bootNanos(), shortTime()));
     if (rounds.size() > OPEN_ROUNDS) {
       rounds.removeFirst();
     }
+    return shortTime();
   }
 
   /**

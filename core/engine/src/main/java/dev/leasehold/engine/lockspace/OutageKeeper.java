@@ -18,6 +18,7 @@ import dev.leasehold.engine.port.Watchdog.WatchdogException;
 import dev.leasehold.engine.spi.StopSwitch;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.OutageTerms;
 import java.io.IOException;
@@ -248,8 +249,7 @@ final class OutageKeeper {
       return;
     }
     long nonce = services.ports().random().nextLong();
-    Duration length = Duration.ofSeconds(terms.get().shortTime());
-    term.asking(nonce, length);
+    Duration length = term.asking(nonce);
     for (long hostId : terms.get().witnesses()) {
       port.get()
           .send(
@@ -480,12 +480,13 @@ final class OutageKeeper {
 
   /**
    * The hosts that are to be witnesses: all that live. A record that has long been unchanged, or
-   * was never seen to change, may be that of a dead host, whose promise could never be had.
+   * was never seen to change, may be that of a dead host, whose promise could never be had. A run
+   * with an engine of its own answers no question, and always waits for the long time.
    */
   private Set<Long> candidates() {
     Set<Long> named = term.counted().map(OutageTerms::witnesses).orElse(Set.of());
     return others()
-        .filter(host -> !isGone(host))
+        .filter(host -> !isGone(host) && !HostNames.isRun(host.ownerName().toString()))
         .filter(host -> host.lastLive() > host.firstCheck() || named.contains(host.hostId()))
         .filter(
             host ->
