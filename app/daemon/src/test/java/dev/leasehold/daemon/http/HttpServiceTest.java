@@ -191,6 +191,12 @@ class HttpServiceTest {
         .forEach(line -> real.add(line.split(" ")[2]));
     real.add("leasehold_renewals_total");
     real.add("leasehold_host_missing"); // there only if one is
+    // These are there only for the stores of guests; StorageOutageTest sees their values.
+    real.addAll(
+        List.of(
+            "leasehold_outage_remaining_seconds",
+            "leasehold_outage_survivable",
+            "leasehold_witness_promises"));
     String document = Files.readString(SOURCES.resolve("docs/metrics.md"));
     TreeSet<String> documented = new TreeSet<>();
     document

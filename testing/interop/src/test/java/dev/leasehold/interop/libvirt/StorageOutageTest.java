@@ -79,7 +79,7 @@ class StorageOutageTest {
     settings.put("LEASES_FS", FaultFs.compiled(FAULT_FS).toString());
     settings.put(
         "CONF_LINES",
-        "io_timeout = %d\nwatchdog_fire_timeout = %d\ngrace_period = 2"
+        "io_timeout = %d\nwatchdog_fire_timeout = %d\ngrace_period = 2\nmetrics_listen = \"127.0.0.1:9760\""
             .formatted(IO_TIMEOUT, FIRE_TIMEOUT));
     try (LibvirtLab lab = LibvirtLab.up(settings)) {
       lab.explained(
@@ -143,6 +143,10 @@ class StorageOutageTest {
     storage(lab, "hang", "a", "b");
     assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE"))
         .contains("guests are kept until", "because labb promises to wait");
+    assertThat(metrics(lab, "b"))
+        .contains("leasehold_outage_survivable{store=\"" + LEASES + "\"} 1.0")
+        .containsPattern("leasehold_outage_remaining_seconds\\S+ [1-9]")
+        .containsPattern("leasehold_witness_promises\\S*laba\\S* 1.0");
     storage(lab, "eio", "a"); // unlike with NFS, a process that waits for FUSE cannot be killed
     lab.run("stop-svc", "a", "virtlockd", "KILL").succeeded();
     storage(lab, "hang", "a");
@@ -206,6 +210,18 @@ class StorageOutageTest {
     for (String host : hosts) {
       lab.on(host, "sh", "-ec", each.formatted(how, LEASES)).succeeded();
     }
+  }
+
+  private static String metrics(LibvirtLab lab, String host) {
+    String get =
+        "exec 3<>/dev/tcp/127.0.0.1/9760; printf 'GET /metrics HTTP/1.0\\r"
+            + "\\n"
+            + "Host: localhost\\r"
+            + "\\n"
+            + "\\r"
+            + "\\n"
+            + "' >&3; cat <&3";
+    return lab.on(host, "bash", "-c", get).succeeded().output();
   }
 
   private static String status(LibvirtLab lab, String host) {
