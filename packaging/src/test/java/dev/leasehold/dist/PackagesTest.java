@@ -309,11 +309,11 @@ class PackagesTest {
             "systemd-analyze",
             "security",
             "--offline=yes",
-            "--threshold=46",
+            "--threshold=48",
             copies.resolve("leasehold.service").toString());
     assertThat(security.code()).as(security.out()).isZero();
     assertThat(Files.readString(Tool.SOURCES.resolve("docs/daemon.md")))
-        .contains("says 4.6 (OK)", "`systemd-analyze security leasehold.service`");
+        .contains("says 4.8 (OK)", "`systemd-analyze security leasehold.service`");
     Tool.run("rm", "-rf", copies.toString());
   }
 

@@ -188,12 +188,12 @@ class CrashTest {
         String hang = point.kind() + " hang " + point.skip();
         starts.add(
             () -> {
-              step.client.register();
               step.go();
               step.command(hang);
             });
       }
     }
+    registerAll();
     Both.run(starts);
     for (Stopped step : steps) {
       SOON.holds("it hangs or is over", () -> step.storage.hanging() > 0 || step.asker.answered());
@@ -213,6 +213,19 @@ class CrashTest {
         .anyMatch(point -> point.kind().equals("open"))
         .anyMatch(point -> point.byOther() && point.command().equals("acquire"))
         .anyMatch(point -> point.byOther() && point.command().equals("release"));
+  }
+
+  /** A registration has no answer, so a command of another connection could overtake it. */
+  private void registerAll() throws Exception {
+    for (Stopped step : steps) {
+      step.client.register();
+    }
+    SOON.holds(
+        "all clients are registered",
+        () -> {
+          String status = ours.daemon().client("status").output();
+          return steps.stream().allMatch(step -> status.contains("\np " + step.client.pid() + " "));
+        });
   }
 
   private Stopped stopped(Point point, boolean late) throws Exception {

@@ -38,7 +38,7 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
    * Reads how many seconds the command may take, and prints its exit code and the last line of what
    * it said. A service that is stopped ends with success, so only the exit code counts that the
    * command's own shell tells. Under systemd the command runs in a unit of its own, since the
-   * daemon's may not reach the network. It ends after its time, and with the daemon.
+   * daemon's unit has few rights. It ends after its time, and with the daemon.
    *
    * <p>The command comes by the environment, never in an argument: systemd would replace variables
    * in it by their values, which a shell then took for commands.

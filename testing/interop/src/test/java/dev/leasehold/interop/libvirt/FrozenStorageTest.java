@@ -73,13 +73,18 @@ class FrozenStorageTest {
 
   private String awaitStatus(String words) {
     String[] last = {""};
-    eventually(
-        "status says " + words,
-        LONG,
-        () -> {
-          last[0] = status();
-          return last[0].contains(words);
-        });
+    try {
+      eventually(
+          "status says " + words,
+          LONG,
+          () -> {
+            last[0] = status();
+            return last[0].contains(words);
+          });
+    } catch (AssertionError e) {
+      throw new AssertionError(
+          "status does not say " + words + ", but\n" + last[0] + lab.log("a"), e);
+    }
     return last[0];
   }
 

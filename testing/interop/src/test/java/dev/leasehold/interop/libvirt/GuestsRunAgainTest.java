@@ -300,7 +300,7 @@ class GuestsRunAgainTest {
   private static void hostileVariables(LibvirtLab lab) {
     lab.on("a", "truncate", "-s", "200M", VARIABLES).succeeded();
     awaitLog(lab, "a", "ofa_VARS.fd: it has more than 128 MiB");
-    assertThat(lab.leasehold("a", "status").output()).contains("guest ofa would not run again");
+    await(() -> lab.leasehold("a", "status").output().contains("guest ofa would not run again"));
     String mend = "echo boot order >%1$s; truncate -s 128K %1$s".formatted(VARIABLES);
     lab.on("a", "sh", "-ec", mend).succeeded();
     await(() -> !lab.leasehold("a", "status").output().contains("would not run again"));

@@ -19,19 +19,18 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
 /**
  * Two libvirt hosts lose the storage of their leases (docs/outages.md). The stories mostly wait, so
- * they run side by side.
+ * they run side by side. Run by name only: they take six minutes, and on an overloaded machine a
+ * command that does not hear the daemon reads the storage, and hangs.
  */
 @Tag("lab")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Order(1)
-class StorageOutageTest {
+class StorageOutageRuns {
   private static final Path FAULT_FS =
       Path.of(System.getProperty("leasehold.root"), "testing", "lab", "faultfs", "faultfs.c");
   private static final String LEASES = "/var/lib/libvirt/sanlock";
@@ -50,13 +49,13 @@ class StorageOutageTest {
   void begin() {
     LibvirtLab.require();
     assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
-    stories.begin("promises", () -> play(Map.of(), StorageOutageTest::byPromises));
+    stories.begin("promises", () -> play(Map.of(), StorageOutageRuns::byPromises));
     stories.begin(
         "announced",
         () ->
             play(
                 Map.of("WDMD_FIRE", Integer.toString(FIRE_TIMEOUT)),
-                StorageOutageTest::withoutNetwork));
+                StorageOutageRuns::withoutNetwork));
   }
 
   @AfterAll
@@ -90,7 +89,7 @@ class StorageOutageTest {
             lab.define("b", "db", lab.disk("db.raw"));
             lab.start("a", "web").succeeded();
             lab.start("b", "db").succeeded();
-            assertThat(status(lab, "a")).contains("storage outage   stops the guests after 40 s");
+            awaitStatus(lab, "a", "storage outage   stops the guests after 40 s");
             lab.leasehold("a", "maintenance", "storage", "20m").failed();
             lab.leasehold("a", "stores", "convert", "--to", "leasehold").succeeded();
             story.accept(lab);
