@@ -442,6 +442,7 @@ final class Mutants {
             .inScene(Scenes.SITE)
             .causing("liveness"),
         Mutant.of("a host counts as dead when it has lost its leases, before its watchdog fires")
+            .from(213)
             .patch(
                 "cluster",
                 "Heartbeat",
