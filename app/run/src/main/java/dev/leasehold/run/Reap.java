@@ -83,7 +83,7 @@ public final class Reap {
     Peer peer = Peer.valueOf(args.get(1).toUpperCase(Locale.ROOT));
     LeaseDirectory directory = new LeaseDirectory(args.getFirst(), false);
     List<String> disks = args.subList(2, args.size());
-    // The guard of a run that was started before an upgrade may know no keeper.
+    // A guard of an earlier version passes no keeper, so zeros stand in for its pid and start.
     String[] told = (System.getenv().getOrDefault(TOLD, "0 0 0") + " 0 0").split(" ", -1);
     ProcessId command = new ProcessId(Integer.parseInt(told[0]), Long.parseLong(told[1]));
     long goodUntil = Long.parseLong(told[2]);

@@ -65,7 +65,10 @@ public record Mounts(Map<Integer, Mount> byId) {
     return below(Path.of("/"));
   }
 
-  /** Like {@link #own}, with {@code /proc} below another root. */
+  /**
+   * Reads the mount table {@code proc/self/mountinfo} below a root directory. The result has no
+   * mounts if the table cannot be read.
+   */
   public static Mounts below(Path root) {
     try {
       return parse(lines(root.resolve("proc/self/mountinfo")));

@@ -203,7 +203,10 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
     return addresses;
   }
 
-  /** Why the socket is not open although it is needed, with what to do. */
+  /**
+   * Says why the socket could not be opened, and what to do. It is empty if the socket is open, or
+   * is not needed.
+   */
   public Optional<String> fault() {
     return fault.filter(_ -> channel.isEmpty());
   }

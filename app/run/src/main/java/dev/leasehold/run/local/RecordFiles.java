@@ -36,7 +36,10 @@ import java.util.function.IntPredicate;
 final class RecordFiles {
   static final String PREFIX = "leasehold-run.";
 
-  /** The size limit of a file, and the quota of a stranger. It is room for about 800 runs. */
+  /**
+   * The most bytes of one record file, and of all record files of one other user. That is room for
+   * about 800 runs.
+   */
   static final int QUOTA = 1 << 20;
 
   /**

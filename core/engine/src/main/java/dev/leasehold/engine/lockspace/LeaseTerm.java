@@ -62,7 +62,10 @@ final class LeaseTerm implements RenewalTerms {
   /** Empty while the record is to stay as it is found. */
   private Optional<Offer> offer = Optional.empty();
 
-  /** Whether this program has seen its record on the disk, and so needs no notes about it. */
+  /**
+   * Whether this daemon has read or written its delta lease on the storage. From then on the terms
+   * in the notes on the host's own disk are outdated, and are ignored.
+   */
   private boolean knowsRecord;
 
   private boolean isFrozen;
@@ -77,7 +80,10 @@ final class LeaseTerm implements RenewalTerms {
 
   // ---- after a restart ----
 
-  /** Begins with what the journal of the program before this one says. */
+  /**
+   * After a restart, takes the last renewal and the end of the lease from the journal of the
+   * previous daemon.
+   */
   synchronized void resume(Resumption.Joined noted) {
     renewed = noted.renewed().bootNanos();
     end = noted.goodUntil().orElse(renewed + timing.renewalFail().toNanos());

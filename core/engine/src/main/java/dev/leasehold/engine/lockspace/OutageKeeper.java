@@ -45,9 +45,10 @@ import java.util.stream.Stream;
  * restart finds terms. Thread-safe.
  */
 final class OutageKeeper {
-  /** The short time of a fast failover, and the pause between its renewals. */
+  /** With fast_failover, a renewal keeps the lease good for this long without any promise. */
   private static final Duration FAST_SHORT_TIME = Duration.ofSeconds(16);
 
+  /** With fast_failover, the pause between two renewals. */
   private static final Duration FAST_RENEWAL = FAST_SHORT_TIME.dividedBy(4);
 
   /** The longest pause between two questions, and that while a renewal is overdue. */

@@ -91,7 +91,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   private long currentSince;
 
-  /** Null until the first {@link #look}. */
+  /** The last scan of the process's descriptors; null until {@link #look} is first called. */
   private @Nullable Scan scan;
 
   /**
