@@ -7,12 +7,12 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Says messages on a thread of its own. A terminal that takes none (Ctrl-S, a full pipe) stops
- * whoever writes to it: that must not be who renews, tells the guard or ends the command.
- * Thread-safe.
+ * Prints messages on a separate thread. A terminal that accepts no output (Ctrl-S, a full pipe)
+ * blocks the writing thread, and that must not be a thread that renews the leases, informs the
+ * guard or ends the command. Thread-safe.
  */
 final class Announcer implements AutoCloseable {
-  /** Beyond so many that wait, messages are dropped. */
+  /** The capacity of the queue. Further messages are dropped. */
   private static final int ROOM = 100;
 
   private final Terminal terminal;
@@ -30,12 +30,12 @@ final class Announcer implements AutoCloseable {
     this.terminal = terminal;
   }
 
-  /** Returns at once. */
+  /** Queues a message and returns at once. */
   void say(String message) {
     thread.execute(() -> terminal.say(message));
   }
 
-  /** Waits until all is said. */
+  /** Waits until all queued messages are printed. */
   @Override
   public void close() {
     thread.close();

@@ -44,9 +44,9 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * What a run does to lease files beside the daemon that holds its leases: makes a missing one,
- * looks whether the daemon has the lease in the very file that others see, and notes down who the
- * holder is. Never writes what the daemon reads, except into a file that has no name yet.
+ * Accesses lease files directly while the daemon holds the leases of a run: creates a missing file,
+ * checks that the daemon holds the lease in the file that other hosts see, and writes the holder
+ * note. It never writes a sector that the daemon reads, except in a new file that has no name yet.
  */
 final class BesideDaemon {
 
@@ -60,7 +60,7 @@ final class BesideDaemon {
   private final Duration timeout;
 
   /**
-   * @param space of the daemon
+   * @param space the lockspace that the daemon has joined
    */
   BesideDaemon(RunOptions options, DaemonSpace space) {
     this.options = options;
@@ -69,11 +69,12 @@ final class BesideDaemon {
   }
 
   /**
-   * Makes the lease of a disk, free, complete or not at all; if another host is faster, its file
-   * stays. Whoever may use the lockspace may use it: the daemon need not be this user.
+   * Atomically creates the lease file of a disk, with a free lease. If another host is faster, its
+   * file stays. The file gets the permissions of the lockspace, because the daemon may run as
+   * another user.
    *
-   * @param sizes of the lockspace
-   * @param highest host id that was ever seen in the lockspace
+   * @param sizes the geometry of the lockspace
+   * @param highest the highest host id that was ever seen in the lockspace
    */
   void make(Disk disk, Geometry sizes, int highest) throws Failure {
     String path = options.leasePath(disk);
@@ -87,7 +88,7 @@ final class BesideDaemon {
         }
         case Publication.Failed failed -> throw Faults.of(failed.error());
         case Publication.Unknown _ ->
-            // Should it appear later, it is free: nobody is harmed.
+            // If the file appears later, its lease is free, which does no harm.
             throw new Failure(
                 ExitCode.IO_ERROR,
                 Printable.line(path)
@@ -119,7 +120,7 @@ final class BesideDaemon {
         isOurs ? OptionalInt.empty() : OptionalInt.of(gid));
   }
 
-  /** Whether the lease was taken away, and its file is about to be removed. */
+  /** Whether the lease of a disk is marked as cleared, or its file has already been removed. */
   boolean isBeingRemoved(Disk disk) {
     try (BlockStore store = storage.openReadOnly(options.leasePath(disk), timeout);
         Block block = new LeaseArea(store, 0, Geometry.SECTOR_4K_1M).readSector(0, timeout)) {
@@ -131,10 +132,10 @@ final class BesideDaemon {
     }
   }
 
-  /** Who holds a lease, as its file says it now: this host's daemon. */
+  /** A hold of this host's daemon on a lease, as the lease file records it. */
   private record DaemonHold(boolean shared, long generation, long lver, Geometry sizes) {}
 
-  /** Empty if it is somebody else, or nobody. */
+  /** Reads the daemon's hold on a lease; empty if the lease is free or only other hosts hold it. */
   private Optional<DaemonHold> held(Disk disk, BlockStore store) throws LeaseException {
     LeaderRecord leader =
         LeaseOwners.readLeader(
@@ -156,9 +157,9 @@ final class BesideDaemon {
   }
 
   /**
-   * Whether the file under the lease's name is the one in which the daemon has taken the lease.
-   * What cannot be told, since the file is of a later format or may not be opened, is left to the
-   * daemon.
+   * Whether the file under the lease's name is the one in which the daemon has acquired the lease.
+   * If the file is of a later format or may not be opened, the daemon is trusted and the answer is
+   * true.
    */
   boolean isHeldThere(Disk disk) {
     try (BlockStore store = storage.openReadOnly(options.leasePath(disk), timeout)) {
@@ -171,11 +172,11 @@ final class BesideDaemon {
   }
 
   /**
-   * Notes down who holds the lease (docs/holder-note.md). Without a note only words are missing.
-   * Noted again, it must still be the same hold: the daemon may have given the lease to somebody
-   * else. Used by one thread.
+   * Writes the holder note (docs/holder-note.md), which only serves messages. A repeated call
+   * writes only if the hold is still the same, because the daemon may have given the lease to
+   * another holder. Not thread-safe.
    *
-   * @param since seconds since 1970
+   * @param since when the lease was acquired, in seconds since 1970
    */
   void note(Disk disk, ProcessId command, long since) {
     try (BlockStore store = storage.open(options.leasePath(disk), timeout)) {
@@ -185,7 +186,7 @@ final class BesideDaemon {
         note(disk, store, held.get(), command, since);
       }
     } catch (StorageException | LeaseException e) {
-      // Nothing depends on it.
+      // No lease depends on the note.
     }
   }
 

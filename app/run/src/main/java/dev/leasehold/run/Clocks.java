@@ -6,7 +6,7 @@ import dev.leasehold.lease.Clock;
 import java.time.Duration;
 import java.time.Instant;
 
-/** Times in words. */
+/** Converts moments of the boot-time clock for use in messages. */
 final class Clocks {
   private Clocks() {}
 
@@ -16,7 +16,7 @@ final class Clocks {
     return ClockTime.of(now.plusNanos(bootNanos - clock.bootNanos()), now);
   }
 
-  /** Whole seconds until then, at least 0. */
+  /** The whole seconds from now until {@code bootNanos}, at least 0. */
   static long secondsUntil(Clock clock, long bootNanos) {
     return Math.max(0, Duration.ofNanos(bootNanos - clock.bootNanos()).toSeconds());
   }

@@ -25,8 +25,9 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * Who has a lease that the daemon refused with nothing but a number: what the lease's file and the
- * holder's note say, and what the daemon knows of hosts and of its own clients. For people only.
+ * Finds the holder of a lease that the daemon refused with only an error number. The sources are
+ * the lease file, the holder note, and what the daemon knows of hosts and of its own clients. The
+ * result is used only in messages.
  */
 record Culprit(SanlockClient client, DaemonReader reader, LeaseDirectory directory) {
 
@@ -60,7 +61,7 @@ record Culprit(SanlockClient client, DaemonReader reader, LeaseDirectory directo
         .isPresent();
   }
 
-  /** An engine that has joined nothing can still read. */
+  /** Reads the holders from the lease file, with an engine that joins no lockspace. */
   private static List<LeaseHolder> onDisk(LeaseRequest wanted) {
     try (LeaseManager looker = HostPorts.engine(EngineConfig.of(Name.of(OwnName.ofRun())))) {
       return looker.leases().whoHolds(wanted.where());
@@ -70,8 +71,8 @@ record Culprit(SanlockClient client, DaemonReader reader, LeaseDirectory directo
   }
 
   /**
-   * @param found what the lease says; nothing if its file cannot be read, since it is of a later
-   *     format, say
+   * @param found the holder according to the lease file; empty if the file cannot be read, for
+   *     example because it is of a later format
    */
   private LeaseHolder explained(
       Optional<LeaseHolder> found, long hostId, long here, Optional<DaemonHeld> held) {

@@ -16,13 +16,13 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * The connection by which a daemon knows the holder of leases (docs/spec/wire.md 4.1): it gives
- * them back when the last copy is closed, and signals this process, which made it, when they are
- * lost. The guard and the command have copies, so nobody gets the leases while the command lives,
- * whoever of the three is killed.
+ * The connection by which a daemon identifies the holder of leases (docs/spec/wire.md 4.1). The
+ * daemon releases the leases when the last copy of the connection is closed, and signals this
+ * process when they are lost. The guard and the command have copies, so the leases stay held while
+ * the command lives, whichever of the three processes is killed.
  *
- * <p>Nothing can be asked through it: the command may have fewer rights than this process, and the
- * daemon would take it for this process. Thread-safe.
+ * <p>The connection accepts no requests after the registration: the command may have fewer rights
+ * than this process, and the daemon could not tell the two apart. Thread-safe.
  */
 final class DaemonConnection implements KeptConnection, AutoCloseable {
 
@@ -35,14 +35,15 @@ final class DaemonConnection implements KeptConnection, AutoCloseable {
   }
 
   /**
-   * Makes this process a holder. A registration is not answered; the restriction is, so both have
-   * come in force then.
+   * Registers this process as a holder and restricts the connection. The daemon answers only the
+   * restriction, and that answer confirms both.
    *
-   * @param limit for the daemon's answer
-   * @throws IOException if it does not take this process
+   * @param limit how long to wait for the daemon's answer
+   * @throws IOException if the daemon does not accept this process
    */
   void register(Duration limit) throws IOException {
-    // In one piece: a daemon that refuses the first hangs up, and its reason could not be read.
+    // One write for both: a daemon that refuses the first request hangs up, so a second write would
+    // fail before the reason could be read.
     ByteArrayOutputStream both = new ByteArrayOutputStream();
     both.writeBytes(WireMessage.request(WireCommand.REGISTER, 0, 0, 0, List.of()).encode());
     both.writeBytes(
@@ -62,7 +63,9 @@ final class DaemonConnection implements KeptConnection, AutoCloseable {
     }
   }
 
-  /** Whether the daemon has closed it, or has ended without handing it on. */
+  /**
+   * Whether the daemon has closed the connection, or has exited without passing it to a successor.
+   */
   boolean ended() {
     try {
       return connection.readNow(new byte[1], 0, 1) == StreamConnection.END;
@@ -71,7 +74,7 @@ final class DaemonConnection implements KeptConnection, AutoCloseable {
     }
   }
 
-  /** No lease hangs on it any more. */
+  /** Records that no lease depends on this connection any more. */
   void leasesAreGivenBack() {
     empty = true;
   }

@@ -42,13 +42,13 @@ import java.util.OptionalLong;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * The leases of a run that this host's daemon holds for it, by a {@link DaemonConnection}. The
- * daemon renews; this class asks it how that goes, so that the command is ended in time whatever
- * becomes of the daemon (docs/decisions/0062-a-run-is-a-client-of-the-daemon.md).
+ * The leases that this host's daemon holds for a run, over a {@link DaemonConnection}. The daemon
+ * renews them. This class polls their state, so that the command is ended in time even if the
+ * daemon fails (docs/decisions/0062-a-run-is-a-client-of-the-daemon.md).
  */
 final class DaemonLeases implements RunLeases {
 
-  /** For what a daemon does at once, and for what it does on storage. */
+  /** The timeouts for requests that the daemon answers at once, and for those that need storage. */
   private static final ClientTimeouts TIMEOUTS =
       new ClientTimeouts(Duration.ofSeconds(5), Duration.ofSeconds(10), Duration.ofMinutes(5));
 
@@ -58,12 +58,14 @@ final class DaemonLeases implements RunLeases {
   private static final int LONG_RETRIES = 17;
   private static final int CALLS_BEFORE_A_WORD = 3;
 
-  /** Who holds a lease is looked up only now and then: that reads the disk. */
+  /**
+   * The holder of a busy lease is looked up only once in this many tries, as that reads the disk.
+   */
   private static final int TRIES_FOR_A_LOOK = 10;
 
   /**
-   * How long to wait before it is noted who holds a lease: it is done soon, and again because a
-   * busy daemon may write its own note later than that.
+   * The pauses in milliseconds before each write of the holder note. The note is written twice,
+   * because a busy daemon may overwrite the first with its own note.
    */
   private static final long[] NOTE_PAUSES = {100, 1900};
 
@@ -80,7 +82,7 @@ final class DaemonLeases implements RunLeases {
   private final List<WireResource> taken = new ArrayList<>();
   private volatile long goodUntil;
 
-  /** For how long a renewal is good by itself; shorter than 8N for a fast failover. */
+  /** How long the leases stay valid after a renewal; shorter than 8N with fast failover. */
   private volatile Duration goodFor;
 
   private volatile boolean over;
@@ -105,7 +107,7 @@ final class DaemonLeases implements RunLeases {
     return Collections.min(List.of(usual, space.unrenewed().plus(space.lostIn())));
   }
 
-  /** What the daemon tells is in whole seconds. */
+  /** When the leases expire. One second is subtracted, because the daemon reports whole seconds. */
   private static long goodUntil(long askedNanos, DaemonSpace space) {
     return askedNanos + space.lostIn().minusSeconds(1).toNanos();
   }
@@ -133,7 +135,9 @@ final class DaemonLeases implements RunLeases {
     Threads.start("notes", () -> note(command, since));
   }
 
-  /** After the daemon's own note, if it writes one: that knows this process only. */
+  /**
+   * Writes the holder notes. They replace the daemon's, which name this process, not the command.
+   */
   private void note(ProcessId command, long since) {
     for (long millis : NOTE_PAUSES) {
       Threads.sleep(millis);
@@ -145,7 +149,7 @@ final class DaemonLeases implements RunLeases {
     }
   }
 
-  /** All or none, tried again as long as that may help. */
+  /** Acquires all leases or none, and retries as long as that may help. */
   private Optional<Refusal> takeAll() throws Failure {
     RunOptions options = run.options();
     WaitReport report = new WaitReport(run.terminal(), clock, options.quiet());
@@ -172,7 +176,8 @@ final class DaemonLeases implements RunLeases {
             && !options.quiet()) {
           run.announcer().say(refusal(refused.get()).message() + ": waiting until that is certain");
         }
-        // First, so that a long wait for one does not keep taking the others.
+        // Try the refused lease first, so that a long wait for it does not keep acquiring the
+        // others.
         order.remove(disk);
         order.addFirst(disk);
         sleep(pause);
@@ -180,14 +185,14 @@ final class DaemonLeases implements RunLeases {
     }
   }
 
-  /** Why to try again. */
+  /** The reason for waiting before the next attempt. */
   private enum Pause {
     NONE,
-    /** It is given back, taken or removed at this moment. */
+    /** The lease is being released, acquired or removed at this moment. */
     MOMENT,
-    /** Its owner is silent: it will be known whether that one is dead. */
+    /** The lease's owner is unresponsive, but not yet known to be dead. */
     FOR_DEAD_HOST,
-    /** Somebody has it who may give it back in time. */
+    /** The lease has a holder that may release it in time. */
     FOR_HOLDER
   }
 
@@ -210,18 +215,18 @@ final class DaemonLeases implements RunLeases {
     try {
       Thread.sleep(millis);
     } catch (InterruptedException e) {
-      Thread.currentThread().interrupt(); // a signal: seen by whoever asks next
+      Thread.currentThread().interrupt(); // a signal arrived; takeAll checks the flag
     }
   }
 
-  /** A lease that the daemon did not give. */
+  /** A lease that the daemon refused. */
   private record Refused(Disk disk, SanlockException why) {
     ErrorCode code() {
       return why.code().orElse(ErrorCode.ERROR);
     }
   }
 
-  /** One after the other, so that it is known which one cannot be had. */
+  /** Acquires the leases one by one, so that a refusal tells which lease is unavailable. */
   private Optional<Refused> attempt(List<Disk> disks) throws Failure {
     for (Disk disk : disks) {
       try {
@@ -273,7 +278,7 @@ final class DaemonLeases implements RunLeases {
     return Math.toIntExact(Math.max(seen, daemon.space().hostId()));
   }
 
-  // ---- why not ----
+  // ---- refusals ----
 
   private Refusal refusal(Refused refused) {
     LeaseRequest request = run.options().request(refused.disk());
@@ -299,7 +304,7 @@ final class DaemonLeases implements RunLeases {
 
   // ---- keeping ----
 
-  /** Sees to it as long as there are any. */
+  /** Monitors the leases until they are released or lost. */
   private void watch() {
     long next = clock.bootNanos();
     while (!over && losses.lost().isEmpty()) {
@@ -314,10 +319,10 @@ final class DaemonLeases implements RunLeases {
   }
 
   /**
-   * Finds out how they are.
+   * Checks the state of the leases.
    *
-   * @param ask whether to ask the daemon, too
-   * @return whether that lives
+   * @param ask whether to query the daemon, too
+   * @return whether the daemon is still alive
    */
   private boolean check(boolean ask) {
     if (connection.ended()) {
@@ -331,7 +336,7 @@ final class DaemonLeases implements RunLeases {
     return true;
   }
 
-  /** Asks the daemon once. */
+  /** Queries the daemon once for the state of the lockspace and of the leases. */
   private void look() {
     long asked = clock.bootNanos();
     try {
@@ -349,8 +354,8 @@ final class DaemonLeases implements RunLeases {
         }
         case LOST -> lost("this host's daemon could not renew them in time");
         case JOINING -> {
-          // It was restarted and goes on with the lockspace: the last renewal counts meanwhile,
-          // unless the daemon prolongs it during an outage.
+          // The daemon was restarted and is resuming the lockspace. Meanwhile the last renewal
+          // counts, unless the daemon extends the lease during an outage.
           if (space.get().remaining().isPresent()) {
             goodUntil = goodUntil(asked, space.get());
             losses.renewed(LOCKSPACE, 0);
@@ -362,7 +367,7 @@ final class DaemonLeases implements RunLeases {
         lost("somebody had this host's daemon release them");
       }
     } catch (IOException | SanlockException e) {
-      // It may be busy, or be handing over to its successor: there is time.
+      // The daemon may be busy or handing over to its successor, and the leases are still valid.
       LeaseException why = new LeaseException(ErrorCode.EIO, "this host's daemon does not answer");
       losses.renewalFailed(LOCKSPACE, why, Duration.ZERO);
     }
@@ -383,10 +388,13 @@ final class DaemonLeases implements RunLeases {
     }
   }
 
-  /** Whatever the daemon says or does not say: after this time others may have the leases. */
+  /**
+   * Compares the clock with the expiry of the leases, whether the daemon answers or not. After the
+   * expiry other hosts may take them.
+   */
   private synchronized void judge() {
     long left = goodUntil - clock.bootNanos();
-    // Half of the time, but for what is lost by asking now and then, and for whole seconds.
+    // Half of the validity, less 2 s for the polling interval and the rounding to whole seconds.
     Duration half = goodFor.dividedBy(2).minusSeconds(2);
     if (left <= 0) {
       lost("they were not renewed in time");
@@ -406,8 +414,9 @@ final class DaemonLeases implements RunLeases {
   }
 
   /**
-   * A new daemon may join under the same host id, and as soon as it writes that down, all other
-   * hosts may have the leases of the old one: then there is no time for an orderly end.
+   * Kills the command as soon as a new daemon has the lockspace. That daemon may join under the
+   * same host id, which frees the old daemon's leases for all hosts and leaves no time for an
+   * orderly shutdown.
    */
   private void endBeforeItsSuccessorJoins() {
     while (!over) {
@@ -417,7 +426,7 @@ final class DaemonLeases implements RunLeases {
           return;
         }
       } catch (IOException | SanlockException e) {
-        // None is there yet.
+        // No new daemon is running yet.
       }
       Threads.sleep(RETRY_MILLIS);
     }
@@ -426,7 +435,7 @@ final class DaemonLeases implements RunLeases {
   @Override
   public boolean areGood() {
     if (losses.lost().isEmpty()) {
-      boolean _ = check(true); // It may have ended the command a moment ago.
+      boolean _ = check(true); // The daemon may have ended the command a moment ago.
     }
     return losses.lost().isEmpty();
   }
@@ -446,7 +455,10 @@ final class DaemonLeases implements RunLeases {
     }
   }
 
-  /** Whether the daemon has none of them any more; else it gives them back with the connection. */
+  /**
+   * Releases the acquired leases, and returns whether all were released. The daemon releases any
+   * others when the connection is closed.
+   */
   private synchronized boolean releaseTaken() {
     boolean given = true;
     for (WireResource resource : List.copyOf(taken)) {
@@ -454,7 +466,7 @@ final class DaemonLeases implements RunLeases {
         holder.release(List.of(resource));
         taken.remove(resource);
       } catch (SanlockException e) {
-        // Else it is not the holder's any more, whatever the storage said.
+        // After any error but EBUSY the holder no longer has the lease, even if the write failed.
         given &= !e.is(ErrorCode.EBUSY);
       } catch (IOException e) {
         given = false;

@@ -69,7 +69,7 @@ final class EngineLeases implements RunLeases {
     run.interruption().abortWith(manager.leases()::stop);
     HolderId holder;
     try {
-      // As a connection: what the command leaves behind keeps the leases held too.
+      // Lifetime.CONNECTION, so that processes that outlive the command keep the leases held too.
       HolderLabel label = HolderLabel.command(run.options().commandLine());
       holder = manager.leases().register(command.pid(), Lifetime.CONNECTION, label);
     } catch (LeaseException e) {
@@ -85,7 +85,7 @@ final class EngineLeases implements RunLeases {
     run.entry().change(record -> record.holding(view.spec().hostId(), since));
   }
 
-  /** All or none; why not, if it did not. */
+  /** Acquires all leases or none; returns the refusal if it acquired none. */
   private Optional<Refusal> acquire(HolderId holder) {
     RunOptions options = run.options();
     WaitReport report = new WaitReport(run.terminal(), clock, options.quiet());
@@ -98,7 +98,7 @@ final class EngineLeases implements RunLeases {
   }
 
   /**
-   * @param end until when somebody else who holds a lease is waited for
+   * @param end until when to wait for another holder, in boot-time nanoseconds
    */
   private Optional<Refusal> attempt(
       HolderId holder, List<LeaseRequest> leases, AcquireOptions how, long end) {
@@ -111,9 +111,9 @@ final class EngineLeases implements RunLeases {
   }
 
   /**
-   * Tries a second time if the io timeout is short and was missed. What the first attempt has
-   * written is the engine's to undo: until it has, it refuses the same lease with EAGAIN and names
-   * nobody, and then the first reason is the one that matters.
+   * Tries a second time if the io timeout is short and was missed. Until the engine has undone the
+   * writes of the first attempt, it refuses the same lease with EAGAIN and names no holder. In that
+   * case the first refusal is returned.
    */
   static Optional<Refusal> inTime(int ioTimeout, Supplier<Optional<Refusal>> attempt) {
     Optional<Refusal> first = attempt.get();
@@ -147,7 +147,7 @@ final class EngineLeases implements RunLeases {
   }
 
   /**
-   * Leaves nothing on the disk, if that can be done; if not, the next run of this machine tries.
+   * Releases the leases and the host id. If that fails, the next run on this machine tries again.
    */
   @Override
   public void giveBack() {
@@ -174,18 +174,22 @@ final class EngineLeases implements RunLeases {
     }
   }
 
-  /** A join that was called off leaves its record as it is (docs/spec/algorithms.md 2.2). */
+  /**
+   * Frees the host id after a cancelled join, which leaves its record on the disk
+   * (docs/spec/algorithms.md 2.2).
+   */
   private void giveBackClaim(RunRecord last) {
     try {
       records.giveBack(last);
     } catch (LeaseException | StorageException e) {
-      // It stays noted down, and on the disk until the time for a dead host has passed.
+      // The run's record stays, and the host id stays taken until this host counts as dead.
     }
   }
 
   /**
-   * Closes the engine, but does not wait longer than its transfers may take: on storage that hangs
-   * it would never return. Then the process ends all the same, as far as the kernel lets it.
+   * Closes the engine, and returns whether that finished in the time that its I/O may take. On
+   * storage that hangs it would never finish; the process then exits anyway, as far as the kernel
+   * lets it.
    */
   private boolean close() {
     Thread closer = Threads.start("close", manager::close);

@@ -22,11 +22,11 @@ import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The command's process before it is the command: it exists, so that leases can be taken in its
- * name and it can be watched, but it becomes the command only when {@link #open} lets it.
+ * The process that will execute the command. It is started early, so that it can be watched and
+ * leases can be acquired in its name, but it executes the command only after {@link #open}.
  *
  * <p>Its parent is a shell that reports its pid and its exit code (gate.sh). The parent of that
- * shell is the keeper, below which all processes of the run stay (keeper.sh).
+ * shell is the keeper, which remains an ancestor of all processes of the run (keeper.sh).
  */
 final class Gate implements AutoCloseable {
   private static final int SIGKILL = 9;
@@ -41,11 +41,12 @@ final class Gate implements AutoCloseable {
   private boolean opened;
 
   /**
-   * Starts it.
+   * Starts the keeper and the waiting process.
    *
-   * @param mark for its environment
-   * @param words the command that it is to become
-   * @param descriptors of this process that it and the keeper are to have, by number
+   * @param mark the run's mark, for the environment of the process
+   * @param words the command that the process will execute
+   * @param descriptors the descriptors of this process that it and the keeper inherit, by the
+   *     numbers that they get there
    */
   Gate(String mark, List<String> words, Map<Integer, Integer> descriptors, Processes processes)
       throws Failure {
@@ -75,7 +76,9 @@ final class Gate implements AutoCloseable {
     this.ended = Threads.supply("end of the command", this::awaitEnd);
   }
 
-  /** The environment of this process, with the mark in place of that of a run around this one. */
+  /**
+   * The environment of this process, in which this run's mark replaces that of an enclosing run.
+   */
   private static List<byte[]> environment(String mark) throws IOException {
     List<byte[]> environment = new ArrayList<>(ChildProgram.environment());
     String outer = MarkedProcesses.line("");
@@ -93,7 +96,9 @@ final class Gate implements AutoCloseable {
                     ExitCode.CANNOT_EXECUTE, "the command's process ended before it was started"));
   }
 
-  /** Some shells drop variables whose names are none for them: those go through env(1). */
+  /**
+   * An env(1) prefix that restores the variables which some shells drop for their invalid names.
+   */
   private static List<String> whatShellsDrop(Map<String, String> environment) {
     List<String> through = new ArrayList<>();
     environment.forEach(
@@ -127,7 +132,7 @@ final class Gate implements AutoCloseable {
 
   private int awaitEnd() {
     int code = nextNumber().orElse(ExitCode.SIGNALLED + SIGKILL);
-    while (command.alive()) { // only if the shell was killed before the command
+    while (command.alive()) { // reached only if the reporting shell was killed before the command
       Threads.sleep(POLL_MILLIS);
     }
     command.close();
@@ -145,7 +150,7 @@ final class Gate implements AutoCloseable {
     return ended;
   }
 
-  /** Whether the command's process has not ended. */
+  /** Whether the command's process is still alive. */
   boolean isAlive() {
     return command.alive();
   }
@@ -165,17 +170,20 @@ final class Gate implements AutoCloseable {
     return keeperId;
   }
 
-  /** Completes with 0 when all processes of the run have ended; else the keeper was killed. */
+  /**
+   * Completes with 0 when all processes of the run have ended, or with another code if the keeper
+   * was killed.
+   */
   CompletableFuture<Integer> keeperEnded() {
     return keeper.ended();
   }
 
-  /** Whether the process may have become the command. */
+  /** Whether {@link #open} was called, so that the command may have started. */
   synchronized boolean isOpen() {
     return opened;
   }
 
-  /** Lets the process become the command. */
+  /** Lets the process execute the command. */
   synchronized void open() {
     opened = true;
     try {
@@ -185,7 +193,7 @@ final class Gate implements AutoCloseable {
     }
   }
 
-  /** Ends the process and the keeper if the process has not become the command. */
+  /** Ends the process and the keeper, unless the gate was opened. */
   @Override
   public synchronized void close() {
     if (!opened) {

@@ -30,13 +30,14 @@ final class Guard {
   private final Uptime uptime;
 
   /**
-   * Starts it.
+   * Starts the guard process.
    *
-   * @param mark that the run's processes bear
+   * @param mark the mark in the environment of the run's processes
    * @param record the file of the run, in which the keeper notes that all processes have ended
-   * @param options of the run, for {@link Reap}, which it runs when this process was killed
-   * @param kept is the guard's too
-   * @param onLoss called when the guard itself was killed and another one took its place
+   * @param options the run's options, for {@link Reap}, which the guard starts if this process is
+   *     killed
+   * @param kept the connection of which the guard inherits a copy
+   * @param onLoss called when the guard itself was killed and has been replaced
    */
   Guard(String mark, Path record, RunOptions options, KeptConnection kept, Runnable onLoss)
       throws Failure {
@@ -55,10 +56,10 @@ final class Guard {
     line.add(keeps ? "kept" : "");
     line.addAll(Reap.commandLine(options, kept.peer()));
     Map<String, String> environment = new HashMap<>(System.getenv());
-    // The mark of a run in which this one is nested: its guard must not kill this guard.
+    // Drop the mark of an enclosing run, whose guard must not kill this guard.
     environment.remove(MarkedProcesses.VARIABLE);
     environment.remove("BASH_ENV"); // names another file that bash would run first
-    // Its command line is everybody's to read.
+    // The secret mark goes into the environment, because every user can read a command line.
     environment.put(MarkedProcesses.GUARDED, MarkedProcesses.line(mark));
     environment.put("LEASEHOLD_GUARD_RECORD", record.toString());
     environment.remove("ENV");
@@ -73,7 +74,7 @@ final class Guard {
     }
   }
 
-  /** Has it keep these disks open from now on, each as soon as it exists. Returns at once. */
+  /** Has the guard keep these disks open, each as soon as it exists. Returns at once. */
   void keep(List<String> disks) {
     Threads.start("disks", () -> keepEach(new ArrayList<>(disks)));
   }
@@ -86,38 +87,38 @@ final class Guard {
   }
 
   /**
-   * Tells it when the leases are lost unless they are renewed.
+   * Tells the guard when the leases expire unless they are renewed.
    *
-   * @param bootNanos CLOCK_BOOTTIME
+   * @param bootNanos the expiry, by CLOCK_BOOTTIME
    */
   void good(long bootNanos) {
     process.tell("good", Long.toString(bootNanos));
   }
 
-  /** Tells it which process is the command, and which is the keeper. */
+  /** Tells the guard which process is the command, and which is the keeper. */
   void watch(ProcessId id, ProcessId keeper) {
     process.tell("keeper", keeper.pid() + " " + keeper.startTicks());
     process.tell("child", id.pid() + " " + id.startTicks());
   }
 
   /**
-   * Tells it until when it is to let the command live.
+   * Tells the guard until when the command may live.
    *
-   * @param bootNanos CLOCK_BOOTTIME
+   * @param bootNanos the deadline, by CLOCK_BOOTTIME
    */
   void until(long bootNanos) {
     process.tell("until", Long.toString(uptime.at(bootNanos)));
   }
 
-  /** Lets it do what is left to do once this process has ended. */
+  /** Leaves the guard running, so that it cleans up after this process has exited. */
   void leaving() {
     process.leaving();
     files.close();
   }
 
-  /** Ends it: nothing is left to guard. */
+  /** Ends the guard, because nothing is left to guard. */
   void done() {
-    files.close(); // first: whoever is the last to have them may hang
+    files.close(); // first, because the process that closes the disks last may hang
     process.done();
   }
 }

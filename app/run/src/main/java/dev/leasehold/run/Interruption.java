@@ -5,14 +5,14 @@ import dev.leasehold.console.Failure;
 import java.util.function.IntConsumer;
 
 /**
- * What becomes of signals: before the command is started they call the run off, afterwards they are
- * passed on to the command. Thread-safe.
+ * Dispatches signals: before the command is started they cancel the run, afterwards they are passed
+ * on to the command. Thread-safe.
  */
 final class Interruption {
   private int first;
   private IntConsumer receiver = signal -> {};
 
-  /** A signal has come. */
+  /** Handles a signal that this process has received. */
   void signal(int number) {
     IntConsumer now;
     synchronized (this) {
@@ -22,31 +22,34 @@ final class Interruption {
     now.accept(number);
   }
 
-  /** The number of the first one that has come. */
+  /** The number of the first signal received, or 0 if there was none. */
   synchronized int first() {
     return first;
   }
 
-  /** From now on a signal calls off what is under way like this. */
+  /**
+   * Sets the action by which a signal cancels the current step. Throws if a signal has already
+   * arrived.
+   */
   synchronized void abortWith(Runnable action) throws InterruptedException {
     receiver = signal -> action.run();
     check();
   }
 
-  /** Ends the run if a signal has come; not to be asked once the command is started. */
+  /** Throws if a signal has arrived. Must not be called once the command is started. */
   synchronized void check() throws InterruptedException {
     if (first != 0) {
       throw new InterruptedException("signal " + first);
     }
   }
 
-  /** Starts something, unless a signal came first. */
+  /** The action that starts the command. */
   @FunctionalInterface
   interface Start {
     void start() throws Failure;
   }
 
-  /** Starts the command; from now on it gets the signals. */
+  /** Starts the command, unless a signal came first. Later signals go to {@code command}. */
   synchronized void start(Start start, IntConsumer command) throws Failure, InterruptedException {
     check();
     receiver = command;

@@ -37,21 +37,26 @@ import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
 
 /**
- * Joins the lockspace of the lease directory, with the host id that was asked for or with one that
- * is free. It is noted down in the journal before it is tried.
+ * Joins the lockspace of the lease directory, with the requested host id or with a free one. The id
+ * is written to the run's record before the join is tried.
  */
 final class Joiner {
 
   /**
-   * New leases have room for so many host ids: 256 sectors to read for an acquisition, and there is
-   * one host id for each run. A higher one is taken only if none below can be taken over.
+   * The number of host ids that new leases have room for, so that an acquisition reads 256 sectors.
+   * Each run needs one host id. A higher id is taken only if no lower one can be taken over.
    */
   static final int ROOM = 254;
 
-  /** The daemon of this host may have an id of its own in the same lease directory. */
+  /**
+   * The state directory of runs. It is not the daemon's, because the daemon may have a host id of
+   * its own in the same lease directory.
+   */
   private static final Path STATE = StateDirectory.path().resolve("run");
 
-  /** Seconds. A machine that is busy for a moment misses only io timeouts that are so short. */
+  /**
+   * The longest io timeout, in seconds, that a machine may miss just because it is briefly busy.
+   */
   private static final int SHORT_IO_TIMEOUT = 3;
 
   private final Needs run;
@@ -103,7 +108,7 @@ final class Joiner {
     try {
       OwnDirectory.make(STATE);
     } catch (Failure e) {
-      return; // Then the next run takes another one.
+      return; // The next run may then take another host id.
     }
     joined.identity().ifPresent(found -> known.rememberIdentity(found, List.of()));
     Optional<String> _ =
@@ -125,7 +130,7 @@ final class Joiner {
     }
   }
 
-  /** Only a host id that is in use is no reason to end here. */
+  /** Rethrows the exception, unless it says that the host id is in use. */
   private void requireBusy(LeaseException e) throws LeaseException, InterruptedException {
     run.interruption().check();
     if (e.code() != ErrorCode.HOSTID_BUSY) {
@@ -133,7 +138,7 @@ final class Joiner {
     }
   }
 
-  /** What may fail because something took longer than the io timeout. */
+  /** An operation that may fail because it missed the io timeout. */
   @FunctionalInterface
   interface Attempt<T> {
     T make() throws LeaseException, InterruptedException;
@@ -157,18 +162,19 @@ final class Joiner {
     return attempt.make();
   }
 
-  /** Whether a machine that is busy for a moment may be why an attempt has failed. */
+  /** Whether an attempt may have failed only because the machine was briefly busy. */
   static boolean isWorthAnother(int ioTimeout, ErrorCode failure) {
     return ioTimeout <= SHORT_IO_TIMEOUT
         && switch (failure) {
-          case AIO_TIMEOUT, DBLOCK_READ, DBLOCK_WRITE -> true; // in a ballot, late is failed
+          case AIO_TIMEOUT, DBLOCK_READ, DBLOCK_WRITE ->
+              true; // a ballot reports a late I/O as a failed one
           default -> false;
         };
   }
 
   /**
-   * Whether a join that has failed has written nothing, and nothing of it may still land. Else its
-   * record is given back at the end of this run, and only there: by one write.
+   * Whether a failed join has written nothing and has no write in flight. Otherwise its record is
+   * freed at the end of this run and nowhere else, with a single write.
    */
   private boolean isUndone() {
     return manager.lockspaces().all().isEmpty() && records.isClean(run.entry().run());
@@ -226,9 +232,9 @@ final class Joiner {
   }
 
   /**
-   * The record of an id as it is now.
+   * Reads the current record of a host id.
    *
-   * @throws Failure also if the lockspace has no room for it
+   * @throws Failure if it cannot be read, or the lockspace has no room for the id
    */
   private LeaderRecord record(long id) throws Failure {
     try (LockspaceAreaReader reader =
@@ -245,10 +251,10 @@ final class Joiner {
   }
 
   /**
-   * Joins, says what is waited for, and lets a signal end it.
+   * Joins while showing a progress line. A signal cancels the join.
    *
-   * @param id 0 if the engine is to find one
-   * @param wait how long it is expected to take
+   * @param id the host id, or 0 if the engine chooses it
+   * @param wait how long the join is expected to take
    */
   private LockspaceView join(long id, Duration wait, String words, Attempt<LockspaceView> join)
       throws LeaseException, InterruptedException {
@@ -277,7 +283,7 @@ final class Joiner {
     try {
       manager.lockspaces().startRemoveLockspace(spec(id), false);
     } catch (LeaseException e) {
-      // It is not there yet or not any more.
+      // The lockspace has not been added yet, or is already removed.
     }
   }
 

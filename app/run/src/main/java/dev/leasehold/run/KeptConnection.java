@@ -8,12 +8,17 @@ import dev.leasehold.run.local.RunRecord.Peer;
  * it until no process of the run lives and nothing that they wrote can land.
  */
 interface KeptConnection {
-  /** To whom. Of one to the daemon the command has a copy too, and with it all that it starts. */
+  /**
+   * The other end of the connection. If that is the daemon, the command and all its descendants
+   * have a copy too.
+   */
   Peer peer();
 
-  /** Its number in this process, unless the peer is {@link Peer#NOTHING}. */
+  /** The connection's file descriptor. Must not be called if the peer is {@link Peer#NOTHING}. */
   int descriptor();
 
-  /** Whether something is left to be done with it once the command has ended. */
+  /**
+   * Whether the connection still holds leases or an armed watchdog test after the command's end.
+   */
   boolean isNeeded();
 }

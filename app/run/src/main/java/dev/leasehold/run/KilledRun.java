@@ -22,8 +22,9 @@ final class KilledRun {
   private volatile boolean alive = true;
 
   /**
-   * @param disks that the run could write to
-   * @param kept watches those that were kept open, by path; is told whether a process may live
+   * @param disks the disks that the run could write to
+   * @param kept creates the watches of the disks that the guard kept open, by path; its argument
+   *     tells whether a process of the run may still live
    */
   KilledRun(List<String> disks, Function<BooleanSupplier, Map<String, Watch>> kept) {
     this.disks = disks;
@@ -33,12 +34,13 @@ final class KilledRun {
   /**
    * Waits until no process of the run lives and nothing that they wrote can land.
    *
-   * @param lives whether one may live
-   * @param isLost whether the leases are: from then on a server that does not answer is cut off
+   * @param lives whether a process of the run may still live
+   * @param isLost whether the leases are lost; from then on a server that does not answer is cut
+   *     off
    */
   void await(BooleanSupplier lives, BooleanSupplier isLost) {
     boolean lost = false;
-    // Each is asked: that has it go on.
+    // count() polls every watch, because a watch makes progress only when it is polled.
     while (alive || kept.values().stream().filter(disk -> !disk.settled()).count() > 0) {
       alive = alive && lives.getAsBoolean();
       lost = lost || (!kept.isEmpty() && isLost.getAsBoolean());

@@ -24,27 +24,30 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Stream;
 
 /**
- * Keeps the runs of this machine off each other's disks, whatever these are called and whatever
- * lease directories are named: each notes down its disks, and then looks at the others
+ * Keeps the runs of this machine off each other's disks, regardless of the disks' names and of the
+ * lease directories. Each run records its disks and then reads the records of the others
  * (docs/decisions/0067-a-run-on-one-machine-is-a-lock.md).
  */
 record LocalHolders(RunOptions options, Terminal terminal) {
-  /** Two runs that look at the same moment see each other, and make way for different times. */
+  /**
+   * The number of quick attempts. Two runs that start at the same moment see each other, and back
+   * off for random times.
+   */
   private static final int LOOKS = 6;
 
   private static final int SHORTEST_MILLIS = 10;
   private static final long POLL_MILLIS = 1000;
 
-  /** What a run with leases has started is killed so soon after the run itself. */
+  /** How soon after the death of a run with leases its guard has killed its processes. */
   private static final Duration DEATH = Duration.ofSeconds(3);
 
-  /** A wanted disk that a run has, and under which name. */
+  /** A conflict: another run uses a wanted disk, perhaps under another name. */
   private record Use(RunRecord run, Disk held, Disk wanted) {}
 
   /**
-   * Notes a run down as soon as nobody else on this machine has its disks.
+   * Records a run as soon as no other run on this machine uses its disks.
    *
-   * @throws Failure if somebody has one for longer than the user wants to wait
+   * @throws Failure if another run uses a disk for longer than the user wants to wait
    */
   RunEntry enter(RunRecord own) throws Failure {
     Clock clock = HostPorts.clock();
@@ -96,7 +99,7 @@ record LocalHolders(RunOptions options, Terminal terminal) {
         .filter(use -> use.wanted().isSameAs(use.held()));
   }
 
-  /** Whether both want one lease, or one lock, which nobody has twice. */
+  /** Whether both runs want the same lease or the same local lock, which cannot be held twice. */
   private static boolean isSameLease(Use use, RunRecord own) {
     return use.run().leaseDirectory().equals(own.leaseDirectory())
         && (own.isLocal() || use.held().path().equals(use.wanted().path()));
@@ -107,8 +110,8 @@ record LocalHolders(RunOptions options, Terminal terminal) {
   }
 
   /**
-   * Whether this run was started by the command of that one, which shares its disks with it. In
-   * another container, or before, another process had the same number.
+   * Whether this run was started by the command of the other run, which then shares its disks with
+   * it. The pid alone is no proof: it may be from another container, or have been reused.
    */
   private static boolean isAroundUs(Use use) {
     Optional<ProcessHandle> process = Optional.of(ProcessHandle.current());
@@ -118,7 +121,7 @@ record LocalHolders(RunOptions options, Terminal terminal) {
     return process.isPresent() && isRenewed(use);
   }
 
-  /** The process that the run is known by; what keeps the disk may be what that has started. */
+  /** Names the main process of a run. If that has ended, one of its descendants uses the disk. */
   private static String process(RunRecord run) {
     ProcessId process = run.command().orElse(run.supervisor());
     boolean hasEnded = run.origin().isThisPidNamespace() && !HostPorts.processes().lives(process);

@@ -9,8 +9,8 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Tells the user how the leases fare, keeps the guard informed, and starts the end of the command
- * when the leases are lost. Called by the engine on a task of its own.
+ * Tells the user the state of the leases, keeps the guard informed, and starts to end the command
+ * when the leases are lost. The engine calls it on a separate task.
  */
 final class LossWatch implements LeaseListener {
   private final Announcer announcer;
@@ -45,7 +45,7 @@ final class LossWatch implements LeaseListener {
     lastFailure = Optional.of(why.detail().isEmpty() ? why.code().sentence() : why.detail());
   }
 
-  /** After a standstill it is no news that they were not renewed: most likely they are at once. */
+  /** Warns once, but not just after a standstill: then the leases are usually renewed at once. */
   @Override
   public void atRisk(Name lockspace, Duration remaining) {
     atRisk = true;
@@ -69,7 +69,7 @@ final class LossWatch implements LeaseListener {
     }
   }
 
-  /** The leases have not been lost by a standstill. */
+  /** Tells the user that the leases have survived a standstill of this process. */
   void survived(String standstill) {
     announcer.say(
         standstill
@@ -81,7 +81,7 @@ final class LossWatch implements LeaseListener {
   @Override
   public void lost(Name lockspace, LossReason reason, String words) {
     if (reason == LossReason.REMOVED || reason == LossReason.SHUTDOWN) {
-      return; // our own doing, at the end
+      return; // the run itself is leaving the lockspace
     }
     Optional<String> stoodStill = standstill.recent().filter(_ -> reason == LossReason.EXPIRED);
     String why = stoodStill.map(still -> still + " and could not renew them").orElse(words);

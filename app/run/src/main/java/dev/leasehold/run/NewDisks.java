@@ -8,16 +8,19 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Disks that a command has yet to make: other runs of this machine know a disk by its file. */
+/**
+ * Records the files of disks that the command creates, because other runs of this machine identify
+ * a disk by its file.
+ */
 final class NewDisks {
   private NewDisks() {}
 
   /**
-   * Has them noted down as soon as they are there, by a process that has not got the lock, and is
-   * nobody's child (disks.sh).
+   * Starts a detached process without the run's lock, which records each missing disk as soon as it
+   * exists (disks.sh).
    *
-   * @param run is noted down there
-   * @param pid of the command
+   * @param run the lock of the file in which the disks are recorded
+   * @param pid the pid of the command
    */
   static void note(RunOptions options, InheritedLock run, long pid) throws IOException {
     List<String> missing =
@@ -35,7 +38,7 @@ final class NewDisks {
     try {
       int _ = SystemProgram.silent(line).start().waitFor();
     } catch (InterruptedException e) {
-      // It ends by itself in a moment.
+      // The shell exits by itself in a moment.
     }
   }
 }

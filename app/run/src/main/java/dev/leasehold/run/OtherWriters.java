@@ -3,11 +3,11 @@ package dev.leasehold.run;
 
 import java.util.List;
 
-/** Finds the processes on this machine that write to disks and are no runs, such as guests. */
+/** Finds the processes on this machine that write to disks and are not runs, such as guests. */
 @FunctionalInterface
 public interface OtherWriters {
 
-  /** All of them at this moment. */
+  /** Returns the processes that write to disks at this moment. */
   List<GuestProcess> find();
 
   /**

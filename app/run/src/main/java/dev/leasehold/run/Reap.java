@@ -38,18 +38,18 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 
 /**
- * A program of its own, which only the guard of a killed run starts: it waits until nothing of the
- * run can write any more, and gives the leases back. So they are free for every host at once, not
- * only when the next run starts on this machine.
+ * A separate program that only the guard of a killed run starts. It waits until nothing of the run
+ * can write any more, and releases the leases. That frees them for every host at once, instead of
+ * when the next run starts on this machine.
  *
  * <p>Its arguments are the lease directory, the {@link Peer} of {@link ChildProgram#INHERITED} in
- * small letters, and the disks that the run could write to. The descriptor after that one is the
- * socket of {@link dev.leasehold.linux.writes.KeptFiles}.
+ * lower case, and the disks that the run could write to. The next descriptor is the socket of
+ * {@link dev.leasehold.linux.writes.KeptFiles}.
  */
 public final class Reap {
   /**
-   * From the guard: the command's pid and start, until when the leases were good at last, and the
-   * keeper's pid and start.
+   * The variable in which the guard passes the command's pid and start time, the last known expiry
+   * of the leases, and the keeper's pid and start time.
    */
   private static final String TOLD = "LEASEHOLD_GUARD_TOLD";
 
@@ -63,13 +63,13 @@ public final class Reap {
 
   private Reap() {}
 
-  /** Runs it and ends the process with its exit code. */
+  /** Runs the program, and ends the process with its exit code. */
   public static void main(String[] args) {
     Terminal terminal = Terminal.ofProcess();
     Program.main(terminal, () -> run(List.of(args), terminal));
   }
 
-  /** How to start it from outside of this process, when that has ended. */
+  /** The command line with which the guard starts this program after the run's process has died. */
   static List<String> commandLine(RunOptions options, Peer peer) {
     List<String> line = new ArrayList<>(HelperJvm.commandLine());
     line.add(Reap.class.getName());
@@ -98,7 +98,7 @@ public final class Reap {
       if (peer == Peer.WDMD) {
         BooleanSupplier isLost = () -> goodUntil > 0 && HostPorts.clock().bootNanos() > goodUntil;
         awaitNobodyAndWrites(lives, disks, isLost, announcer);
-        disarm(terminal); // before anything that may hang: the test has not much time left
+        disarm(terminal); // before anything that may hang, because the watchdog test expires soon
       }
     }
     new Reaper(LocalRuns.HERE, directory, WatchdogFire.ofThisHost()).reap().forEach(terminal::say);
@@ -138,7 +138,10 @@ public final class Reap {
     }
   }
 
-  /** As long as the daemon may renew the leases, nobody is cut off. */
+  /**
+   * Whether the daemon has lost or left the lockspace. While it may still renew the leases, no
+   * server is cut off.
+   */
   private static boolean hasLost(DaemonReader daemon, LeaseDirectory directory) {
     try {
       return daemon

@@ -22,7 +22,7 @@ public final class RunCommand implements Command {
   /**
    * Creates the command.
    *
-   * @param guests whose disks a run without a lease directory keeps off
+   * @param guests finds the guests whose disks a run without a lease directory must not use
    */
   public RunCommand(OtherWriters guests) {
     this.guests = guests;

@@ -21,30 +21,34 @@ interface RunLeases {
       "Stop it there first, or let this command wait for it with --wait TIME, such as 5m.";
 
   /**
-   * Takes all of them or none.
+   * Acquires all leases of the run, or none.
    *
-   * @param command the process that they are for
-   * @throws Failure if they cannot be had
-   * @throws InterruptedException if a signal calls it off
+   * @param command the process that the leases are for
+   * @throws Failure if a lease cannot be acquired
+   * @throws InterruptedException if a signal cancels the acquisition
    */
   void take(ProcessId command) throws Failure, InterruptedException;
 
-  /** Whether they are held, and good at this moment. */
+  /** Whether the leases are held and valid at this moment. */
   boolean areGood();
 
-  /** Until when they are good without another renewal, by CLOCK_BOOTTIME; empty if not known. */
+  /**
+   * When the leases expire without another renewal, in nanoseconds of CLOCK_BOOTTIME; empty if that
+   * is not known.
+   */
   OptionalLong goodUntil();
 
-  /** Gives back what there is, as far as that can be done. No process of the run may live. */
+  /** Releases the held leases, as far as possible. No process of the run may be alive. */
   void giveBack();
 
   /**
-   * What the leases of a run are taken with.
+   * What an implementation needs from the run.
    *
-   * @param entry the run in the journal
-   * @param interruption calls off what takes long
-   * @param losses is told how the leases fare
-   * @param killAtOnce ends the command without grace, when it is known that others may have them
+   * @param entry the run's record on this machine
+   * @param interruption cancels long steps when a signal arrives
+   * @param losses is told the state of the leases
+   * @param killAtOnce kills the command without a grace period, when other hosts may already have
+   *     the leases
    */
   record Needs(
       RunOptions options,
@@ -55,7 +59,7 @@ interface RunLeases {
       LossWatch losses,
       Runnable killAtOnce) {}
 
-  /** A refusal as the end of the run. */
+  /** Converts a refusal into the failure with which the run exits. */
   static Failure failure(Refusal refusal) {
     ExitCode code = Faults.exitCode(refusal.code());
     String remedy = code == ExitCode.LEASE_BUSY ? BUSY_REMEDY : refusal.code().remedy();

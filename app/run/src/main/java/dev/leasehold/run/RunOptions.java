@@ -21,13 +21,13 @@ import java.util.OptionalLong;
  * What a run is to do.
  *
  * @param directory where the leases are
- * @param disks all of them, those without a lease too
+ * @param disks all disks, including those that need no lease
  * @param command the command and its arguments
  * @param hostId the host id to take; empty for one that is free
- * @param ioTimeout N in seconds
- * @param watchdogFire W in seconds, that of the hosts that share the directory
+ * @param ioTimeout the io timeout (N) in seconds
+ * @param watchdogFire the watchdog timeout (W) in seconds of the hosts that share the directory
  * @param grace seconds from the loss of the leases, or SIGTERM, to SIGKILL
- * @param maxHosts how many host ids a new lease has room for, at least; empty for as usual
+ * @param maxHosts how many host ids a new lease has room for, at least; empty for the default
  * @param watchdog whether wdmd may reset this host
  * @param patience how long to wait for a lease that somebody else holds; zero for not at all
  * @param quiet say nothing but errors
@@ -50,7 +50,10 @@ record RunOptions(
   /** sanlock's grace period. */
   private static final int DEFAULT_GRACE = 40;
 
-  /** SIGKILL must have done its work before another host may take the lease: seconds before W. */
+  /**
+   * How many seconds before the watchdog timeout (W) SIGKILL is sent at the latest, so that it
+   * takes effect before another host may take the lease.
+   */
   private static final int KILL_TIME = 10;
 
   private static final int IO_TIMEOUT = 10;
@@ -58,7 +61,10 @@ record RunOptions(
   private static final int LONGEST_IO_TIMEOUT = 255;
   private static final long LONGEST_WAIT = 10L * 365 * 24 * 3600;
 
-  /** Reads the options; disks, directory and W are given. */
+  /**
+   * Reads the options. The caller has already determined the disks, the directory and the watchdog
+   * timeout.
+   */
   static RunOptions of(
       Arguments arguments, LeaseDirectory directory, List<Disk> disks, int watchdogFire)
       throws UsageException {
@@ -80,7 +86,7 @@ record RunOptions(
         saysHowToJoin(arguments));
   }
 
-  /** What only a join has a use for is not asked for in vain. */
+  /** Whether an option was given that has an effect only if the run joins the lockspace itself. */
   private static boolean saysHowToJoin(Arguments arguments) {
     return arguments.flag("own-engine")
         || arguments.flag("no-watchdog")
@@ -104,7 +110,7 @@ record RunOptions(
     return disks.stream().filter(disk -> disk.mode() != DiskMode.READ_ONLY).toList();
   }
 
-  /** Their paths. */
+  /** The paths of the disks that a lease is taken for. */
   List<String> leasedPaths() {
     return leasedDisks().stream().map(Disk::path).toList();
   }
@@ -114,7 +120,7 @@ record RunOptions(
     return directory.leasePath(disk.leaseName());
   }
 
-  /** What an engine is asked for a disk. */
+  /** The request to an engine for the lease of a disk. */
   LeaseRequest request(Disk disk) {
     ResourceId id = ResourceId.of(LeaseDirectory.LOCKSPACE, disk.leaseName());
     HoldMode mode = disk.mode() == DiskMode.SHARED ? HoldMode.SHARED : HoldMode.EXCLUSIVE;
@@ -135,16 +141,17 @@ record RunOptions(
   }
 
   /**
-   * The other half of the watchdog's time is for what was written: storage that does not answer has
-   * to be cut off before the reset.
+   * The grace period in seconds after a loss of the leases. It is at most half of the watchdog
+   * timeout, because the other half is needed to cut off unresponsive storage before the reset.
    *
-   * @param byDaemon that kills this process at half of the time, which is to have finished by then
+   * @param byDaemon whether the daemon holds the leases; it kills this process after half of the
+   *     timeout, so the grace period is then at most a quarter
    */
   int graceWhenLost(boolean byDaemon) {
     return Math.min(grace, watchdogFire / (byDaemon ? 4 : 2));
   }
 
-  /** The command as it was typed, more or less. */
+  /** The words of the command, joined by spaces and without quoting. */
   String commandLine() {
     return String.join(" ", command);
   }

@@ -33,15 +33,15 @@ import java.util.Set;
 import java.util.UUID;
 
 /**
- * One run from its start to its end. First it keeps the others on this machine off its disks. If
- * that is all, it becomes its command then; else it takes leases, of this host's daemon or by
- * itself.
+ * One run from its start to its end. It first locks its disks against the other runs of this
+ * machine. Without a lease directory it then executes the command in place of this process.
+ * Otherwise it acquires leases, through this host's daemon or with its own engine.
  */
 record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
-  /** In place of the file that a look would have found; it is none. */
+  /** Stands for the file of a disk whose storage hangs. It equals no real file. */
   private static final Optional<String> HANGS = Optional.of("");
 
-  /** The exit code. */
+  /** Runs the command, and returns the exit code. */
   int run() throws Failure {
     LeaseDirectory directory = options.directory();
     remarkDisks();
@@ -53,7 +53,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
         return become(entry.lock());
       }
     }
-    boolean _ = isNew(); // what is wrong with the directory is said before anybody is waited for
+    boolean _ = isNew(); // reports a faulty directory before the run waits for another one
     if (!directory.store().supports(LeaseStore.Use.WITHOUT_DAEMON)) {
       throw new Failure(
           ExitCode.USAGE,
@@ -69,7 +69,10 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
     }
   }
 
-  /** Guests of libvirt note down no run; a paused one would go on with memory that is too old. */
+  /**
+   * Fails if a guest uses one of the disks. Guests of libvirt have no run records, and even a
+   * paused guest counts, because it would resume with stale memory state.
+   */
   private void requireNoGuest(List<Disk> disks) throws Failure {
     Set<String> hanging = new HashSet<>();
     for (OtherWriters.GuestProcess guest : guests.find()) {
@@ -91,9 +94,11 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
   }
 
   /**
-   * A disk of a guest. A host may have hundreds, and each look at storage that hangs takes seconds.
+   * Identifies a disk of a guest. A host may have hundreds, and each access to storage that hangs
+   * takes seconds.
    *
-   * @param hanging directories with a disk that hangs: the others there are known by their paths
+   * @param hanging the directories in which a disk has hung; further disks there are identified
+   *     only by their paths
    */
   private static Disk seen(String path, Set<String> hanging) {
     String directory = path.substring(0, path.lastIndexOf('/') + 1);
@@ -105,13 +110,15 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
     return new Disk(path, DiskMode.EXCLUSIVE, file);
   }
 
-  /** Whether the lease directory has no lockspace yet: whoever was waited for may have made it. */
+  /**
+   * Whether the lease directory has no lockspace yet. A run that was waited for may have made it.
+   */
   private boolean isNew() throws Failure {
     return !LeaseDirectories.list(options.directory(), HostPorts.storage())
         .contains(LeaseDirectory.LOCKSPACE);
   }
 
-  /** Returns only if the command could not be started. */
+  /** Executes the command in place of this process. Returns only if that fails. */
   private int become(InheritedLock lock) throws Failure {
     terminal.flush();
     try {
@@ -189,7 +196,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
     }
   }
 
-  /** What the user is to know of his disks. */
+  /** Warns of disks that are protected only on this machine, or that do not exist yet. */
   private void remarkDisks() {
     if (options.directory().isDefault() && !options.leasedDisks().isEmpty()) {
       remark(

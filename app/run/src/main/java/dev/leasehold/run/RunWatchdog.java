@@ -13,25 +13,28 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * What resets this host when a run has lost its leases and its command could still write: one test
- * of wdmd for the whole run. Its connection is there before anything else, so that the guard can
- * inherit it: if this process is killed, the test is not left to expire for nothing. Thread-safe.
+ * The watchdog that resets this host when a run has lost its leases and its command could still
+ * write. It is one wdmd test for the whole run. The connection is opened first, so that the guard
+ * can inherit it and disarm the test if this process is killed. Thread-safe.
  *
- * @param remark what the user is to know of it at the start, in one line
+ * @param remark one line that tells the user at the start whether there is a watchdog
  */
 record RunWatchdog(Watchdog watchdog, Optional<Wdmd.Connected> test, String remark)
     implements Watchdog, KeptConnection, AutoCloseable {
-  /** Where wdmd listens, for tests. */
+  /** The environment variable with which tests name another socket of wdmd. */
   private static final String OTHER_SOCKET = "LEASEHOLD_WDMD_SOCKET";
 
-  /** wdmd looks every 10 s: a host lease that is good for hardly longer counts as lost at once. */
+  /**
+   * In seconds. wdmd polls every 10 s, so a host lease that is valid for hardly longer would count
+   * as lost at once.
+   */
   private static final int SHORTEST_IO_TIMEOUT = 3;
 
   static final String WHAT_MAY_HAPPEN =
       ": if this host loses its storage, a write that is already on its way may land after another"
           + " host took the disk over";
 
-  /** wdmd, if it can be had. */
+  /** Connects to wdmd, or returns an instance without a watchdog if wdmd cannot be used. */
   static RunWatchdog of(RunOptions options) throws Failure {
     Optional<String> against = against(options);
     if (against.isPresent()) {
@@ -106,13 +109,13 @@ record RunWatchdog(Watchdog watchdog, Optional<Wdmd.Connected> test, String rema
     return watchdog.armed();
   }
 
-  /** The one test: a run is in one lockspace at a time. */
+  /** Returns the run's only test, which is enough because a run is in one lockspace at a time. */
   @Override
   public Test open(String name) throws WatchdogException {
     return test.isPresent() ? new Borrowed(test.get()) : watchdog.open(name);
   }
 
-  /** The connection stays for the next attempt to join. */
+  /** A test whose connection stays open after {@code close}, for the next attempt to join. */
   private record Borrowed(Test test) implements Test {
     @Override
     public void live(long renewalSeconds, long expireSeconds) throws WatchdogException {
@@ -126,11 +129,14 @@ record RunWatchdog(Watchdog watchdog, Optional<Wdmd.Connected> test, String rema
 
     @Override
     public void close() {
-      // close() of the whole does it.
+      // RunWatchdog.close() closes the connection.
     }
   }
 
-  /** To be closed last: when the guard has gone too, a test that is still armed expires. */
+  /**
+   * Closes the connection, and must be called last: once the guard has gone too, a test that is
+   * still armed expires.
+   */
   @Override
   public void close() {
     test.ifPresent(Test::close);

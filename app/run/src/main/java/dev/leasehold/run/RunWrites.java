@@ -14,8 +14,8 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * What the processes of a run gave to the kernel and may land after their end. Its leases must not
- * be given back before, by the rule that the engine has for the holder itself. Thread-safe.
+ * Tracks the writes of a run's processes that may land after these have ended. The run's leases
+ * must not be released earlier; the engine has the same rule for the holder itself. Thread-safe.
  */
 final class RunWrites {
   private static final int END_POLLS = 20;
@@ -35,12 +35,12 @@ final class RunWrites {
     this.disks = List.copyOf(disks);
   }
 
-  /** Whether there is anything to be watched for. */
+  /** Whether the run has any disks whose writes must be tracked. */
   boolean matter() {
     return !disks.isEmpty();
   }
 
-  /** Watches where these write to from now on, while they live. */
+  /** Starts to track where the found processes write, for as long as they live. */
   synchronized void note(RunProcesses.Found found) {
     if (!matter()) {
       return;
@@ -57,7 +57,7 @@ final class RunWrites {
     try {
       processes.find(id).ifPresent(this::watch);
     } catch (RuntimeException e) {
-      // Too many open files, say: the next look tries again.
+      // For example, too many open files. The next scan tries again.
     }
   }
 
@@ -71,8 +71,9 @@ final class RunWrites {
   }
 
   /**
-   * Whether it ended during the first look, as a shell's short-lived children do: then nothing is
-   * known of it, as of those that live between two looks. One that hangs at its end counts.
+   * Whether a process ended while it was first examined, as a shell's short-lived children do. Then
+   * nothing is known of its writes, as for a process that lives only between two scans. A process
+   * that hangs while exiting is still tracked.
    */
   private static boolean endedUnseen(Handle handle) {
     for (int i = 0; i < END_POLLS && handle.alive() && handle.ending(); i++) {
@@ -91,10 +92,10 @@ final class RunWrites {
   }
 
   /**
-   * Whether nothing can land any more; to be asked when no process of the run lives.
+   * Whether no write can land any more. Call this only when no process of the run lives.
    *
-   * @param lost the leases are lost: storage that does not answer is cut off then, and no proof can
-   *     be had from it about processes that nobody saw
+   * @param lost whether the leases are lost; unresponsive storage is then cut off, and cannot prove
+   *     anything about processes that no scan saw
    */
   synchronized boolean settled(boolean lost) {
     forgetSettled();
@@ -111,9 +112,10 @@ final class RunWrites {
   }
 
   /**
-   * The leases are lost: what was written is never to land.
+   * Keeps pending writes from ever landing, after the leases are lost.
    *
-   * @param all also of processes that may still be ending in good order
+   * @param all whether to include processes that are not exiting yet, and may still shut down in an
+   *     orderly way
    */
   synchronized void cutOff(boolean all) {
     writers.values().stream().filter(handle -> all || handle.ending()).forEach(Handle::cutOff);

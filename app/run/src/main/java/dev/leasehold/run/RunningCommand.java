@@ -34,10 +34,13 @@ final class RunningCommand implements AutoCloseable {
   private static final int YOUNG_LOOKS = 15;
   private static final Duration FOR_EVER = Duration.ofDays(3650);
 
-  /** The guard is the second line: it must not forestall what this process does in time. */
+  /**
+   * How much later than this process the guard acts. It is only the fallback, and must not act
+   * first.
+   */
   private static final Duration GUARD_LAG = Duration.ofSeconds(2);
 
-  /** So long nobody need be told what is waited for. */
+  /** How long a wait may take before the user is told about it. */
   private static final Duration PATIENCE = Duration.ofSeconds(2);
 
   private final Announcer announcer;
@@ -57,12 +60,12 @@ final class RunningCommand implements AutoCloseable {
   private volatile boolean givenUp;
 
   /**
-   * Starts the process that is to become the command, and its guard.
+   * Starts the process that will execute the command, and its guard.
    *
-   * @param mark for the environment of its processes
+   * @param mark the mark for the environment of the run's processes
    * @param record the file of the run
-   * @param kept while the command may write
-   * @param descriptors what the command inherits, by number
+   * @param kept the connection that must stay open while the command may write
+   * @param descriptors the descriptors that the command inherits, by number
    */
   RunningCommand(
       String mark,
@@ -116,7 +119,7 @@ final class RunningCommand implements AutoCloseable {
     return id;
   }
 
-  /** Tells until when the leases are good, in boot-time nanoseconds. */
+  /** Tells the guard when the leases expire, in boot-time nanoseconds. */
   void leasesGoodUntil(long bootNanos) {
     if (!ending) {
       goodUntil = bootNanos;
@@ -131,13 +134,16 @@ final class RunningCommand implements AutoCloseable {
     }
   }
 
-  /** The guard stays for what is left to be done if this process dies, but need not kill. */
+  /**
+   * Records that all processes have ended. The guard no longer needs to kill, but stays to clean up
+   * if this process dies.
+   */
   private synchronized void nobodyIsLeft() {
     nobodyLeft = true;
     guard.until(clock.bootNanos() + FOR_EVER.toNanos());
   }
 
-  /** Lets the process become the command. */
+  /** Lets the process execute the command. */
   void open() throws Failure {
     if (!gate.isAlive()) {
       throw new Failure(
@@ -152,7 +158,10 @@ final class RunningCommand implements AutoCloseable {
     }
   }
 
-  /** Those that the command starts are watched too; most of them open their disks soon. */
+  /**
+   * Scans for the command's descendants and tracks their writes. It scans more often at first, when
+   * most of them open their disks.
+   */
   private void noteWriters() {
     for (int look = 0; !nobodyLeft; look++) {
       try (RunProcesses.Found found = found()) {
@@ -173,7 +182,8 @@ final class RunningCommand implements AutoCloseable {
       return;
     }
     if (signal == SIGTERM && ending) {
-      return; // Everybody has had it; a daemon that has lost the leases goes on sending it.
+      // All processes have had SIGTERM, which a daemon that has lost the leases keeps sending.
+      return;
     }
     if (gate.isAlive()) {
       gate.signal(signal);
@@ -212,7 +222,7 @@ final class RunningCommand implements AutoCloseable {
     }
   }
 
-  /** Whether it is certain that nothing of it was alive. */
+  /** Signals all processes of the run, and returns whether it is certain that none was alive. */
   private boolean signalAll(int signal) {
     try (RunProcesses.Found found = found()) {
       writes.note(found);
@@ -263,7 +273,7 @@ final class RunningCommand implements AutoCloseable {
                 + writes.where()
                 + ": the leases stay held until it cannot");
       }
-      // So long after the loss others may have the leases: there is no use in waiting then.
+      // By now other hosts may have taken the lost leases, so waiting any longer is of no use.
       if (ending && now - goodUntil > Duration.ofSeconds(options.watchdogFire()).toNanos()) {
         announcer.say(
             "what the command wrote may still land on "
@@ -290,8 +300,8 @@ final class RunningCommand implements AutoCloseable {
   }
 
   /**
-   * Ends all of it because the leases are lost: SIGTERM at once, SIGKILL when the grace period is
-   * over, which counts from when the leases ran out. Returns at once.
+   * Ends all processes of the run because the leases are lost: SIGTERM at once, SIGKILL after the
+   * grace period, which counts from the expiry of the leases. Returns at once.
    */
   void endForLoss(Duration grace) {
     ending = true;
@@ -326,7 +336,9 @@ final class RunningCommand implements AutoCloseable {
     return gate.isOpen();
   }
 
-  /** The guard is let go only if nothing is left to guard; else it acts when this process ends. */
+  /**
+   * Ends the guard if nothing is left to guard. Otherwise the guard acts when this process exits.
+   */
   @Override
   public void close() {
     gate.close();

@@ -27,25 +27,25 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * The daemon of this host, Leasehold's or sanlock's, if it has joined the lockspace in the lease
- * directory of a run: then it holds the run's leases.
+ * The daemon of this host, Leasehold's or sanlock's, when it has joined the lockspace in a run's
+ * lease directory and therefore holds the run's leases.
  *
- * @param socket where it listens
- * @param report what it said of itself
+ * @param socket where the daemon listens
+ * @param report the state that the daemon reported
  * @param space the lockspace
  */
 record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
   private static final long POLL_MILLIS = 200;
   private static final Duration LIMIT = Duration.ofSeconds(3);
 
-  /** On an overloaded host a daemon that is well may not be heard at first. */
+  /** How often the daemon is asked. On an overloaded host even a healthy daemon may answer late. */
   private static final int TRIES = 3;
 
   /**
-   * Looks for it. One that is joining the directory at this moment is waited for, but not longer
-   * than it would take this run to join.
+   * Looks for such a daemon. If the daemon is just joining the directory, this waits for it, but no
+   * longer than the run would need to join by itself.
    *
-   * @param environment says where it listens
+   * @param environment the variables that say where the daemon listens
    * @return empty if the run is to join by itself
    * @throws Failure if the daemon has lost the lockspace: this host may be reset at any moment
    */
@@ -95,7 +95,9 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
     return answer instanceof DaemonAnswer.Mute mute && !mute.isForbidden();
   }
 
-  /** Whether it was joining the directory and is not any more. */
+  /**
+   * Waits while the daemon is joining the directory. Returns whether it was, and finished in time.
+   */
   private static boolean joins(RunOptions options, DaemonAnswer answer, Terminal terminal) {
     DaemonReader reader = new DaemonReader(answer.socket(), LIMIT);
     if (!isJoining(reader, options.directory())) {
@@ -128,7 +130,7 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
   /**
    * Registers this process as a holder.
    *
-   * @return empty, after a line for the user, if the daemon does not take it
+   * @return empty, after a line for the user, if the daemon does not accept the process
    */
   Optional<DaemonConnection> connect(Terminal terminal) {
     Duration limit = LIMIT.multipliedBy(TRIES);
@@ -154,7 +156,7 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
     return Optional.empty();
   }
 
-  /** Process ids mean other processes elsewhere. */
+  /** Whether the daemon knows this process by its pid, which fails in another pid namespace. */
   private boolean isKnown(Duration limit) throws IOException, SanlockException {
     try {
       SanlockClient client = SanlockClient.at(socket).with(ClientTimeouts.all(limit));
@@ -167,12 +169,12 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
     }
   }
 
-  /** Asks it again. */
+  /** A reader for further queries to the daemon. */
   DaemonReader reader() {
     return new DaemonReader(socket, LIMIT);
   }
 
-  /** What the user is to know of it at the start, in one line. */
+  /** One line that tells the user at the start who holds the leases and if there is a watchdog. */
   String words() {
     return "this host's daemon holds the leases (host id "
         + space.hostId()

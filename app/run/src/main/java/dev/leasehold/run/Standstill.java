@@ -8,19 +8,20 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Notices that this process did not run for a while, so that the user is told what a loss comes
- * from, or that nothing was lost: Ctrl-Z and "fg" is enough. Thread-safe.
+ * Detects a standstill: a time in which this process did not run, for example between Ctrl-Z and
+ * "fg". The user is then told that it caused the loss of the leases, or that nothing was lost.
+ * Thread-safe.
  */
 final class Standstill {
   private static final long TICK_MILLIS = 250;
 
-  /** A busy machine may keep a process waiting for less than this. */
+  /** The shortest pause that counts as a standstill. A busy machine may cause shorter ones. */
   private static final long SHORTEST = Duration.ofMillis(1500).toNanos();
 
-  /** So long after it the leases have been renewed, or are known to be lost. */
+  /** This long after a standstill, the leases have been renewed or are known to be lost. */
   private static final long SETTLED = Duration.ofSeconds(2).toNanos();
 
-  /** So long after it what goes wrong with the leases is put down to it. */
+  /** For this long after a standstill, trouble with the leases is attributed to it. */
   private static final long RECENT = Duration.ofSeconds(5).toNanos();
 
   private final Clock clock;
@@ -35,9 +36,9 @@ final class Standstill {
   }
 
   /**
-   * Looks for as long as this process lives.
+   * Watches for standstills for as long as this process lives.
    *
-   * @param settled is told of each one as soon as it is known what became of the leases
+   * @param settled is told of each standstill as soon as it is known whether the leases survived it
    */
   void watch(Consumer<String> settled) {
     Threads.start("standstill", () -> look(settled));
@@ -50,7 +51,7 @@ final class Standstill {
     }
   }
 
-  /** What nobody was told yet, once there is something to tell. */
+  /** Describes a standstill that has not been reported yet, once {@link #SETTLED} has passed. */
   synchronized Optional<String> settled() {
     if (tick() - ended < SETTLED) {
       return Optional.empty();
@@ -60,7 +61,7 @@ final class Standstill {
     return words;
   }
 
-  /** When and how long it was, if it has just ended. */
+  /** Says when and for how long this process stood still, if a standstill has just ended. */
   synchronized Optional<String> recent() {
     return tick() - ended > RECENT ? Optional.empty() : last;
   }

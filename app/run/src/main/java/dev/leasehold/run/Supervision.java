@@ -22,10 +22,13 @@ import java.util.function.Function;
  * its end, gives everything back.
  */
 final class Supervision {
-  /** Above what scripts and shells use, and below what their own descriptors begin with. */
+  /**
+   * The descriptor at which the command inherits the connection to the daemon. It is above the
+   * numbers that scripts use, and below those that shells take for themselves.
+   */
   private static final int KEPT = 30;
 
-  /** keeper.sh knows this number too. */
+  /** The descriptor at which the command inherits the run's lock. keeper.sh has this number too. */
   private static final int LOCK = 31;
 
   private static final int KILLED = ExitCode.SIGNALLED + 9;
@@ -60,11 +63,11 @@ final class Supervision {
   }
 
   /**
-   * Runs the command under leases; its exit code, or one of {@link ExitCode}.
+   * Runs the command under leases, and returns its exit code or one of {@link ExitCode}.
    *
-   * @param entry what it is noted down as
-   * @param kept must not end before the command has
-   * @param keeper begins to keep the leases; none is taken yet
+   * @param entry the run's record on this machine
+   * @param kept the connection that must stay open until the command has ended
+   * @param keeper creates the object that manages the leases, without acquiring any
    */
   static int run(
       RunOptions options,
@@ -127,7 +130,7 @@ final class Supervision {
     }
   }
 
-  /** A loss is told by itself. */
+  /** Reports a standstill if the leases survived it. {@link LossWatch} reports a loss. */
   private void tellIfHeld(String standstill) {
     if (!options.quiet() && command.wasOpened() && leases.areGood()) {
       losses.survived(standstill);
@@ -151,8 +154,8 @@ final class Supervision {
   }
 
   /**
-   * Whatever has brought us here, a command that was started keeps its leases for as long as it or
-   * anything that it has started may live.
+   * Releases the leases. However the run ends, this first waits until a started command and all its
+   * descendants are gone.
    */
   private void giveBack() {
     if (command.wasOpened()) {

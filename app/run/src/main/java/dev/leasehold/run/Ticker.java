@@ -19,9 +19,9 @@ public final class Ticker implements AutoCloseable {
   }
 
   /**
-   * Starts it.
+   * Starts a ticker, which the caller must close.
    *
-   * @param line what is waited for; empty if there is nothing to say
+   * @param line supplies what is being waited for; empty if there is nothing to show
    */
   public static Ticker start(Terminal terminal, boolean quiet, Supplier<Optional<String>> line) {
     Ticker ticker = new Ticker(terminal, line);

@@ -16,13 +16,14 @@ final class Uptime {
   private static final long NANOS_PER_HUNDREDTH = 10_000_000L;
   private static final int READINGS = 5;
 
-  /** How far it is ahead of the boot-time clock, in nanoseconds; never more than the truth. */
+  /** How far /proc/uptime is ahead of the boot-time clock, in nanoseconds; never overestimated. */
   private final long ahead;
 
   /**
-   * Compares it with the clock, a few times: a pause between the two readings gives too little.
+   * Measures the offset from the clock several times, because a pause between the two readings
+   * makes it too small.
    *
-   * @throws IOException if it cannot be read
+   * @throws IOException if the file cannot be read
    */
   Uptime(Path file, Clock clock) throws IOException {
     long most = Long.MIN_VALUE;
@@ -43,8 +44,8 @@ final class Uptime {
   }
 
   /**
-   * What it shows at a moment of the boot-time clock, in hundredths of a second: the moment itself
-   * or a little before it, never after it.
+   * The value of /proc/uptime at a moment of the boot-time clock, in hundredths of a second. It may
+   * be slightly too early, but never too late.
    */
   long at(long bootNanos) {
     return Math.floorDiv(bootNanos + ahead, NANOS_PER_HUNDREDTH);

@@ -18,7 +18,7 @@ import java.util.Set;
  * countdown. Thread-safe.
  */
 public final class WaitReport implements AcquireProgress {
-  /** A live host whose next renewal is only a moment away is not worth a line. */
+  /** The number of reports that are not shown, since a live owner may renew at any moment. */
   private static final int CALLS_BEFORE_A_WORD = 3;
 
   private final Terminal terminal;
@@ -31,7 +31,9 @@ public final class WaitReport implements AcquireProgress {
   private record Wait(String subject, long untilBootNanos) {}
 
   /**
-   * @param quiet whether only the progress line tells of it
+   * Creates a report that prints to a terminal.
+   *
+   * @param quiet whether to show only the progress line, and no messages
    */
   public WaitReport(Terminal terminal, Clock clock, boolean quiet) {
     this.terminal = terminal;

@@ -15,25 +15,25 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * W, the watchdog's time, of the hosts that this one shares leases with: what leasehold.conf says,
- * else sanlock.conf, else 60 s. A command with an engine of its own that takes a shorter one for
- * granted takes leases of hosts whose watchdog has not fired yet.
+ * Finds the watchdog timeout (W) of the hosts that this host shares leases with: from
+ * leasehold.conf, else from sanlock.conf, else 60 s. A command with its own engine must not assume
+ * a shorter timeout, or it would take the leases of hosts whose watchdog has not fired yet.
  */
 public final class WatchdogFire {
   private WatchdogFire() {}
 
   /**
-   * By these files and this host's sanlock.conf; in seconds.
+   * Returns the timeout in seconds, from the given files and this host's sanlock.conf.
    *
-   * @throws Failure if sanlock.conf cannot be read or has a fault
+   * @throws Failure if sanlock.conf cannot be read or is invalid
    */
   public static int of(ConfigFiles files) throws Failure {
     return of(files, SanlockConf.DEFAULT);
   }
 
   /**
-   * By this host's leasehold.conf and sanlock.conf; libvirt's file, which says nothing of it, is
-   * left alone.
+   * Returns the timeout in seconds, from this host's leasehold.conf and sanlock.conf. libvirt's
+   * file has no such key and is not read.
    */
   public static int ofThisHost() throws Failure {
     return of(ConfigFiles.LEASEHOLD, SanlockConf.DEFAULT);
@@ -43,7 +43,9 @@ public final class WatchdogFire {
     return of(files(leasehold), sanlock);
   }
 
-  /** Which key of this host's files keeps its daemon from using wdmd, if one does. */
+  /**
+   * Names the setting in this host's files that keeps its daemon from using wdmd, if there is one.
+   */
   public static Optional<String> keyAgainstWdmd() throws Failure {
     return keyAgainstWdmd(ConfigFiles.LEASEHOLD, SanlockConf.DEFAULT);
   }

@@ -14,24 +14,28 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Finds out whether something may still land on disks that processes of this host wrote to, once
- * these have ended: a disk is synced, which waits for cached data, and then a byte of a file is
- * read through the cache, which a kernel does only when the direct writes to the file have ended.
- * Of a device nothing is read, since the cache would keep it when others have written; there,
- * writes of io_uring that were under way get some time after the sync. Hangs in a thread of its own
- * if the storage does. Thread-safe.
+ * Finds out whether writes of processes that have ended may still land on their disks. Each disk is
+ * synced, which waits for cached data. Then one byte of a file is read through the cache, which the
+ * kernel does only after the direct writes to that file have ended. A device is not read, because
+ * the cache would keep the data after other hosts have written; instead, io_uring writes in flight
+ * get some time after the sync.
+ *
+ * <p>The work is done on a separate thread, which hangs if the storage does. Thread-safe.
  */
 public final class DiskBarrier {
-  /** A server that answers at all has what was sent to it before by then. */
+  /**
+   * The wait for a disk that this user may not read. By then a server that answers at all has
+   * received the earlier writes.
+   */
   private static final Duration UNREADABLE = Duration.ofSeconds(10);
 
-  /** A sync of a device covers only writes that had ended. */
+  /** The wait between the two syncs of a device, since a sync covers only completed writes. */
   private static final Duration DEVICE = Duration.ofSeconds(2);
 
   private final Thread thread;
   private volatile boolean passed;
 
-  /** Begins at once. No process that wrote to the disks may live any more. */
+  /** Starts the check at once. No process that wrote to the disks may still be alive. */
   public DiskBarrier(List<String> disks) {
     this.thread = Threads.start("late writes", () -> pass(disks));
   }
@@ -70,7 +74,7 @@ public final class DiskBarrier {
     return passed;
   }
 
-  /** The same, after waiting for it. */
+  /** Waits up to {@code limit}, and returns whether nothing can land any more. */
   public boolean passedWithin(Duration limit) {
     try {
       boolean _ = thread.join(limit);

@@ -16,17 +16,14 @@ import java.time.Duration;
 import java.util.OptionalLong;
 
 /**
- * What the lockspace says of runs of this machine, and the giving back of it. Thread-safe.
+ * Reads and frees the records that runs of this machine have in a lockspace. Thread-safe.
  *
- * @param watchdogFire W in seconds, that of the hosts that share the directory
+ * @param watchdogFire the watchdog timeout (W) in seconds of the hosts that share the directory
  */
 public record HostRecords(LeaseDirectory leases, int watchdogFire) {
   private static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
 
-  /**
-   * Whether the lockspace has no record of this run that is not free; false if that cannot be found
-   * out.
-   */
+  /** Whether this run holds no host id in the lockspace; false if that cannot be found out. */
   public boolean isClean(RunRecord run) {
     Duration timeout = Duration.ofSeconds(run.ioTimeout());
     try (BlockStore store = HostPorts.storage().open(leases.lockspacePath(), timeout)) {
@@ -37,9 +34,10 @@ public record HostRecords(LeaseDirectory leases, int watchdogFire) {
   }
 
   /**
-   * Sets the records of a run free. All that belonged to the run must be dead.
+   * Frees the host ids of a run. All processes of the run must be dead.
    *
-   * @throws LeaseException ESTALE if another host may be about to take the host id; I/O
+   * @throws LeaseException with ESTALE if another host may be about to take the host id, or if I/O
+   *     fails
    * @throws StorageException if the lockspace cannot be opened
    */
   public void giveBack(RunRecord run) throws LeaseException, StorageException {

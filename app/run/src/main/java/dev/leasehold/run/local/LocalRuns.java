@@ -32,7 +32,7 @@ import java.util.function.Supplier;
  * (docs/decisions/0067-a-run-on-one-machine-is-a-lock.md).
  */
 public final class LocalRuns {
-  /** Those of this machine. */
+  /** The runs of this machine. */
   public static final LocalRuns HERE = new LocalRuns(LeaseDirectories.ofMachine());
 
   private static final int RANDOM_BYTES = 8;
@@ -41,15 +41,16 @@ public final class LocalRuns {
   private final List<Path> places;
 
   /**
-   * @param places where they are noted down; new ones in the first where this user may do that
+   * @param places the directories of the run records; a new record goes into the first that this
+   *     user may write to
    */
   LocalRuns(List<Path> places) {
     this.places = List.copyOf(places);
   }
 
   /**
-   * Enters a run. One without a lease directory has its disks if no other one that has them is
-   * there afterwards.
+   * Creates the record of a run. A run without a lease directory owns its disks if a scan after
+   * this call finds no other run that uses them.
    */
   public RunEntry enter(RunRecord run) throws Failure {
     byte[] text = RunRecordText.encode(run).getBytes(StandardCharsets.UTF_8);
@@ -70,8 +71,8 @@ public final class LocalRuns {
   }
 
   /**
-   * All that live. What the others have left is removed, as far as this user may do that, but for
-   * what a {@link Reaper} needs. The runs of root and of this user come first.
+   * Returns all live runs, those of root and of this user first. Removes the records of dead runs
+   * where this user may, except those that a {@link Reaper} needs.
    */
   public List<RunRecord> all() throws Failure {
     return living(new RecordFiles(places, SCAN_LIMIT)).values().stream()
@@ -127,15 +128,15 @@ public final class LocalRuns {
     return runs;
   }
 
-  /** Those of this user with a lease directory, alive or not. */
+  /** Returns this user's runs in a lease directory, alive or not. */
   public List<RunRecord> in(LeaseDirectory directory) throws Failure {
     return List.copyOf(own(realPath(directory)).values());
   }
 
   /**
-   * The same by their files, which nobody but this user can have written.
+   * Like {@link #in}, keyed by the record files, which only this user can have written.
    *
-   * @param leaseDirectory by its {@link #realPath}
+   * @param leaseDirectory the directory's {@link #realPath}
    */
   Map<Path, RunRecord> own(String leaseDirectory) throws Failure {
     Map<Path, RunRecord> own = new LinkedHashMap<>();
@@ -149,7 +150,7 @@ public final class LocalRuns {
     return own;
   }
 
-  /** One name for a directory, by whatever links it was found. */
+  /** Returns the path of a directory with symbolic links resolved, or as given if that fails. */
   public static String realPath(LeaseDirectory directory) {
     try {
       return Path.of(directory.path()).toRealPath().toString();
@@ -164,8 +165,8 @@ public final class LocalRuns {
   }
 
   /**
-   * Some programs, such as sudo, close every file that they did not open, and so give the lock
-   * back.
+   * Whether the run's supervisor or command is alive. The lock alone does not tell: some programs,
+   * such as sudo, close every inherited file and so release it.
    */
   private static boolean lives(RunRecord run) {
     return HostPorts.processes().lives(run.supervisor())

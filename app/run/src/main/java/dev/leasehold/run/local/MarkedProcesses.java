@@ -36,7 +36,9 @@ public final class MarkedProcesses {
   /** The environment variable that has the run's mark. */
   public static final String VARIABLE = "LEASEHOLD_RUN";
 
-  /** The environment variable of a guard, and of what it runs: the line that its run has. */
+  /**
+   * The environment variable in which a guard and its children get the {@link #line} of their run.
+   */
   public static final String GUARDED = "LEASEHOLD_GUARDED";
 
   private static final int SECRET_BYTES = 16;
@@ -50,7 +52,7 @@ public final class MarkedProcesses {
   private final Path proc;
   private final Runnable pause;
 
-  /** Looks through {@code processes}. */
+  /** Creates a search that opens processes through {@code processes}. */
   public MarkedProcesses(Processes processes) {
     this(processes, Path.of("/proc"), () -> Threads.sleep(PAUSE_MILLIS));
   }
@@ -62,10 +64,10 @@ public final class MarkedProcesses {
   }
 
   /**
-   * A new mark. Whoever knows it can keep a run's leases held with a process of his own, so it
-   * stands on no command line and in no file that others can read.
+   * Creates a secret mark. Anybody who knows it can keep the run's leases held with a process of
+   * their own, so it appears on no command line and in no file that others can read.
    *
-   * @param owner the run's owner name, for people who look for it
+   * @param owner the run's owner name, which tells an administrator whose mark it is
    */
   public static String newMark(String owner) {
     return owner + ":" + OwnName.random(SECRET_BYTES);
@@ -84,10 +86,10 @@ public final class MarkedProcesses {
   }
 
   /**
-   * Looks for the live processes of a run. That there are none is believed only if a second look a
-   * moment later says the same: the first misses a process whose parent ended while it looked.
+   * Finds the live processes of a run. An empty result is confirmed by a second scan a moment
+   * later, because one scan can miss a process whose parent ends meanwhile.
    *
-   * @param mark the run's, or the beginning of it
+   * @param mark the run's mark, or a prefix of it
    * @param command the run's command, which may have cleared its environment
    */
   public Found find(String mark, Optional<ProcessId> command) {
@@ -99,7 +101,7 @@ public final class MarkedProcesses {
     return look(mark, command);
   }
 
-  /** Looks for those of a run that is known by its record, which does not tell the secret. */
+  /** Finds the processes of a run by its record, which has only the public prefix of the mark. */
   Found of(RunRecord run) {
     return find(run.owner() + ":", run.command());
   }
@@ -173,7 +175,7 @@ public final class MarkedProcesses {
         try {
           marked(entry, mark).ifPresent(alive::add);
         } catch (IOException | RuntimeException e) {
-          doubt = Optional.of(Reason.of(e)); // and on: whoever can be found can be ended
+          doubt = Optional.of(Reason.of(e)); // continue, so that the other processes can be ended
         }
       }
       command
@@ -192,7 +194,10 @@ public final class MarkedProcesses {
         .isPresent();
   }
 
-  /** Looks again once the process is pinned: before, its number may have gone to another. */
+  /**
+   * Opens a process that has the mark. The mark is checked again once the process is pinned,
+   * because its pid may have been reused before.
+   */
   private Optional<Handle> marked(Path entry, String mark) throws IOException {
     if (!hasMark(entry, mark)) {
       return Optional.empty();

@@ -8,33 +8,34 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * Where a run was started: that tells whether its process ids and times mean anything here.
+ * The boot and pid namespace in which a run was started. They tell whether its process ids and
+ * times are valid for this process.
  *
  * @param suspendedSeconds how long the host had been suspended since its boot, within a second
- * @param pidNamespace in which the process ids are (inode number of /proc/self/ns/pid)
+ * @param pidNamespace the namespace of the process ids (inode number of /proc/self/ns/pid)
  */
 public record Origin(String bootId, long suspendedSeconds, long pidNamespace) {
-  /** Of a run that this process starts now. */
+  /** The origin of a run that this process starts now. */
   static Origin now() {
     return new Origin(HostPorts.processes().bootId(), suspendedByNow(), ownPidNamespace());
   }
 
-  /** Whether this host has not been booted since. */
+  /** Whether this host has not been rebooted since the run started. */
   boolean isThisBoot() {
     return bootId.equals(HostPorts.processes().bootId());
   }
 
-  /** Whether this process knows processes by the same numbers. */
+  /** Whether this process is in the run's pid namespace. */
   public boolean isThisPidNamespace() {
     return pidNamespace == ownPidNamespace();
   }
 
-  /** Seconds for which this host has been suspended since. */
+  /** Seconds for which this host has been suspended since the run started. */
   long suspendedSince() {
     return Math.max(0, suspendedByNow() - suspendedSeconds);
   }
 
-  /** The difference of the two clocks. */
+  /** Seconds of suspension since the boot: CLOCK_BOOTTIME minus CLOCK_MONOTONIC. */
   private static long suspendedByNow() {
     long sinceBoot = Duration.ofNanos(HostPorts.clock().bootNanos()).toSeconds();
     return Math.max(0, sinceBoot - HostPorts.clock().monotonicSeconds());

@@ -15,18 +15,18 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * The environment that a process was started with (proc_pid_environ(5)). That nothing can be read
- * proves nothing: it is so in the middle of exec(2) and of the process's end, and on errors.
+ * Reads the environment that a process was started with (proc_pid_environ(5)). An empty result
+ * proves nothing: it also occurs during exec(2), while the process exits, and on errors.
  */
 final class ProcessEnvironment {
-  /** So often is a process looked at that is just being started or ended. */
+  /** How often the environment is read while a process is starting or exiting. */
   private static final int TRIES = 50;
 
   private static final long TRY_MILLIS = 2;
 
   /**
-   * As much as execve(2) lets a process begin with. It can have any of its memory shown in this
-   * place, gigabytes of it.
+   * The largest environment that execve(2) allows. The limit is needed because a process can make
+   * the file show gigabytes of its memory.
    */
   private static final int MOST_BYTES = 6 << 20;
 
@@ -87,7 +87,10 @@ final class ProcessEnvironment {
     throw new IOException(task + " cannot be read: it is just being started or ended");
   }
 
-  /** Nothing if it cannot be read for a reason that the process's state has to tell. */
+  /**
+   * Reads the environment. After an unexplained error the result is empty, and the caller checks
+   * the state of the process.
+   */
   private static byte[] read(Path task) throws IOException {
     try (InputStream in = Files.newInputStream(task.resolve("environ"))) {
       return in.readNBytes(MOST_BYTES);
@@ -99,7 +102,8 @@ final class ProcessEnvironment {
   }
 
   /**
-   * The first process of a container has closed its files, and may wait for the others for ever.
+   * Whether the task is the exiting first process of a container, which has closed its files and
+   * may wait for the other processes for ever.
    */
   private static boolean waitsForItsContainer(Path task) {
     try {
@@ -109,7 +113,10 @@ final class ProcessEnvironment {
     }
   }
 
-  /** A thread that hangs in the kernel outlives the first one, which is that of the process. */
+  /**
+   * Reads the environment through any thread, since a thread that hangs in the kernel outlives the
+   * main thread.
+   */
   private static byte[] ofAnyThread(Path process) throws IOException {
     try (DirectoryStream<Path> threads = Files.newDirectoryStream(process.resolve("task"))) {
       for (Path thread : threads) {

@@ -30,10 +30,10 @@ import java.util.Optional;
 public final class Reaper {
   private static final int ENOENT = 2;
 
-  /** How long storage may take to say that nothing is under way. */
+  /** How long to wait for the storage to confirm that no write is in flight. */
   private static final Duration PATIENCE = Duration.ofSeconds(12);
 
-  /** Looks at the processes while it cannot be told whether one belongs to a run. */
+  /** The most scans while it is uncertain whether some process belongs to a run. */
   private static final int LOOKS = 5;
 
   private static final long PAUSE_MILLIS = 100;
@@ -43,7 +43,11 @@ public final class Reaper {
   private final HostRecords records;
   private final MarkedProcesses marked = new MarkedProcesses(HostPorts.processes());
 
-  /** For the runs of this user in one lease directory, whose hosts have this W in seconds. */
+  /**
+   * Creates a reaper for this user's runs in one lease directory.
+   *
+   * @param watchdogFire the watchdog timeout (W) in seconds of the hosts that share the directory
+   */
   public Reaper(LocalRuns runs, LeaseDirectory directory, int watchdogFire) {
     this.runs = runs;
     this.directory = LocalRuns.realPath(directory);
@@ -51,10 +55,10 @@ public final class Reaper {
   }
 
   /**
-   * Looks at every run but the live ones.
+   * Releases the leases of this user's dead runs.
    *
-   * @return what could not be done and why
-   * @throws Failure if the runs cannot be looked at
+   * @return one message for each run whose leases could not be released, with the reason
+   * @throws Failure if the run records cannot be read
    */
   public List<String> reap() throws Failure {
     List<String> remarks = new ArrayList<>();
@@ -67,7 +71,7 @@ public final class Reaper {
         try {
           reap(own.getKey(), run).ifPresent(why -> remarks.add(remark(run, why)));
         } catch (NoSuchFileException e) {
-          // Another one is at it.
+          // Another reaper has taken the file.
         } catch (IOException e) {
           remarks.add(remark(run, Reason.of(e)));
         }
@@ -76,11 +80,11 @@ public final class Reaper {
     return remarks;
   }
 
-  /** Whether a process lives of a run whose keeper was killed. */
+  /** Whether a run whose keeper was killed may still have a live process. */
   private boolean mayLive(RunRecord run, List<String> remarks) {
 
     RunProcesses.Found found = marked.of(run);
-    // A process of somebody else that is about to end cannot be looked at for a moment.
+    // Another user's process cannot be examined for a moment while it exits.
     for (int i = 1; i < LOOKS && found.alive().isEmpty() && found.doubt().isPresent(); i++) {
       Threads.sleep(PAUSE_MILLIS);
       found = marked.of(run);
@@ -95,10 +99,10 @@ public final class Reaper {
   }
 
   /**
-   * Takes the run's file away first, so that nobody else does the same. It is put back if there is
-   * something left to be done.
+   * Releases the leases of one run. Its file is renamed first, so that no other reaper does the
+   * same, and is put back if work remains.
    *
-   * @return why that could not be done now
+   * @return why the leases could not be released now
    */
   private Optional<String> reap(Path file, RunRecord run) throws IOException {
     Path taken = file.resolveSibling("." + file.getFileName());
@@ -108,8 +112,8 @@ public final class Reaper {
       if (!new DiskBarrier(run.disks().stream().map(Disk::path).toList()).passedWithin(PATIENCE)) {
         return Optional.of("what it wrote may still reach its disks");
       }
-      // What it was writing to leases may still land: those are free when the time has passed
-      // that every host waits.
+      // In the other phases a write to a lease may still land. Those leases become free only when
+      // the run's host id counts as dead.
       if (run.phase() == Phase.JOINING || run.phase() == Phase.HELD) {
         records.giveBack(run);
       }

@@ -28,10 +28,10 @@ import java.util.function.IntPredicate;
 /**
  * One scan of the files with run records, which lie in directories that every user can write.
  *
- * <p>Each stranger, that is each user but root and this one, has a quota. His largest files are
- * ignored until the rest fits, so he can hide no runs but his own. If the strangers together exceed
- * the limits of memory or time, the scan fails: a run that is overlooked could share a disk with
- * another one.
+ * <p>Each stranger, that is each user but root and this one, has a quota. A stranger's largest
+ * files are ignored until the rest fits, so users can hide only their own runs. If the strangers
+ * together exceed the limits of memory or time, the scan fails: a run that is overlooked could
+ * share a disk with another one.
  */
 final class RecordFiles {
   static final String PREFIX = "leasehold-run.";
@@ -68,7 +68,7 @@ final class RecordFiles {
   private final long begin = HostPorts.clock().bootNanos();
   private final int self = OwnDirectory.userId();
 
-  /** What each stranger has used of his quota. */
+  /** The quota that each stranger has used, by user id. */
   private final Map<Integer, Long> used = new HashMap<>();
 
   private long usedByAll;
@@ -166,7 +166,7 @@ final class RecordFiles {
     }
   }
 
-  /** Adds a stranger's file to his others, and drops the largest while they exceed his quota. */
+  /** Adds a file to those of its user, and drops the largest while they exceed the user's quota. */
   private void admit(Candidate file, PriorityQueue<Candidate> largestFirst) throws Failure {
     largestFirst.add(file);
     long more = file.cost();

@@ -18,11 +18,14 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
 /**
- * This very run among those of the machine, until it is closed, or until the last process has ended
- * that has its lock. Thread-safe.
+ * This run's entry among the runs of the machine. It exists until it is closed, or until the last
+ * process with its lock has ended. Thread-safe.
  */
 public final class RunEntry implements AutoCloseable {
-  /** Runs that choose at the same moment see each other, and choose anew at different times. */
+  /**
+   * The most attempts to claim a host id. Runs that choose at the same moment see each other, and
+   * choose again after random pauses.
+   */
   private static final int LOOKS = 12;
 
   private final LocalRuns runs;
@@ -35,20 +38,20 @@ public final class RunEntry implements AutoCloseable {
     this.run = run;
   }
 
-  /** What is noted down. */
+  /** Returns the current record of the run. */
   public synchronized RunRecord run() {
     return run;
   }
 
-  /** Whoever has it counts as this run. */
+  /** Returns the run's lock. Every process that has it counts as part of this run. */
   public InheritedLock lock() {
     return lock;
   }
 
   /**
-   * Notes down a change.
+   * Appends the changed record to the run's file.
    *
-   * @throws Failure if it cannot be written
+   * @throws Failure if the file cannot be written
    */
   public synchronized void change(UnaryOperator<RunRecord> change) throws Failure {
     RunRecord changed = change.apply(run);
@@ -66,11 +69,11 @@ public final class RunEntry implements AutoCloseable {
   }
 
   /**
-   * Chooses a host id that no other run of this user and machine has, and notes it down as claimed.
-   * So runs that start together do not race for one id on the disk, which costs the losers two io
+   * Chooses a host id that no other run of this user and machine has, and records it as claimed. So
+   * runs that start together do not race for one id on the disk, which costs the losers two io
    * timeouts.
    *
-   * @return what was chosen
+   * @return the host id; empty if none is available
    */
   public OptionalLong claimHostId(AutoHostId.Choice choice) throws Failure {
     for (int look = 1; ; look++) {
@@ -92,12 +95,14 @@ public final class RunEntry implements AutoCloseable {
         .collect(Collectors.toSet());
   }
 
-  /** Its host id is free. */
+  /** Records, in memory only, that the run has freed its host id. */
   public synchronized void hasLeft() {
     run = run.claiming(0);
   }
 
-  /** If its host id may still be taken, what is noted down stays for a {@link Reaper}. */
+  /**
+   * Removes the entry, unless the run may still hold its host id: then a {@link Reaper} needs it.
+   */
   @Override
   public void close() {
     if (run().isToBeReaped()) {
@@ -106,7 +111,7 @@ public final class RunEntry implements AutoCloseable {
     try {
       lock.close();
     } catch (IOException e) {
-      // Whoever looks next removes the file.
+      // The next scan removes the file.
     }
   }
 }

@@ -38,15 +38,15 @@ public final class RunProcesses {
 
   private final Processes processes;
 
-  /** Looks through {@code processes}. */
+  /** Creates a search that opens processes through {@code processes}. */
   public RunProcesses(Processes processes) {
     this.processes = processes;
   }
 
   /**
-   * What was found, to be closed.
+   * The result of a search. It must be closed, which closes the handles.
    *
-   * @param alive live processes of the run
+   * @param alive the live processes of the run
    * @param doubt why there may be more
    */
   public record Found(List<Handle> alive, Optional<String> doubt) implements AutoCloseable {

@@ -9,20 +9,21 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a run noted down about itself, for everybody to read.
+ * The record that a run keeps about itself, which all users can read.
  *
  * @param supervisor the process that holds the leases, or the command itself
- * @param owner the host name in its delta lease: no other run ever has the same
- * @param leaseDirectory its {@link LocalRuns#realPath}; empty if it has none
- * @param hostId its host id, or the one that it is about to take; 0 while it has none
- * @param ioTimeout N of its delta lease in seconds
- * @param since when the run was started or, if it holds its leases, since when it does, in seconds
- *     since 1970
- * @param phase what it is doing
+ * @param owner the host name in the run's delta lease, which is unique to this run
+ * @param leaseDirectory the {@link LocalRuns#realPath} of the lease directory; empty if there is
+ *     none
+ * @param hostId the run's host id, or the id that it is about to take; 0 while it has none
+ * @param ioTimeout the io timeout (N) of its delta lease in seconds
+ * @param since when the run acquired its leases or, until then, when it started, in seconds since
+ *     1970
+ * @param phase what the run is doing
  * @param command the process that the leases are held for, once there is one
  * @param commandLine that command as it was given, or the beginning of it
  * @param disks the disks with a lease
- * @param peer what it has a connection to that must outlast its processes
+ * @param peer the other end of the connection that must outlast the run's processes
  */
 public record RunRecord(
     Origin origin,
@@ -38,28 +39,34 @@ public record RunRecord(
     List<Disk> disks,
     Peer peer) {
 
-  /** Enough to know it by: there may be little room, and a run notes itself down some times. */
+  /**
+   * The most characters of the command line that are kept. Space may be scarce, and a run appends
+   * its record several times.
+   */
   private static final int LONGEST = 500;
 
   /** How far a run has got. */
   public enum Phase {
-    /** It takes its host id; no lease can be its own yet. */
+    /** The run is acquiring its host id, and cannot own a lease yet. */
     JOINING,
-    /** It writes to leases. */
+    /** The run is writing to leases to acquire them. */
     ACQUIRING,
-    /** Nothing but renewals of its host id is written. */
+    /** The run holds its leases, and writes only the renewals of its host id. */
     HELD,
-    /** It writes to leases. */
+    /** The run is writing to leases to release them. */
     RELEASING
   }
 
-  /** The other end of that connection. */
+  /** The other end of the connection that must outlast a run's processes. */
   public enum Peer {
-    /** It renews its leases itself, without a watchdog. */
+    /** There is no connection: the run renews its leases itself, without a watchdog. */
     NOTHING,
-    /** It renews them itself; wdmd resets this host if it loses them and could still write. */
+    /**
+     * The run renews its leases itself; wdmd resets this host if it loses them and could still
+     * write.
+     */
     WDMD,
-    /** This host's daemon holds the leases: the host id is that one's. */
+    /** This host's daemon holds the leases, under its own host id. */
     DAEMON
   }
 
@@ -68,14 +75,16 @@ public record RunRecord(
     disks = List.copyOf(disks);
   }
 
-  /** Of a run without a lease directory, which is to become its command. */
+  /**
+   * Returns the record of a run without a lease directory, whose process will execute the command.
+   */
   public static RunRecord local(String commandLine, List<Disk> disks) {
     return of("", 0, commandLine, disks)
         .running(HostPorts.processes().self(), Peer.NOTHING)
         .in(Phase.HELD);
   }
 
-  /** Of a run that begins now. */
+  /** Returns the record of a run that this process begins now. */
   public static RunRecord of(
       String leaseDirectory, int ioTimeout, String commandLine, List<Disk> disks) {
     return new RunRecord(
@@ -93,37 +102,44 @@ public record RunRecord(
         Peer.NOTHING);
   }
 
-  /** Whether it has no leases, but keeps off other starts on this machine alone. */
+  /** Whether the run has no leases, and only excludes other runs on this machine. */
   public boolean isLocal() {
     return leaseDirectory.isEmpty();
   }
 
-  /** Whether wdmd resets this host if it loses its leases and could still write. */
+  /** Whether wdmd resets this host if the run loses its leases and could still write. */
   public boolean watchdog() {
     return peer == Peer.WDMD;
   }
 
-  /** Whether its host id may still be taken, and this machine can tell that nobody uses it. */
+  /**
+   * Whether the run may still hold a host id of its own, from this boot, that a reaper can free.
+   */
   boolean isToBeReaped() {
     return hostId != 0 && peer != Peer.DAEMON && origin.isThisBoot();
   }
 
-  /** The same with the host id that it is about to take; 0 if it has none any more. */
+  /**
+   * Returns a copy with the host id that the run is about to take, or 0 if it has none any more.
+   */
   RunRecord claiming(long id) {
     return with(id, since, Phase.JOINING, command, peer);
   }
 
-  /** The same with its command, and who keeps its leases. */
+  /** Returns a copy with the command's process and the peer of the run. */
   public RunRecord running(ProcessId process, Peer connected) {
     return with(hostId, since, phase, Optional.of(process), connected);
   }
 
-  /** The same in another phase. */
+  /** Returns a copy in another phase. */
   public RunRecord in(Phase now) {
     return with(hostId, since, now, command, peer);
   }
 
-  /** The same, holding its leases under a host id since a moment in seconds since 1970. */
+  /**
+   * Returns a copy that holds its leases under host id {@code id} since {@code from}, in seconds
+   * since 1970.
+   */
   public RunRecord holding(long id, long from) {
     return with(id, from, Phase.HELD, command, peer);
   }

@@ -12,8 +12,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A {@link RunRecord} as lines {@code key value}, the last of them {@code end}. Runs of other
- * versions read it, and theirs is read here: whoever cannot see a run writes to its disks.
+ * A {@link RunRecord} as lines {@code key value}, the last of them {@code end}. The format must
+ * stay compatible with other versions in both directions: a run that cannot read the record of
+ * another run would write to that run's disks.
  */
 final class RunRecordText {
   private static final String FORMAT = "leasehold-run 1";
@@ -22,7 +23,9 @@ final class RunRecordText {
   private static final String LAST_LINE = "\n" + END + "\n";
   private static final String NO_FILE = "none";
 
-  /** Of the year 9999: everybody may write a record, and later times cannot be shown. */
+  /**
+   * The last second of the year 9999. Any user may write a record, and later times cannot be shown.
+   */
   private static final long LAST_SECOND = 253_402_300_799L;
 
   private RunRecordText() {}
@@ -36,7 +39,7 @@ final class RunRecordText {
     line(text, "owner", run.owner());
     line(text, "lease-dir", run.leaseDirectory());
     line(text, "host-id", run.hostId());
-    // Runs that an earlier version has started, and that still wait, read no record without it.
+    // Waiting runs of an earlier version reject a record without this line.
     line(text, "generation", "0");
     line(text, "io-timeout", run.ioTimeout());
     line(text, "since", run.since());
@@ -67,9 +70,9 @@ final class RunRecordText {
   }
 
   /**
-   * The last whole record of a file, to which each change was added. Empty if there is none, or it
-   * is of a later version. The time that this takes grows no faster than the text, which anybody
-   * may have written.
+   * Decodes the last complete record of a file, to which each change was appended. The result is
+   * empty if there is none, or if it is of a later version. This takes linear time, because any
+   * user may have written the text.
    */
   static Optional<RunRecord> decode(String text) {
     int last = text.lastIndexOf(LAST_LINE);
@@ -100,7 +103,7 @@ final class RunRecordText {
           return Optional.empty();
         }
       }
-      // Behind it stands which files the disks are that the command has made (disks.sh).
+      // The lines after the record identify the files of disks that the command created (disks.sh).
       Map<String, String[]> made = new HashMap<>();
       text.substring(last + LAST_LINE.length())
           .lines()
