@@ -18,8 +18,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Asks a daemon one thing, with the numbers that libsanlock would return. Waits as long as the
- * daemon takes, as the original does: an interrupted command would not be undone.
+ * Sends single requests to a daemon, and returns the result codes that libsanlock would. Like the
+ * original, it waits as long as the daemon takes, because an interrupted command would not be
+ * undone.
  */
 final class Caller {
   private static final Duration FOREVER = Duration.ofDays(36_500);
@@ -32,7 +33,7 @@ final class Caller {
   private final PrintStream out;
 
   /**
-   * @param out where it is said what the daemon does not have
+   * @param out where to report a command that the daemon does not support
    */
   Caller(Map<String, String> environment, PrintStream out) {
     this.client = SanlockClient.of(environment).with(TIMEOUTS);
@@ -62,7 +63,7 @@ final class Caller {
       }
       return client.exchange(command, flags, data, data2, List.of(parts));
     } catch (IOException e) {
-      // That one is not answered: the daemon closes the connection.
+      // The daemon does not answer SHUTDOWN, but closes the connection.
       boolean done = command == WireCommand.SHUTDOWN && e instanceof EOFException;
       return unanswered(done ? 0 : number(e));
     }
@@ -72,7 +73,7 @@ final class Caller {
     return new WireMessage(new Header(0, 0, 0, 0, 0, 0, result, 0), List.of());
   }
 
-  /** What libsanlock returns for it. */
+  /** The result code that libsanlock returns for such a failure. */
   static int number(IOException failure) {
     return switch (failure) {
       case NoSuchFileException _ -> ErrorCode.ENOENT.number();

@@ -18,8 +18,8 @@ import dev.leasehold.sanlock.wire.WireRecord;
 import dev.leasehold.sanlock.wire.WireResource;
 
 /**
- * {@code sanlock client ACTION} (docs/spec/wire.md 7.2): each action prints what it does, asks, and
- * prints the number that came of it. The exit code is 0 if that number is 0.
+ * {@code sanlock client ACTION} (docs/spec/wire.md 7.2). Each action prints what it does, sends its
+ * request, and prints the result code. The exit code is 0 if that result is 0.
  */
 record ClientActions(Line line, SafeOutput out, Caller caller) {
   private static final int EINVAL = -22;
@@ -28,7 +28,7 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
   private static final int CONFIG_IO_TIMEOUT = 16;
   private static final int DEAD_EXT = 1;
 
-  /** Returns the number that came of it. */
+  /** Performs the action, and returns its result code. */
   int act() {
     return switch (line.action()) {
       case "status" -> new StatusReport(line, out, caller).print();
@@ -59,7 +59,7 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
     };
   }
 
-  /** Asks, and says what came of it. */
+  /** Sends a request, and prints and returns its result code. */
   private int ask(
       String what, WireCommand command, int flags, int data, int data2, WirePart... parts) {
     return out.done(what, caller.ask(command, flags, data, data2, parts).result());
@@ -67,7 +67,7 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
 
   private int logDump() {
     WireMessage reply = caller.ask(WireCommand.LOG_DUMP, 0);
-    // As text: what the daemon of another maker logs may move the cursor.
+    // Printed with escapes, because the log of another daemon may contain control characters.
     reply.all(Octets.class).forEach(text -> out.print(text + "\n"));
     return reply.result();
   }
@@ -104,7 +104,7 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
 
   private int init() {
     out.println("init");
-    // Whether compare-and-write leases are wanted: by default that is the daemon's to say.
+    // Whether to use compare-and-write leases. Without -C the daemon decides.
     int caw = !line.has('C') ? 0 : line.flag('C') ? Flags.WRITE_USE_CAW : Flags.WRITE_NO_CAW;
     int sizes = line.sizeBits();
     if (line.hasLockspacePath()) {

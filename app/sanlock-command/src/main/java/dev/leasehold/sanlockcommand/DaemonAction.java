@@ -45,7 +45,7 @@ final class DaemonAction {
     }
   }
 
-  /** Takes an option, unless it is one that other actions use. */
+  /** Applies an option to {@code options}, unless it belongs to other actions. */
   static void take(Line line, char letter, DaemonOptions options) throws BadOption {
     Optional<DaemonOption> option = DaemonOption.ofLetter(letter);
     if (option.isPresent()) {

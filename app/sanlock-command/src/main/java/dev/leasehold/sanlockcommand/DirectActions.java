@@ -26,12 +26,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * {@code sanlock direct ACTION}: on the storage itself, beside any daemon (docs/spec/wire.md 7.5).
- * Of what goes wrong only the number is shown.
+ * {@code sanlock direct ACTION}: works on the storage itself, without a daemon (docs/spec/wire.md
+ * 7.5). Errors are shown only as numbers.
  */
 record DirectActions(Line line, SafeOutput out) {
 
-  /** Returns the number that came of it. */
+  /** Performs the action, and returns its result code. */
   int act() {
     DirectLeases leases = new DirectLeases(line);
     return switch (line.action()) {
@@ -52,13 +52,13 @@ record DirectActions(Line line, SafeOutput out) {
     };
   }
 
-  /** Something that is done on the storage. */
+  /** An operation on the storage. */
   @FunctionalInterface
   interface Work {
     void run() throws LeaseException;
   }
 
-  /** What came of it, as a number. */
+  /** Runs an operation, and returns 0 or its error code. */
   static int result(Work work) {
     try {
       work.run();
@@ -68,7 +68,7 @@ record DirectActions(Line line, SafeOutput out) {
     }
   }
 
-  /** A lockspace that does not exist is no device. */
+  /** Maps ENOENT to ENODEV, which is the result for a lockspace that does not exist. */
   static int ofLockspace(int result) {
     return result == ErrorCode.ENOENT.number() ? ErrorCode.ENODEV.number() : result;
   }
@@ -87,7 +87,10 @@ record DirectActions(Line line, SafeOutput out) {
         wire.disks().stream().map(disk -> new DiskLocation(path(disk), disk.offset())).toList());
   }
 
-  /** On an index without its lease and the lockspace: nobody else may use it meanwhile. */
+  /**
+   * Runs a command on an index without taking its lease or joining the lockspace. Nobody else may
+   * use the index meanwhile.
+   */
   private static WireMessage onIndex(WireCommand command, int flags, WirePart... parts) {
     WireMessage request =
         WireMessage.request(command, flags | Flags.INDEX_NO_LOCKSPACE, 0, 0, List.of(parts));

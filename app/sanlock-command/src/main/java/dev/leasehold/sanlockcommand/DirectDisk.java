@@ -19,7 +19,7 @@ import java.util.Optional;
 /**
  * A file or device that a direct action works on.
  *
- * @param ioTimeout seconds
+ * @param ioTimeout the io timeout in seconds
  */
 record DirectDisk(BlockStore store, int ioTimeout) implements AutoCloseable {
 
@@ -27,7 +27,7 @@ record DirectDisk(BlockStore store, int ioTimeout) implements AutoCloseable {
   private static final int MAX_TIMEOUT = 0xFF;
 
   /**
-   * Opens it, with the io timeout of {@code -o}.
+   * Opens a file or device, with the io timeout of {@code -o}.
    *
    * @throws LeaseException EPERM (-1) if there is no path; EINVAL if a record has no room for the
    *     timeout; AIO_TIMEOUT, else the errno
@@ -52,7 +52,10 @@ record DirectDisk(BlockStore store, int ioTimeout) implements AutoCloseable {
     }
   }
 
-  /** Where a path has colons one goes there and names the file alone. */
+  /**
+   * Makes a path absolute. Relative paths let a user name a file whose directory has colons in its
+   * path.
+   */
   static String absolute(String path) {
     return path.isEmpty() ? path : Path.of(path).toAbsolutePath().toString();
   }
@@ -73,12 +76,14 @@ record DirectDisk(BlockStore store, int ioTimeout) implements AutoCloseable {
     }
   }
 
-  /** What stands where a leader record may be; throws as {@link #read}. */
+  /**
+   * Decodes the bytes at an offset as a leader record, without checks. Throws like {@link #read}.
+   */
   LeaderRecord leader(long offset) throws LeaseException {
     return LeaderRecord.decode(read(offset, store.ioUnit()), 0);
   }
 
-  /** The same, or empty if it cannot be read. */
+  /** Like {@link #leader}, but empty if the record cannot be read. */
   Optional<LeaderRecord> leaderAt(long offset) {
     try {
       return Optional.of(leader(offset));
@@ -87,7 +92,7 @@ record DirectDisk(BlockStore store, int ioTimeout) implements AutoCloseable {
     }
   }
 
-  /** The smallest area with the sectors that a record tells, empty if there are none such. */
+  /** The smallest geometry with the record's sector size; empty if that size is invalid. */
   static Optional<Geometry> smallestArea(LeaderRecord record) {
     return Geometry.of(record.sectorSize(), Geometry.SECTOR_512.alignSize());
   }

@@ -57,7 +57,7 @@ record DirectLeader(Line line, SafeOutput out) {
       result = withoutMagic(place.get());
     }
     out.done("read_leader", result);
-    // What stands there, whatever it is worth.
+    // Print the record even if it failed the checks.
     try (DirectDisk disk = DirectDisk.open(place.get().path().toString(), line, false)) {
       int sector = line.sectorSize() == 0 ? disk.store().ioUnit() : line.sectorSize();
       print(disk.leader(place.get().offset() + (hostId - 1) * sector));
@@ -80,7 +80,10 @@ record DirectLeader(Line line, SafeOutput out) {
     }
   }
 
-  /** Where not even the sizes of a lockspace can be read, the original says -1. */
+  /**
+   * The result for a host record without a magic number. The original returns -1 if not even the
+   * sizes of the lockspace can be read.
+   */
   private int withoutMagic(WireDisk place) {
     try (DirectDisk disk = DirectDisk.open(place.path().toString(), line, false)) {
       boolean sized = disk.leaderAt(place.offset()).flatMap(DirectDisk::smallestArea).isPresent();
@@ -132,7 +135,7 @@ record DirectLeader(Line line, SafeOutput out) {
     return 1;
   }
 
-  /** Whether it is the record of a host id. */
+  /** Whether the command line names the record of a host id, and not that of a resource. */
   private boolean ofHost() {
     return line.hasLockspacePath();
   }
@@ -147,7 +150,7 @@ record DirectLeader(Line line, SafeOutput out) {
         + (host - 1) * recorded.map(Geometry::sectorSize).orElse(disk.store().ioUnit());
   }
 
-  /** The record with the values of the file; says what is skipped, and which checksum it has. */
+  /** Applies the values of the file to a record. Prints the skipped lines and the checksum. */
   private LeaderRecord edited(LeaderRecord before, List<String> lines) {
     Map<String, LeaderField> fields = fields(ofHost() || line.resources().isEmpty());
     LeaderBuilder builder = before.toBuilder();
@@ -183,7 +186,7 @@ record DirectLeader(Line line, SafeOutput out) {
     }
     String wanted = Integer.toHexString(given);
     out.println("warning: using specified checksum " + wanted + " (generated is " + checksum + ")");
-    // The original writes a resource's record with the right one all the same.
+    // The original ignores the given checksum in a resource's record.
     return ofHost() ? builder.withChecksum(given) : right;
   }
 
@@ -212,7 +215,7 @@ record DirectLeader(Line line, SafeOutput out) {
     };
   }
 
-  /** In their order, by their names. */
+  /** The fields by the names under which they are printed, in the order of the record. */
   private static Map<String, LeaderField> fields(boolean ofHost) {
     Map<String, LeaderField> fields = new LinkedHashMap<>();
     for (LeaderField field : LeaderField.values()) {

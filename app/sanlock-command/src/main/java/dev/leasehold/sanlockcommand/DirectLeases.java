@@ -91,8 +91,9 @@ record DirectLeases(Line line) {
   }
 
   /**
-   * Takes a resource, exclusively whatever it says, as the original does. An owner cannot be known
-   * to be gone, so a lease that another host owns is refused with -241.
+   * Acquires a resource, exclusively even if the argument says shared, as the original does.
+   * Without a lockspace no owner can be known to be dead, so a lease that another host owns is
+   * refused with -241.
    */
   void acquire() throws LeaseException {
     if (line.longNumber('i') < 1) {
@@ -134,9 +135,9 @@ record DirectLeases(Line line) {
   }
 
   /**
-   * What the original does: the checks of the leader record, and never a write. It acts as host 0
-   * (docs/spec/ondisk.md 11.12), so a lease that a host wrote last is left alone with success, and
-   * one that none wrote is none of host 0's.
+   * Checks the leader record and never writes, as the original does. It acts as host 0
+   * (docs/spec/ondisk.md 11.12): it succeeds without a change if some host wrote the lease last,
+   * and fails with RELEASE_OWNER if no host ever wrote it.
    */
   void release() throws LeaseException {
     ResourceLocation where = DirectActions.location(resource());
@@ -153,7 +154,7 @@ record DirectLeases(Line line) {
     return wire;
   }
 
-  /** Nobody's signs of life are known. */
+  /** The view without a joined lockspace, in which no host's heartbeat is known. */
   private static final class NoLockspace implements HostViews {
     @Override
     public int maxHosts() {

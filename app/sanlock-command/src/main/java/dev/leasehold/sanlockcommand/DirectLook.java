@@ -89,7 +89,8 @@ final class DirectLook {
     out.println(
         "%8s %36s %48s %10s %4s %4s lver%s"
             .formatted("offset", "lockspace", "resource", "timestamp", "own", "gen", more));
-    // Less than an area is no limit: then it ends at the first one with nothing known in it.
+    // A size below one area means no limit. The dump then ends at the first area without a known
+    // magic.
     long length = size / sizes.alignSize() * sizes.alignSize();
     try {
       for (long at = offset; length == 0 || at - offset < length; at += sizes.alignSize()) {
@@ -106,7 +107,7 @@ final class DirectLook {
         }
       }
     } catch (LeaseException e) {
-      // It ends where the device ends, or cannot be read.
+      // The dump ends where the device ends or cannot be read.
     }
   }
 
@@ -199,7 +200,7 @@ final class DirectLook {
     return "0".repeat(Math.max(0, width - text.length())) + text;
   }
 
-  /** How far behind the offset the first area is that holds nothing known. */
+  /** Prints the distance in bytes from the offset to the first area without a known magic. */
   int nextFree() {
     try (DirectDisk disk = DirectDisk.open(path, line, false)) {
       Optional<Geometry> sizes = line.sizes();

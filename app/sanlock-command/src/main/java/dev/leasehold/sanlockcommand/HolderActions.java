@@ -69,7 +69,7 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
         "acquire", WireCommand.ACQUIRE, orphanFlag(), line.resources().size(), acquisition());
   }
 
-  /** Asks about the target, and says what came of it. */
+  /** Sends a request about the target, and prints and returns its result code. */
   private int ask(String what, WireCommand command, int flags, int data, WirePart... parts) {
     return out.done(
         what, caller.ask(command, flags | targetFlag(), data, target(), parts).result());
@@ -116,12 +116,12 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
     return reply.result();
   }
 
-  /** The original shows here that it can read what it prints. */
+  /** Prints the debug output in which the original parses the state string and formats it again. */
   private void parsed(String state) {
     List<String> resources = state.isEmpty() ? List.of() : List.of(state.split("(?<!\\\\) ", -1));
     out.println();
     out.println("state_to_args done 0 res_count " + resources.size());
-    // Each with the version that was read, which is 0 for a shared one.
+    // Each resource is printed with its parsed lver, which is 0 for a shared lease.
     resources.forEach(one -> out.println("\"" + one.replaceFirst(":SH$", ":0") + "\""));
     out.println();
     out.println("args_to_state done 0");
@@ -131,8 +131,9 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
   // ---- command and spawn ----
 
   /**
-   * With its leases, the program of {@code command} or none takes the place of this process. A
-   * script wants that program's output alone, so it gets our lines only if there is none.
+   * Acquires the leases and executes the program of {@code command} in place of this process. A
+   * script wants only the program's output, so the progress lines are buffered unless there is no
+   * program or the output is a terminal.
    */
   private int command() {
     boolean reads = line.program().isEmpty() || Terminal.isTerminal(1);
@@ -158,7 +159,10 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
     return executeWithLeases(List.of("/bin/sh", "-c", script(line.programs())), out);
   }
 
-  /** The leases are given back when the shell, and with it the connection, has ended. */
+  /**
+   * The shell script for {@code spawn}. The leases are released when the shell has exited and the
+   * connection is closed.
+   */
   static String script(List<List<String>> programs) {
     StringBuilder script = new StringBuilder();
     for (List<String> program : programs) {
@@ -177,8 +181,8 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
   /**
    * Registers, acquires, and has the program take over this process and its connection.
    *
-   * @param lines where it is said what is done
-   * @return what the action ends with, if it cannot go on
+   * @param lines where the progress lines are printed
+   * @return the result code, if the program was not executed
    */
   private int executeWithLeases(List<String> program, SafeOutput lines) {
     lines.println("register");
@@ -213,7 +217,7 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
     return 0;
   }
 
-  @SuppressWarnings("SystemOut") // as the original says it
+  @SuppressWarnings("SystemOut") // the original prints this to standard error
   private static void execute(List<String> program) {
     if (program.isEmpty()) {
       while (true) {

@@ -92,7 +92,7 @@ record HostReport(Line line, SafeOutput out, Caller caller) {
         "h %s gen %s timestamp %s", host.hostId(), host.generation(), host.timestamp());
   }
 
-  /** Who has a lease that was refused. */
+  /** Describes the owner of a lease that was refused. */
   static String ownerText(WireHost host, Name hostName) {
     String numbers = "host_id %s generation %s timestamp %s state ";
     return CNumbers.print(numbers, host.hostId(), host.generation(), host.timestamp())

@@ -72,7 +72,7 @@ final class Line {
    * Reads the words behind {@code sanlock}.
    *
    * @param words at least one, and more than only {@code client} or {@code direct}
-   * @param out takes lines about what is skipped
+   * @param out receives a message for each argument that is skipped
    */
   Line(List<String> words, Consumer<String> out) throws UsageException {
     String first = words.getFirst();
@@ -160,8 +160,9 @@ final class Line {
   }
 
   /**
-   * A lockspace or resource whose offset may carry an {@code M}: that is found behind the third
-   * colon, escaped or not, as the original finds it (docs/spec/wire.md 7.1).
+   * Converts the offset of a lockspace or resource to bytes if it has the suffix {@code M}. As in
+   * the original, the offset is what follows the third colon, escaped or not (docs/spec/wire.md
+   * 7.1).
    */
   private static String inBytes(String text) {
     Matcher found = MEBIBYTES.matcher(text);
@@ -185,12 +186,12 @@ final class Line {
     return target;
   }
 
-  /** Those of the options that are given, sorted. */
+  /** The letters of the given options, sorted. */
   Set<Character> letters() {
     return options.keySet();
   }
 
-  /** Those of {@code -r} that could be read. */
+  /** The resources of {@code -r} that could be parsed. */
   List<WireResource> resources() {
     return resources;
   }
@@ -219,7 +220,7 @@ final class Line {
     return Optional.ofNullable(options.get(letter));
   }
 
-  /** As the C library's atoi: what is no number is 0. */
+  /** The value of an option, parsed as by atoi: text that is not a number gives 0. */
   int number(char letter, int otherwise) {
     return has(letter) ? (int) longNumber(letter) : otherwise;
   }
@@ -228,7 +229,7 @@ final class Line {
     return text(letter).map(CNumbers::atoll).orElse(0L);
   }
 
-  /** In any base, as strtoull has it. */
+  /** The value of an option in any base, parsed as by strtoull; 0 if it was not given. */
   long anyBase(char letter) {
     return text(letter).map(CNumbers::strtoull).orElse(0L);
   }
@@ -242,7 +243,7 @@ final class Line {
     return number('Z', 0);
   }
 
-  /** The bytes of {@code -A}, 0 if it was not given or is none of those that there are. */
+  /** The bytes of {@code -A}, 0 if it was not given or is not 1M, 2M, 4M or 8M. */
   int alignSize() {
     return text('A')
         .filter(size -> size.matches("[1248]M"))
@@ -251,7 +252,7 @@ final class Line {
         .intValue();
   }
 
-  /** The sizes, if both were given. */
+  /** The geometry of {@code -Z} and {@code -A}, if both were given and fit together. */
   Optional<Geometry> sizes() {
     return Geometry.of(sectorSize(), alignSize());
   }

@@ -18,7 +18,7 @@ final class SafeOutput extends PrintStream {
     super.print(Printable.lines(text));
   }
 
-  /** One line. */
+  /** Prints one line, with any line breaks in it escaped. */
   @Override
   public void println(String line) {
     super.println(Printable.line(line));
@@ -29,7 +29,7 @@ final class SafeOutput extends PrintStream {
     println(String.valueOf(line));
   }
 
-  /** Says what came of an action, and returns it. */
+  /** Prints the result code of an action, and returns it. */
   int done(String what, int result) {
     println(what + " done " + result);
     return result;

@@ -7,14 +7,14 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * {@code leasehold sanlock …}, also under the name {@code sanlock}: what its words are is decided
- * by the original, so it reads them itself.
+ * {@code leasehold sanlock …}, also under the name {@code sanlock}. It parses its arguments itself,
+ * because their syntax is that of the original.
  */
 public final class SanlockCommand {
-  /** Its name. */
+  /** The name of the command. */
   public static final String NAME = "sanlock";
 
-  /** As it goes over the wire. */
+  /** The version in the encoding of the socket protocol. */
   static final int VERSION_NUMBER = 0x03080500;
 
   private static final String VERSION = "3.8.5";
@@ -22,11 +22,11 @@ public final class SanlockCommand {
   private SanlockCommand() {}
 
   /**
-   * Does what the words say.
+   * Runs the command.
    *
-   * @param words behind {@code sanlock}
+   * @param words the arguments after {@code sanlock}
    * @param out where everything is printed
-   * @return exit code, 0 or 1
+   * @return the exit code, 0 or 1
    */
   public static int run(List<String> words, Map<String, String> environment, PrintStream out) {
     String first = words.isEmpty() ? "help" : words.getFirst();

@@ -22,7 +22,9 @@ public final class ServiceOptions {
       ": -o counts for lockspaces that clients add; for libvirt's disks set io_timeout in"
           + " leasehold.conf";
 
-  /** Letters that mean something else, or nothing, to the daemon of all sockets. */
+  /**
+   * The options that have no effect on Leasehold's daemon, each with the explanation for the user.
+   */
   private static final Map<Character, String> WITHOUT_EFFECT =
       Map.of(
           'D', "it stays in the foreground in any case",
@@ -33,9 +35,9 @@ public final class ServiceOptions {
   private ServiceOptions() {}
 
   /**
-   * Takes them over.
+   * Applies the options in the environment to {@code options}.
    *
-   * @return a sentence for each that does not count, or not for everything
+   * @return a sentence for each option that has no effect, or a limited one
    */
   public static List<String> take(Map<String, String> environment, DaemonOptions options) {
     List<String> remarks = new ArrayList<>();
@@ -72,7 +74,10 @@ public final class ServiceOptions {
     }
   }
 
-  /** Debian ships {@code -w 0} for everybody, whether there is a watchdog or not. */
+  /**
+   * Why an option is ignored; empty if it applies. Debian ships {@code -w 0} on every host, whether
+   * it has a watchdog or not.
+   */
   private static String without(String variable, Line line, char letter) {
     return letter == 'w' && !line.flag('w') && variable.equals(DEBIAN)
         ? "it is Debian's default; set watchdog = \"none\" in leasehold.conf if it is meant"

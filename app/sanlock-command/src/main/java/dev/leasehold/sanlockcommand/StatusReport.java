@@ -92,7 +92,7 @@ record StatusReport(Line line, SafeOutput out, Caller caller) {
     };
   }
 
-  /** The words of the text, one a line. */
+  /** Prints the words of a state's text, one on each line. */
   static void words(WireState state, PrintStream out) {
     for (String word : state.text().toString().split(" ", -1)) {
       out.println("    " + word);

@@ -3,7 +3,7 @@ package dev.leasehold.sanlockcommand;
 
 /** What {@code sanlock help} prints, and the man page quotes. */
 public final class Usage {
-  /** The text. */
+  /** The complete help text. */
   public static final String TEXT =
       """
       Usage: sanlock <command> <action> ...
