@@ -6,7 +6,7 @@ import dev.leasehold.cluster.host.TimedCalls;
 import java.time.Duration;
 import java.util.function.Supplier;
 
-/** Looks at files that may lie on storage which does not answer. */
+/** Accesses files with a time limit, because they may lie on storage that does not answer. */
 public final class Briefly {
   /** How long the caller waits for one access to a file. */
   public static final Duration LIMIT = Duration.ofSeconds(2);
@@ -16,9 +16,10 @@ public final class Briefly {
   private Briefly() {}
 
   /**
-   * What a look finds within two seconds. One that hangs is left to itself.
+   * Runs a file access and waits up to {@link #LIMIT} for its result. An access that hangs is left
+   * running.
    *
-   * @param unseen what counts if it finds nothing by then
+   * @param unseen the result if the access does not finish in time
    */
   public static <T> T look(Supplier<T> look, T unseen) {
     try {

@@ -8,7 +8,7 @@ import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.time.temporal.ChronoUnit;
 
-/** Moments as people read them. */
+/** Formats times for people, in this host's time zone. */
 public final class ClockTime {
   private ClockTime() {}
 

@@ -5,20 +5,20 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.UsageException;
 
-/** One subcommand. The class Main lists them. */
+/** One subcommand of {@code leasehold}. The class Main lists all subcommands. */
 public interface Command {
 
-  /** What it is called and what it takes; its help is made from this. */
+  /** Describes the command's name and arguments. Its help text is generated from this. */
   CommandSpec spec();
 
   /**
-   * Does it.
+   * Runs the command.
    *
-   * @param arguments checked against {@link #spec}
+   * @param arguments the arguments, already checked against {@link #spec}
    * @param terminal where to write
    * @return the exit code: an {@link ExitCode#number}, or that of a command that was run
-   * @throws UsageException if an argument is not one that is accepted
-   * @throws Failure if it cannot be done
+   * @throws UsageException if an argument is not accepted
+   * @throws Failure if the command cannot do its work
    */
   int run(Arguments arguments, Terminal terminal) throws Failure;
 }

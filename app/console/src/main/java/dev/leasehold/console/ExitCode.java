@@ -6,19 +6,19 @@ package dev.leasehold.console;
  * ran to its end gives its own code instead. The list for users is in docs/cli.md.
  */
 public enum ExitCode {
-  /** Done. */
+  /** The command succeeded. */
   OK(0),
   /** {@code who}: nobody holds the disk. {@code status}: this host's guests are not protected. */
   NO(1),
   /** The command line is wrong. */
   USAGE(64),
-  /** A lease file or lockspace holds something else than it should. */
+  /** A lease file or lockspace has invalid contents. */
   BAD_DATA(65),
   /** A file or directory that was named does not exist. */
   NO_INPUT(66),
-  /** No JDK 25 was found, or nothing is built (said by the launcher). */
+  /** The launcher found no JDK 25, or no build of Leasehold. */
   UNAVAILABLE(69),
-  /** A fault of leasehold itself. */
+  /** A bug in Leasehold itself. */
   INTERNAL(70),
   /** A file or directory could not be made. */
   CANNOT_CREATE(73),
@@ -36,12 +36,12 @@ public enum ExitCode {
   LEASE_LOST(79),
   /** {@code verify-storage}: leases are not safe on this storage. */
   UNSAFE_STORAGE(80),
-  /** The command was found but could not be started, as shells have it. */
+  /** The command was found but could not be started. Shells use the same code. */
   CANNOT_EXECUTE(126),
-  /** The command was not found, as shells have it. */
+  /** The command was not found. Shells use the same code. */
   COMMAND_NOT_FOUND(127);
 
-  /** What is added to the number of the signal that ended a command, as shells have it. */
+  /** The offset that is added to the number of the signal that ended a command, as in shells. */
   public static final int SIGNALLED = 128;
 
   private final int number;
@@ -50,7 +50,7 @@ public enum ExitCode {
     this.number = number;
   }
 
-  /** What the process exits with. */
+  /** Returns the exit status of the process. */
   public int number() {
     return number;
   }

@@ -13,7 +13,9 @@ public class Failure extends Exception {
   private final ExitCode code;
 
   /**
-   * @param code what to exit with
+   * Creates a failure.
+   *
+   * @param code the exit code
    * @param message one or more lines without a newline at the end
    */
   public Failure(ExitCode code, String message) {
@@ -21,23 +23,23 @@ public class Failure extends Exception {
     this.code = code;
   }
 
-  /** As the other, with what it came from, for debugging. */
+  /** Creates a failure with its cause, which is shown only for debugging. */
   public Failure(ExitCode code, String message, Throwable cause) {
     super(message, cause);
     this.code = code;
   }
 
-  /** The message. */
+  /** Returns the message, which is never null. */
   public String words() {
     return String.valueOf(getMessage());
   }
 
-  /** What is wrong, without what to do. */
+  /** Returns the first line of the message, which says what is wrong but not what to do. */
   public String firstLine() {
     return words().lines().findFirst().orElse("");
   }
 
-  /** What to exit with. */
+  /** Returns the exit code. */
   public ExitCode code() {
     return code;
   }

@@ -5,38 +5,39 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.StorageException;
 
-/** Which exit code belongs to which fault of the rooms below, and in what words it is told. */
+/** Converts the errors of the lower modules into exit codes and messages. */
 public final class Faults {
   private Faults() {}
 
-  /** A file could not be opened or made. */
+  /** Returns the failure for a file that could not be opened or created. */
   public static Failure of(StorageException e) {
     ErrorCode code = e.toLeaseException().code();
     ExitCode exit =
         switch (code) {
           case ENOSPC, EDQUOT -> ExitCode.CANNOT_CREATE;
-          case EAGAIN, EBUSY, EEXIST -> ExitCode.IO_ERROR; // of a file, not of a lease
+          case EAGAIN, EBUSY, EEXIST ->
+              ExitCode.IO_ERROR; // these are about a file here, not about a busy lease
           default -> exitCode(code);
         };
     return new Failure(exit, Printable.lines(String.valueOf(e.getMessage())), e);
   }
 
   /**
-   * A lease operation failed.
+   * Returns the failure for a lease operation that failed.
    *
-   * @param subject what it was about, e.g. a path; safe to show
+   * @param subject what the operation was about, e.g. a path; must be safe to print
    */
   public static Failure of(String subject, LeaseException e) {
     return new Failure(exitCode(e.code()), words(subject, e.code(), e.detail()), e);
   }
 
-  /** One sentence with what is wrong and one with what to do. */
+  /** Returns a message of two lines: what is wrong, and what to do. */
   public static String words(String subject, ErrorCode code, String detail) {
     String what = detail.isEmpty() ? code.sentence() : Printable.lines(detail);
     return subject + ": " + what + "\n" + code.remedy() + " (" + code + ")";
   }
 
-  /** What to exit with when an operation ended with this code. */
+  /** Returns the exit code for an operation that ended with this error. */
   public static ExitCode exitCode(ErrorCode code) {
     if (code.isInUse()) {
       return ExitCode.LEASE_BUSY;

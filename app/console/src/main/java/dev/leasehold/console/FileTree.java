@@ -10,13 +10,13 @@ import java.nio.file.Path;
 import java.nio.file.SecureDirectoryStream;
 import java.nio.file.attribute.BasicFileAttributeView;
 
-/** Directories with all that is in them. */
+/** Removes directories with all their contents. */
 public final class FileTree {
   private FileTree() {}
 
   /**
-   * Removes a directory or file, if it is there. Where a symbolic link leads is left alone, also if
-   * somebody puts one in the place of a directory meanwhile.
+   * Removes a directory tree or a file, if it exists. Symbolic links are never followed, even if a
+   * directory is replaced by a link meanwhile.
    */
   public static void remove(Path tree) throws IOException {
     if (Files.notExists(tree, LinkOption.NOFOLLOW_LINKS)) {
@@ -24,7 +24,9 @@ public final class FileTree {
     }
     try (DirectoryStream<Path> parent =
         Files.newDirectoryStream(tree.toAbsolutePath().resolveSibling("."))) {
-      remove((SecureDirectoryStream<Path>) parent, tree.getFileName()); // on Linux all are
+      remove(
+          (SecureDirectoryStream<Path>) parent,
+          tree.getFileName()); // on Linux every DirectoryStream is secure
     }
   }
 
@@ -45,7 +47,7 @@ public final class FileTree {
       }
       parent.deleteDirectory(name);
     } catch (NoSuchFileException e) {
-      // Somebody else was faster.
+      // Another process has removed the entry.
     }
   }
 }

@@ -12,24 +12,24 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** Guests and other processes, as a sentence names them. */
+/** Collects guests and other holders, and names them in a sentence. Not thread-safe. */
 public final class HolderNames {
   private static final int MOST = 5;
 
   private final Set<String> guests = new TreeSet<>();
   private final List<String> others = new ArrayList<>();
 
-  /** Nobody yet. */
+  /** Creates an empty collection. */
   public HolderNames() {}
 
-  /** All of them. */
+  /** Collects the names of these holders. */
   public static HolderNames of(List<HolderSnapshot> holders) {
     HolderNames all = new HolderNames();
     holders.forEach(holder -> all.add(holder.process().pid(), holder.label()));
     return all;
   }
 
-  /** As sanlock's daemon knows them. */
+  /** Collects the processes that hold these leases, under the names that the daemon reports. */
   public static HolderNames ofDaemon(List<DaemonHeld> held) {
     Map<Integer, String> names = new LinkedHashMap<>();
     held.stream().filter(one -> one.pid() != 0).forEach(one -> names.put(one.pid(), one.process()));
@@ -38,7 +38,7 @@ public final class HolderNames {
     return all;
   }
 
-  /** Adds a guest by its name, anybody else by his process. */
+  /** Adds a guest by its name, or any other holder by its pid and its label or program. */
   public void add(int pid, HolderLabel label) {
     if (label.guest() && !label.name().isEmpty()) {
       addGuest(label.name());
@@ -48,7 +48,7 @@ public final class HolderNames {
     }
   }
 
-  /** What a process of this host runs, without its directory; empty if that is not known. */
+  /** Returns the file name of the program that a process runs; empty if that is not known. */
   public static String program(int pid) {
     return ProcessHandle.of(pid)
         .flatMap(process -> process.info().command())
@@ -56,34 +56,34 @@ public final class HolderNames {
         .orElse("");
   }
 
-  /** Adds somebody by what he says of himself; if that is nothing, by his disk. */
+  /** Adds a holder under its label, or under the path of its disk if it has no label. */
   public void add(int pid, Optional<HolderLabel> label, String disk) {
     label.ifPresentOrElse(
         known -> add(pid, known), () -> others.add("the holder of " + Printable.line(disk)));
   }
 
-  /** Adds a guest, once. */
+  /** Adds a guest, unless it was added before. */
   public void addGuest(String name) {
     guests.add(Printable.line(name));
   }
 
-  /** Adds those that it has not. */
+  /** Adds the holders of {@code more} that are not in this collection yet. */
   public void addAll(HolderNames more) {
     guests.addAll(more.guests);
     more.others.stream().filter(one -> !others.contains(one)).toList().forEach(others::add);
   }
 
-  /** Whether it is nobody. */
+  /** Whether no holder was added. */
   public boolean isEmpty() {
     return guests.isEmpty() && others.isEmpty();
   }
 
-  /** Whether a verb in the singular follows. */
+  /** Whether there is exactly one holder, so that a verb must be in the singular. */
   public boolean isOne() {
     return guests.size() + others.size() == 1;
   }
 
-  /** For example {@code guests db2 and web1}. */
+  /** Lists the holders, e.g. {@code guests db2 and web1}. There must be at least one. */
   public String words() {
     List<String> all = new ArrayList<>(guests);
     all.addAll(others);
@@ -97,12 +97,12 @@ public final class HolderNames {
     return first + (all.isEmpty() ? last : String.join(", ", all) + " and " + last);
   }
 
-  /** The same with the verb that fits, e.g. {@code guests db2 and web1 run}. */
+  /** Lists the holders, followed by the verb that fits, e.g. {@code guests db2 and web1 run}. */
   public String words(String ofOne, String ofSeveral) {
     return words() + " " + (isOne() ? ofOne : ofSeveral);
   }
 
-  /** The pronoun. */
+  /** Returns the pronoun for the holders: "it" or "them". */
   public String them() {
     return isOne() ? "it" : "them";
   }

@@ -17,38 +17,38 @@ import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.Storage;
 import java.nio.file.Path;
 
-/** The real world, as all commands of this process share it. */
+/** The Linux implementations of the ports, shared by all commands of this process. */
 public final class HostPorts {
   private HostPorts() {}
 
   private static final LinuxPorts PORTS = new LinuxPorts(HostPorts::report);
 
-  /** Files and devices. */
+  /** Returns the access to files and devices. */
   public static Storage storage() {
     return PORTS.storage();
   }
 
-  /** This host as the cluster sees it, with this user's memory. */
+  /** Returns this host as the cluster sees it, with this user's state directory. */
   public static HostSystem system() {
     return system(StateDirectory.path());
   }
 
-  /** Like {@link #system()}, with the memory in another directory. */
+  /** Like {@link #system()}, with another state directory. */
   public static HostSystem system(Path state) {
     return new LinuxHost(PORTS.storage(), PORTS.clock(), state);
   }
 
-  /** The clocks. */
+  /** Returns the clocks of this host. */
   public static LinuxClock clock() {
     return PORTS.clock();
   }
 
-  /** Processes. */
+  /** Returns the access to the processes of this host. */
   public static LinuxProcesses processes() {
     return PORTS.processes();
   }
 
-  /** Waits in this process, which nobody calls off but by ending it. */
+  /** Returns a {@link Pause} that is never cancelled. */
   public static Pause pause() {
     return new StopSwitch(PORTS.clock(), PORTS.tasks());
   }
@@ -63,7 +63,7 @@ public final class HostPorts {
     return PORTS.engine(config, watchdog);
   }
 
-  /** A task that ends by an exception is a fault of leasehold: nobody may miss it. */
+  /** Reports a task that ended with an exception. That is a bug, and must not go unnoticed. */
   private static void report(String task, Throwable failure) {
     Terminal.ofProcess().say("the task " + task + " failed: " + Reason.of(failure));
     Program.debug(failure);

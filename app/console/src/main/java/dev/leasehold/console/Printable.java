@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 public final class Printable {
   private Printable() {}
 
-  /** One line: every control character, newlines too, as an escape such as {@code \n}. */
+  /** Escapes every control character, including newlines, e.g. as {@code \n}. */
   public static String line(String text) {
     StringBuilder made = new StringBuilder(text.length());
     for (int c : text.codePoints().toArray()) {

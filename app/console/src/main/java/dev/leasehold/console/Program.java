@@ -11,10 +11,10 @@ import java.util.List;
 public final class Program {
   private Program() {}
 
-  /** What a program does. */
+  /** The work of a program. */
   @FunctionalInterface
   public interface Body {
-    /** The exit code. */
+    /** Does the work, and returns the exit code. */
     int run() throws Failure;
   }
 
@@ -30,7 +30,7 @@ public final class Program {
     }
   }
 
-  /** Runs the body; never throws, but says what went wrong. */
+  /** Runs the body and returns its exit code. An exception is printed and becomes an exit code. */
   public static int exitCode(Terminal terminal, Body body) {
     try {
       return body.run();
@@ -48,7 +48,7 @@ public final class Program {
     }
   }
 
-  /** Prints the stack trace for whoever looks for a fault of leasehold itself. */
+  /** Prints the stack trace if LEASEHOLD_DEBUG is set. */
   static void debug(Throwable e) {
     if (System.getenv("LEASEHOLD_DEBUG") != null) {
       e.printStackTrace();

@@ -23,7 +23,7 @@ public final class Terminal {
   private static final String INDENT = "    ";
   private static final String ERASE = "\r\033[K";
 
-  /** A progress line that needed two lines could not be erased. */
+  /** The most columns of a progress line. A line that wrapped could not be erased. */
   private static final int PROGRESS_WIDTH = 79;
 
   private final PrintStream out;
@@ -32,6 +32,8 @@ public final class Terminal {
   private boolean progressShown;
 
   /**
+   * Creates a terminal on two streams.
+   *
    * @param showsProgress whether {@code err} can erase a line
    */
   public Terminal(PrintStream out, PrintStream err, boolean showsProgress) {
@@ -46,7 +48,10 @@ public final class Terminal {
     return new Terminal(System.out, System.err, !dumb && isTerminal(2));
   }
 
-  /** Asked of /proc: System.console() would load much more than this command needs. */
+  /**
+   * Whether a file descriptor is a terminal. This reads /proc, because System.console() would load
+   * many more classes than a command needs.
+   */
   public static boolean isTerminal(int descriptor) {
     try {
       String target = Files.readSymbolicLink(Path.of("/proc/self/fd/" + descriptor)).toString();
@@ -63,18 +68,21 @@ public final class Terminal {
     return out;
   }
 
-  /** Part of the answer: as it is. */
+  /** Prints text to standard output, unchanged. */
   public synchronized void print(String text) {
     endProgress();
     out.print(text);
   }
 
-  /** The answer for programs. */
+  /** Prints JSON to standard output. */
   public void print(Json answer) {
     print(JsonWriter.render(answer) + "\n");
   }
 
-  /** The same for people: where their terminal is narrower, lines are broken between words. */
+  /**
+   * Prints text for people to standard output. On a terminal, lines that are too long are wrapped
+   * between words.
+   */
   public void tell(String text) {
     Optional<LiveTerminal.Size> size =
         out.equals(System.out) && isTerminal(1) ? LiveTerminal.size() : Optional.empty();
@@ -82,7 +90,9 @@ public final class Terminal {
     text.lines().forEach(line -> print(Help.broken(line, width, INDENT) + "\n"));
   }
 
-  /** A message for people: each line after the first is indented. */
+  /**
+   * Prints a message to standard error, with control characters escaped and later lines indented.
+   */
   public synchronized void say(String message) {
     endProgress();
     err.println(
@@ -137,7 +147,7 @@ public final class Terminal {
     }
   }
 
-  /** Sends everything on its way; to be called before the process ends. */
+  /** Flushes both streams. Call this before the process exits. */
   public synchronized void flush() {
     endProgress();
     out.flush();

@@ -18,14 +18,14 @@ import java.util.Optional;
 /**
  * A lease file or device, open for reading. Not thread-safe.
  *
- * @param timeout for each read
+ * @param timeout the limit for each read
  */
 public record AreaReader(BlockStore store, Duration timeout) implements AutoCloseable {
   /**
-   * Opens it.
+   * Opens a file or device read-only.
    *
-   * @param timeout for the open and for each read
-   * @throws Failure naming the file and what to do
+   * @param timeout the limit for the open and for each read
+   * @throws Failure if it cannot be opened; the message names the file and says what to do
    */
   public static AreaReader open(Storage storage, String path, Duration timeout) throws Failure {
     try {
@@ -36,17 +36,17 @@ public record AreaReader(BlockStore store, Duration timeout) implements AutoClos
   }
 
   /**
-   * Reads.
+   * Reads a range of the file.
    *
-   * @param offset bytes, a multiple of the sector size
-   * @param length bytes, likewise
-   * @return a copy, or empty if the file ends before
+   * @param offset in bytes, a multiple of the sector size
+   * @param length in bytes, a multiple of the sector size
+   * @return a copy of the bytes, or empty if the file ends before the range does
    * @throws Failure if the storage fails or does not answer
    */
   public Optional<MemorySegment> read(long offset, int length) throws Failure {
     try (Block block = store.block(length)) {
       Outcome outcome = store.read(offset, block, timeout);
-      // Not a switch: the JVM makes a class for one at each start, and this is asked first of all.
+      // Not a pattern switch: the JVM would generate a class for it, which slows every start.
       if (outcome instanceof Outcome.Done) {
         return Optional.of(MemorySegment.ofArray(block.bytes().toArray(ValueLayout.JAVA_BYTE)));
       }

@@ -7,15 +7,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * One lease file.
+ * The state of one lease file.
  *
- * @param name the file's name, which is the lease's
- * @param disk the disk that it is for, where a note or the journal proves that
- * @param guests the notes of those that have it or had it
- * @param holders whoever the file names, whether their hosts are still there or not
- * @param cleared whether it was taken away and is about to be removed
- * @param fault why it cannot be used
- * @param forwarded whether that is because the lease lies in an additional store
+ * @param name the name of the file and of the lease
+ * @param disk the disk that the lease is for, if a note or the journal proves that
+ * @param guests the notes of the guests that hold the lease or held it
+ * @param holders the holders that the file names, whether their hosts are alive or not
+ * @param cleared whether the lease is marked as cleared, and its file is about to be removed
+ * @param fault why the lease cannot be used
+ * @param forwarded whether the reason is that the lease lies in an additional store
  */
 public record LeaseLine(
     String name,
@@ -27,24 +27,25 @@ public record LeaseLine(
     boolean forwarded) {
 
   /**
-   * Whoever goes over to sharing a lease keeps its version, and gets a new one to have it alone.
+   * Orders notes from oldest to newest. A conversion to shared keeps the lver, and a conversion to
+   * exclusive raises it, so with equal lvers the shared note is newer.
    */
   private static final Comparator<HolderNote> LAST =
       Comparator.comparingLong(HolderNote::acquiredAt)
           .thenComparingLong(HolderNote::lver)
           .thenComparing(HolderNote::shared);
 
-  /** One that is in use, or was. */
+  /** Creates the line of an intact lease, without notes of guests. */
   public LeaseLine(String name, Optional<String> disk, List<HolderLine> holders) {
     this(name, disk, List.of(), holders, false, Optional.empty(), false);
   }
 
-  /** What a guest of that name noted when it took the lease last. */
+  /** Returns the newest note of the guest with this name. */
   public Optional<HolderNote> lastNoteOf(String guest) {
     return guests.stream().filter(note -> note.holderName().equals(guest)).max(LAST);
   }
 
-  /** How people know it. */
+  /** Returns the path of the disk if it is known, else the name of the lease. */
   public String title() {
     return disk.orElse(name);
   }

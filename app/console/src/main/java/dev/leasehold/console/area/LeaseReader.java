@@ -22,7 +22,7 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Reads lease files: who holds them according to themselves (docs/spec/algorithms.md 3.12).
+ * Reads lease files, and lists the holders that they name (docs/spec/algorithms.md 3.12).
  *
  * @param knownDisks disks by the names of their leases, as far as the journal knows them
  */
@@ -31,7 +31,7 @@ public record LeaseReader(
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final int PROBE = 4096;
 
-  /** The lease of that name; what is wrong with its file is part of the answer. */
+  /** Reads the lease with this name. A fault of its file is reported in the result, not thrown. */
   public LeaseLine read(String name) {
     try (AreaReader reader = AreaReader.open(storage, directory.leasePath(name), TIMEOUT)) {
       Optional<MemorySegment> head = reader.read(0, PROBE);
@@ -72,13 +72,13 @@ public record LeaseReader(
     if (sectors.isEmpty() || notes.isEmpty()) {
       return damaged(name, "the file was cut off");
     }
-    // Read again with the rest, so that all of it is of one moment.
+    // Use the leader from the second read, so that it is of the same moment as the dblocks.
     LeaderRecord now = LeaderRecord.decode(sectors.get(), 0);
     now.verifyPaxos(Name.of(directory.lockspace()), Name.of(name), 0);
     BallotArea area =
         new BallotArea(sectors.get(), geometry, Math.min(now.numHosts(), leader.numHosts()));
     List<HolderNote> all = notes(geometry, notes.get());
-    // Also who has given it back: whoever asks why a guest does not run knows its name alone.
+    // Include former holders: a user who asks why a guest does not run gives only its name.
     List<HolderNote> guests =
         all.stream().filter(note -> note.guest() && !note.holderName().isEmpty()).toList();
     List<HolderLine> holders = holders(now, area, geometry, notes.get());
@@ -116,7 +116,9 @@ public record LeaseReader(
         .toList();
   }
 
-  /** Any note's path will do, also that of an earlier holder: the lease's name proves it. */
+  /**
+   * Finds the disk of a lease. Even a former holder's note will do, as the lease's name proves it.
+   */
   private Optional<String> disk(String name, List<HolderNote> notes) {
     return notes.stream()
         .filter(note -> DiskLeaseNames.isNamedAfter(name, note))

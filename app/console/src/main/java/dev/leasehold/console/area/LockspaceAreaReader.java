@@ -21,9 +21,9 @@ public record LockspaceAreaReader(AreaReader reader, Geometry geometry, Name nam
   private static final int PROBE = 4096;
 
   /**
-   * Opens it.
+   * Opens the lockspace of a lease directory.
    *
-   * @throws Failure if it does not exist, is no lockspace of the right name, or cannot be read
+   * @throws Failure if it does not exist, is not a lockspace of the right name, or cannot be read
    */
   public static LockspaceAreaReader open(LeaseDirectory directory, Storage storage) throws Failure {
     return open(directory.lockspacePath(), Name.of(directory.lockspace()), storage);
@@ -61,7 +61,7 @@ public record LockspaceAreaReader(AreaReader reader, Geometry geometry, Name nam
             + "\nIf no host uses this lease directory, remove the file; it is made anew then.");
   }
 
-  /** The lockspace as it is now. */
+  /** Reads the whole lockspace area. */
   public LockspaceImage read() throws Failure {
     MemorySegment area = reader.read(0, geometry.alignSize()).orElseThrow(() -> truncated(reader));
     return new LockspaceImage(area, geometry, name);

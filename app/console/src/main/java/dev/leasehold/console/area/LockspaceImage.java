@@ -23,7 +23,7 @@ public final class LockspaceImage {
   private final Name name;
   private final boolean lastIsFresh;
 
-  /** Of an area that was read whole. */
+  /** Creates the image of a lockspace area that was read completely. */
   public LockspaceImage(MemorySegment area, Geometry geometry, Name name) {
     this.name = name;
     this.area = area;
@@ -35,16 +35,16 @@ public final class LockspaceImage {
   /**
    * One host's record.
    *
-   * @param fault what its checks say against it; then its values are not to be believed
+   * @param fault which check the record fails, if any; its values must not be trusted then
    */
   public record Slot(long hostId, LeaderRecord record, Optional<String> fault) {
 
-    /** Whether it is a sound record that somebody holds. */
+    /** Whether the record is valid and a host holds it. */
     public boolean isHeld() {
       return fault.isEmpty() && !record.isFree();
     }
 
-    /** Whether it ever belonged to a host. */
+    /** Whether the record ever belonged to a host. */
     public boolean wasUsed() {
       return record.ownerId() != 0 || record.timestamp() != 0;
     }
@@ -70,7 +70,7 @@ public final class LockspaceImage {
     }
   }
 
-  /** Whose it is and since when, for people; empty if it has no identity. */
+  /** Describes whose lockspace this is and when it was created; empty if it has no identity. */
   public Optional<String> cluster(Instant now) {
     Stream<Name> hosts =
         used().stream()
@@ -93,9 +93,9 @@ public final class LockspaceImage {
   }
 
   /**
-   * The first host id from this one on whose sector is not like the last one's, if that was never
-   * used. Most were not, and all of those are alike: the area compared with itself, one sector
-   * further on, passes over them in one step.
+   * Skips unused records: returns the first host id from {@code hostId} on whose sector differs
+   * from the last sector, provided that the last was never used. Most records are unused and
+   * identical, so one comparison of the area with itself, shifted by a sector, skips them all.
    */
   private long nextNotFresh(long hostId) {
     int size = geometry.sectorSize();

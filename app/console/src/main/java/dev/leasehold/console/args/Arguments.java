@@ -52,16 +52,17 @@ public record Arguments(
         return OptionalLong.of(number);
       }
     } catch (NumberFormatException e) {
-      // Said below, with what is accepted.
+      // Reported below, with the accepted range.
     }
     throw new UsageException(
         "--" + name + " " + value.get() + ": expected " + unit + " from " + min + " to " + max);
   }
 
   /**
-   * The value of an option that is a time: a number of seconds, or one with s, m, h or d.
+   * The value in seconds of an option that is a time: a plain number, or a number with the suffix
+   * s, m, h or d.
    *
-   * @throws UsageException if it is none, or outside {@code min} to {@code max} seconds
+   * @throws UsageException if it is not a time, or outside {@code min} to {@code max} seconds
    */
   public OptionalLong seconds(String name, long min, long max) throws UsageException {
     Optional<String> value = value(name);

@@ -28,41 +28,41 @@ public record CommandSpec(
   /** A command line that works as it is, and what it does. */
   public record Example(String line, String meaning) {}
 
-  /** One that takes nothing, so far. */
+  /** Returns the specification of a command without options or operands. */
   public static CommandSpec of(String name, String summary) {
     return new CommandSpec(
         name, summary, List.of(), List.of(), List.of(), Optional.empty(), List.of());
   }
 
-  /** The same with these paragraphs for its help. */
+  /** Returns a copy with these paragraphs for the help. */
   public CommandSpec described(String... paragraphs) {
     return new CommandSpec(name, summary, List.of(paragraphs), options, operands, rest, examples);
   }
 
-  /** The same with these options. */
+  /** Returns a copy with these options. */
   public CommandSpec with(Option... all) {
     return new CommandSpec(name, summary, description, List.of(all), operands, rest, examples);
   }
 
-  /** The same with these operands. */
+  /** Returns a copy with these operands. */
   public CommandSpec taking(String... names) {
     return new CommandSpec(name, summary, description, options, List.of(names), rest, examples);
   }
 
-  /** The same with something after {@code --}. */
+  /** Returns a copy that takes arguments after {@code --}, which the help calls {@code what}. */
   public CommandSpec followedBy(String what) {
     return new CommandSpec(
         name, summary, description, options, operands, Optional.of(what), examples);
   }
 
-  /** The same with one more example. */
+  /** Returns a copy with one more example. */
   public CommandSpec example(String line, String meaning) {
     List<Example> more = new ArrayList<>(examples);
     more.add(new Example(line, meaning));
     return new CommandSpec(name, summary, description, options, operands, rest, List.copyOf(more));
   }
 
-  /** The first line of its help. */
+  /** Returns the usage line, with which the help begins. */
   public String usage() {
     StringBuilder line = new StringBuilder("leasehold ").append(name);
     if (!options.isEmpty()) {

@@ -13,7 +13,7 @@ import java.util.Optional;
  */
 public record Option(String name, Optional<String> value, boolean repeatable, String help) {
 
-  /** Of every command that answers programs, too. */
+  /** The option {@code --json}, of every command that has output for programs. */
   public static final Option JSON = flag("json", "Write JSON (its shape is in docs/cli.md).");
 
   /** An option without a value. */
@@ -31,7 +31,7 @@ public record Option(String name, Optional<String> value, boolean repeatable, St
     return new Option(name, Optional.of(value), true, help);
   }
 
-  /** How it is written, e.g. {@code --disk PATH}. */
+  /** Returns the option as the help shows it, e.g. {@code --disk PATH}. */
   public String usage() {
     return value.isPresent() ? "--" + name + " " + value.get() : "--" + name;
   }

@@ -10,6 +10,8 @@ public final class UsageException extends Failure {
   @Serial private static final long serialVersionUID = 1L;
 
   /**
+   * Creates the exception.
+   *
    * @param message what is wrong with which argument, and what is accepted
    */
   public UsageException(String message) {

@@ -22,22 +22,22 @@ public record Disk(String path, DiskMode mode, Optional<String> file) {
     return Printable.line(path);
   }
 
-  /** Whether the other is this disk, perhaps by another name. */
+  /** Whether {@code other} is the same disk, perhaps under another name. */
   public boolean isSameAs(Disk other) {
     return path.equals(other.path) || (file.isPresent() && file.equals(other.file));
   }
 
-  /** The same, with the file that is there now if none was known. */
+  /** Returns this disk with its file looked up again, if none was known. */
   public Disk seenAgain() {
     return file.isPresent() ? this : new Disk(path, mode, fileAt(path));
   }
 
-  /** The same, once it is a file with these numbers, as stat(2) has them. */
+  /** Returns a copy whose file has this device and inode number, as stat(2) reports them. */
   public Disk madeAs(long device, long inode) {
     return new Disk(path, mode, Optional.of(text(new Target.Regular(Device.of(device), inode))));
   }
 
-  /** The name of its lease and of the lease's file. */
+  /** Returns the name of the disk's lease, which is also that of the lease file. */
   public String leaseName() {
     return leaseName(path);
   }
@@ -52,14 +52,14 @@ public record Disk(String path, DiskMode mode, Optional<String> file) {
   }
 
   /**
-   * What a path leads to: the same text for every name of one file or device on this machine, until
-   * it is started anew. Empty if nothing can be seen there.
+   * Identifies the file or device at a path. The text is the same for all its names on this
+   * machine, until the next reboot. The result is empty if the path cannot be examined.
    */
   public static Optional<String> fileAt(String path) {
     try {
       return Optional.of(text(Target.of(Path.of(path))));
     } catch (IOException | InvalidPathException e) {
-      return Optional.empty(); // a name in another character set can be no path here
+      return Optional.empty(); // a name in another character set is not a valid path here
     }
   }
 

@@ -20,16 +20,17 @@ import java.util.stream.Stream;
  * @param directory what relative paths start from, absolute
  */
 public record DiskArguments(Path directory, DiskNames names) {
-  /** Linux: with the NUL at the end 4096 bytes. */
+  /** In bytes. Linux allows 4096, including the final NUL. */
   private static final int LONGEST_PATH = 4095;
 
   private static final int LONGEST_NAME = 255;
 
   /**
-   * As the options {@code --identity} and {@code --create} have it, for relative paths from the
-   * working directory. In the user's own directory on this machine nobody has to agree on names.
+   * Creates a reader that obeys {@code --identity} and {@code --create}, and resolves relative
+   * paths from the working directory. Without a lease directory any name of a disk is accepted,
+   * because no other host has to agree on it.
    *
-   * @throws UsageException if an option has another word
+   * @throws UsageException if {@code --identity} has an unknown value
    */
   public static DiskArguments ofCommandLine(Arguments arguments, LeaseDirectory leases)
       throws UsageException {
@@ -43,7 +44,10 @@ public record DiskArguments(Path directory, DiskNames names) {
     return new DiskArguments(workingDirectory(), new DiskNames(identity, arguments.flag("create")));
   }
 
-  /** As the shell has it: if a link leads there, others may know the disks in it by that. */
+  /**
+   * The working directory as the shell names it ($PWD). If that path has a symbolic link, other
+   * hosts may know the disks by that path.
+   */
   private static Path workingDirectory() {
     Path real = Path.of("").toAbsolutePath();
     Path shells = StateDirectory.absolute("PWD").orElse(real);
@@ -57,8 +61,8 @@ public record DiskArguments(Path directory, DiskNames names) {
   /**
    * The disks of a command line, in the order given ({@code --disk} before {@code --disk-exact}).
    *
-   * @throws UsageException if none is given, one is given twice, or one cannot be a path
-   * @throws Failure if one cannot be resolved
+   * @throws UsageException if no disk is given, a disk is given twice, or a path is invalid
+   * @throws Failure if a disk cannot be resolved
    */
   public List<Disk> of(Arguments arguments) throws Failure {
     List<Disk> disks = new ArrayList<>();
@@ -76,7 +80,7 @@ public record DiskArguments(Path directory, DiskNames names) {
     return disks;
   }
 
-  /** Only a suffix that is known is one: paths may have colons. */
+  /** Splits off {@code :shared} or {@code :ro}. Any other colon is part of the path. */
   private Disk withSuffix(String argument) throws Failure {
     DiskMode mode =
         argument.endsWith(":shared")
@@ -100,9 +104,9 @@ public record DiskArguments(Path directory, DiskNames names) {
   }
 
   /**
-   * Every name that runs may have for a disk, for commands that only look: they need not choose.
+   * Returns every name under which runs may have leased a disk, for read-only commands.
    *
-   * @param operand for messages
+   * @param operand the name of the operand, for messages
    */
   public static List<String> allNames(String operand, String path) throws UsageException {
     DiskNames names = new DiskNames(Identity.PATH, true);
@@ -146,7 +150,10 @@ public record DiskArguments(Path directory, DiskNames names) {
     return text.getBytes(StandardCharsets.UTF_8).length;
   }
 
-  /** Below the working directory; "." and doubled slashes go, ".." may follow a link and stays. */
+  /**
+   * Resolves a path against the working directory. It drops "." and doubled slashes, but keeps
+   * "..", which may follow a symbolic link.
+   */
   private String under(String relative) {
     StringBuilder absolute = new StringBuilder(directory.toString());
     for (String name : relative.split("/", -1)) {

@@ -3,11 +3,11 @@ package dev.leasehold.console.disk;
 
 /** How a command uses a disk. */
 public enum DiskMode {
-  /** It alone writes. */
+  /** The command is the only writer. */
   EXCLUSIVE("exclusive"),
-  /** It writes beside others that know of each other. */
+  /** The command writes beside other writers that know of each other. */
   SHARED("shared"),
-  /** It only reads: no lease is taken. */
+  /** The command only reads, so no lease is taken. */
   READ_ONLY("read-only");
 
   private final String text;
@@ -16,7 +16,7 @@ public enum DiskMode {
     this.text = text;
   }
 
-  /** In words. */
+  /** Returns the name of the mode for messages. */
   public String text() {
     return text;
   }

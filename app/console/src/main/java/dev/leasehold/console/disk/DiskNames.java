@@ -18,7 +18,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Finds out which name the lease of a disk goes by, and refuses those that would not protect.
+ * Finds the name from which a disk's lease is derived, and refuses names under which the lease
+ * would not protect the disk.
  *
  * @param create whether a disk that does not exist is accepted
  */
@@ -27,7 +28,10 @@ record DiskNames(Identity identity, boolean create) {
   private static final Path DEVICES = Path.of("/dev");
   private static final Path MAPPER = Path.of("/dev/mapper");
 
-  /** By the socket that a disk is in, or by the order in which disks were found. */
+  /**
+   * Directories of names that differ between hosts, because they depend on a disk's port or on the
+   * order in which disks were found.
+   */
   private static final List<Path> OF_ONE_HOST =
       List.of(Path.of("/dev/disk/by-path"), Path.of("/dev/disk/by-diskseq"));
 
@@ -51,22 +55,23 @@ record DiskNames(Identity identity, boolean create) {
   }
 
   /**
-   * The same for a path that was completed with a directory. If that has no other name, what the
-   * user typed after it ("..", say) is nobody's name of the disk.
+   * Like {@link #disk}, for a relative path that was resolved against {@code directory}. If that
+   * directory's path has no links, a detour that the user typed (such as "..") is resolved instead
+   * of refused, because nobody knows the disk by that name.
    */
   Disk diskBelow(Path directory, String path, DiskMode mode) throws Failure {
     try {
       if (identity != Identity.ONLY || !directory.equals(directory.toRealPath())) {
         return disk(path, mode);
       }
-      var _ = target(path); // says what is missing
+      var _ = target(path); // throws if the disk is missing
       return disk(inRealDirectory(path), mode);
     } catch (IOException e) {
       throw unseen(path, e);
     }
   }
 
-  /** Empty if it does not exist, and need not. */
+  /** The file or device at a path; empty if it is missing and the command may create it. */
   private Optional<Target> target(String path) throws IOException, Failure {
     try {
       return Optional.of(Target.of(Path.of(path)));
@@ -103,7 +108,7 @@ record DiskNames(Identity identity, boolean create) {
     };
   }
 
-  /** The path and, where that is another one, the path without symbolic links. */
+  /** The path and, if it differs, the path without symbolic links. */
   List<String> all(String path) {
     try {
       return Stream.of(path, FACTS.canonical(path)).distinct().toList();
@@ -143,7 +148,10 @@ record DiskNames(Identity identity, boolean create) {
     }
   }
 
-  /** Links below /dev are there to be the same on all hosts; what lies in it has no fixed name. */
+  /**
+   * Refuses a device name that may change. Links below /dev are meant to be the same on all hosts,
+   * but the device nodes directly in /dev have no fixed names.
+   */
   private static void refuseChangingName(String path, Optional<String> multipathId) throws Failure {
     Path device = Path.of(path);
     boolean stays =
@@ -171,7 +179,7 @@ record DiskNames(Identity identity, boolean create) {
             && multipathId.filter(id -> !device.toString().contains(id)).isPresent());
   }
 
-  /** If what follows the last colon was meant as a mode: the disk before it. */
+  /** The path before the last colon, if that exists: the rest was then probably meant as a mode. */
   private static Optional<String> withoutEnding(String path) {
     int colon = path.lastIndexOf(':');
     return colon > path.lastIndexOf('/') + 1 && Files.exists(Path.of(path.substring(0, colon)))

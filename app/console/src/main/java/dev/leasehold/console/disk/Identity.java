@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.disk;
 
-/** Which of its names a disk's lease goes by. */
+/** Which of a disk's names its lease is derived from. */
 public enum Identity {
   /** The absolute path as it is written, which is what libvirt's plugin and C hosts go by. */
   PATH,
-  /** The path with every symbolic link resolved; that of a device as it is written. */
+  /** The path with every symbolic link resolved. The path of a device is used as it is written. */
   CANONICAL,
-  /** The path as it is written, and none but a disk's only name is accepted. */
+  /** The path as it is written. A disk that has other names too is refused. */
   ONLY
 }

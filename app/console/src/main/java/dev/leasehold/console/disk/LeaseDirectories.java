@@ -35,7 +35,7 @@ public final class LeaseDirectories {
               + " on storage that is mounted at the same place on all of them, other hosts."
               + " Without this option only other starts on this machine are kept off.");
 
-  /** The same for commands that only look. */
+  /** The option {@code --lease-dir} of read-only commands, which have another default. */
   public static final Option LOOK_OPTION =
       Option.value(
           OPTION.name(),
@@ -45,7 +45,9 @@ public final class LeaseDirectories {
               + " /etc/libvirt/qemu-sanlock.conf (/var/lib/libvirt/sanlock if neither sets it);"
               + " else the runs of this machine that have none.");
 
-  /** All users may make files there, which only root and their owners remove. */
+  /**
+   * Directories in which all users may create files, which only root and their owners can remove.
+   */
   private static final List<Path> OF_MACHINE = List.of(Path.of("/run/lock"), Path.of("/tmp"));
 
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -55,19 +57,19 @@ public final class LeaseDirectories {
   private LeaseDirectories() {}
 
   /**
-   * Where all users of this machine see each other's runs: new ones are in the first where this
-   * user may make a file.
+   * Returns the directories with the run records of all users of this machine. A new record goes
+   * into the first that this user may write to.
    */
   public static List<Path> ofMachine() {
     return StateDirectory.absolute("LEASEHOLD_LOCK_DIR").map(List::of).orElse(OF_MACHINE);
   }
 
-  /** In place of one, for what has none. */
+  /** Returns the placeholder that stands for "no lease directory". */
   public static LeaseDirectory none() {
     return new LeaseDirectory(ofMachine().getFirst().toString(), true);
   }
 
-  /** The directory that the arguments name, or none; nothing is looked at or made. */
+  /** Returns the directory that the arguments name, or {@link #none}. No file is accessed. */
   public static LeaseDirectory named(Arguments arguments) throws UsageException {
     Optional<String> option = arguments.value(OPTION.name());
     if (option.isEmpty()) {
@@ -82,13 +84,13 @@ public final class LeaseDirectories {
   }
 
   /**
-   * The directory to look at: the one that is named, or that of this host's daemon, or the user's
-   * own. A daemon counts as configured if one of its files sets anything, or a lockspace is where
-   * it would have one.
+   * Returns the directory that a read-only command inspects: the named one, else (for root) that of
+   * this host's daemon, else {@link #none}. A daemon counts as configured if one of its files sets
+   * anything, or if its lockspace exists.
    *
-   * @param daemon whether this host's daemon has its leases in a directory. It is asked before the
-   *     storage, which may hang
-   * @throws Failure if the daemon's configuration cannot be understood
+   * @param daemon tells whether this host's daemon has its leases in a directory. It is asked
+   *     before the storage, which may hang
+   * @throws Failure if the daemon's configuration is invalid
    */
   public static LeaseDirectory lookedAt(Arguments arguments, Predicate<LeaseDirectory> daemon)
       throws Failure {
@@ -111,7 +113,8 @@ public final class LeaseDirectories {
   /**
    * The additional stores of the cluster that has this primary store.
    *
-   * @param answers whether the primary's storage may be asked; else this host's memory tells
+   * @param answers whether the primary store may be read; otherwise this host's copy of the list is
+   *     used
    */
   public static List<LeaseDirectory> additional(LeaseDirectory primary, boolean answers) {
     try {
@@ -121,7 +124,7 @@ public final class LeaseDirectories {
         return list.used().stream().map(primary::at).toList();
       }
     } catch (IOException e) {
-      // The daemon says what is wrong with the list, and so does a lease that lies elsewhere.
+      // Use this host's copy. The daemon reports a faulty list, and so does a forwarded lease.
     }
     StoreList.Copy copy = StoreList.Copy.of(HostPorts.system());
     return copy.primary().equals(primary.path())
@@ -129,7 +132,11 @@ public final class LeaseDirectories {
         : List.of();
   }
 
-  /** The same for commands that look at hosts: runs of this machine alone are none. */
+  /**
+   * Like {@link #lookedAt}, for commands that show hosts.
+   *
+   * @throws Failure if there is no lease directory
+   */
   public static LeaseDirectory withHosts(Arguments arguments, Predicate<LeaseDirectory> daemon)
       throws Failure {
     LeaseDirectory directory = lookedAt(arguments, daemon);
@@ -160,7 +167,7 @@ public final class LeaseDirectories {
               .map(path -> new LeaseDirectory(path, LeaseDirectory.Origin.DAEMON))
               .filter(daemon);
       if (last.isPresent()) {
-        return last; // it goes on without the mistake, and says so
+        return last; // the daemon uses its last valid configuration, and reports that
       }
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
@@ -170,7 +177,7 @@ public final class LeaseDirectories {
   }
 
   /**
-   * The names of the files in it.
+   * Lists the names of the files in a lease directory.
    *
    * @throws Failure if it does not exist, cannot be read, or the storage does not answer
    */

@@ -14,17 +14,17 @@ import java.nio.file.Path;
  * A directory with a lockspace and a lease for every disk in it.
  *
  * @param path absolute
- * @param origin why it is this one
- * @param lockspace its name: an additional store has one of its own
+ * @param origin why the command uses this directory
+ * @param lockspace the name of its lockspace; an additional store has a name of its own
  */
 public record LeaseDirectory(String path, Origin origin, String lockspace) {
   /** Why a command uses a directory. */
   public enum Origin {
-    /** The command line names it. */
+    /** The command line names the directory. */
     NAMED,
-    /** None is named: this user's own on this machine. */
+    /** No directory is named, so only the runs of this machine count. */
     DEFAULT,
-    /** None is named, and this host's daemon is configured to use it. */
+    /** No directory is named, and this host's daemon is configured to use this one. */
     DAEMON
   }
 
@@ -36,17 +36,17 @@ public record LeaseDirectory(String path, Origin origin, String lockspace) {
   private static final int OWNER = 0600;
   private static final int GROUP = 0060;
 
-  /** The primary store of a cluster. */
+  /** Creates the primary store of a cluster. */
   public LeaseDirectory(String path, Origin origin) {
     this(path, origin, LOCKSPACE);
   }
 
-  /** One that is named, or the user's own. */
+  /** Creates a directory whose origin is {@link Origin#DEFAULT} or {@link Origin#NAMED}. */
   public LeaseDirectory(String path, boolean isDefault) {
     this(path, isDefault ? Origin.DEFAULT : Origin.NAMED);
   }
 
-  /** Whether it is this user's own on this machine, which is used when none is named. */
+  /** Whether this is the placeholder that is used when no lease directory is named. */
   public boolean isDefault() {
     return origin == Origin.DEFAULT;
   }
@@ -61,7 +61,7 @@ public record LeaseDirectory(String path, Origin origin, String lockspace) {
     return new StoreAddress(path, lockspace);
   }
 
-  /** The store, as this host reaches it. Looks at nothing. */
+  /** Returns the store as this host reaches it, without accessing the storage. */
   public LeaseStore store() {
     return LeaseStore.at(HostPorts.system(), address());
   }
@@ -77,9 +77,8 @@ public record LeaseDirectory(String path, Origin origin, String lockspace) {
   }
 
   /**
-   * The permission bits of files that are made in it. If the directory's group may write there, and
-   * new files are that group's, its members use the leases together: this user need not be the only
-   * one to keep off a disk.
+   * Returns the permission bits for new files in the directory. They include the group if the
+   * directory's group may write there and owns new files, so that its members can share the leases.
    */
   public int permissions() {
     try {

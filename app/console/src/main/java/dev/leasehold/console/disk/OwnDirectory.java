@@ -52,7 +52,7 @@ public final class OwnDirectory {
       try {
         Files.createDirectory(directory, PosixFilePermissions.asFileAttribute(PRIVATE));
       } catch (FileAlreadyExistsException e) {
-        // Looked at below.
+        // check() examines the existing file.
       }
       check(directory);
     } catch (IOException e) {
@@ -65,7 +65,11 @@ public final class OwnDirectory {
     }
   }
 
-  /** Whether it is a directory (no link) of this user that nobody else may write to. */
+  /**
+   * Checks that a path is a directory (not a link) of this user that nobody else may write to.
+   *
+   * @throws Failure if it is not
+   */
   public static void check(Path directory) throws IOException, Failure {
     int mode = (int) Files.getAttribute(directory, "unix:mode", LinkOption.NOFOLLOW_LINKS);
     int uid = (int) Files.getAttribute(directory, "unix:uid", LinkOption.NOFOLLOW_LINKS);

@@ -17,7 +17,7 @@ public final class StateDirectory {
     return absolute("LEASEHOLD_STATE_DIR").orElseGet(StateDirectory::usual);
   }
 
-  /** Whether the environment names it. */
+  /** Whether {@code $LEASEHOLD_STATE_DIR} names the directory. */
   public static boolean isNamed() {
     return absolute("LEASEHOLD_STATE_DIR").isPresent();
   }
@@ -26,7 +26,9 @@ public final class StateDirectory {
     return OwnDirectory.isRoot() ? Path.of("/var/lib/leasehold") : ofUser(System.getenv());
   }
 
-  /** The home is the one of the user's entry in passwd only if the environment has none. */
+  /**
+   * The state directory of a user. The home in passwd is used only if the environment names none.
+   */
   static Path ofUser(Map<String, String> environment) {
     return absolute(environment, "XDG_STATE_HOME")
         .orElseGet(

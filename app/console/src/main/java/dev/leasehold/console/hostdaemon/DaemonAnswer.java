@@ -7,36 +7,36 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** What came of asking the daemon of this host. */
+/** The result of querying the daemon of this host. */
 public sealed interface DaemonAnswer {
-  /** Where it was looked for. */
+  /** Returns the socket at which the daemon was looked for. */
   Path socket();
 
-  /** Nobody listens there. */
+  /** No process listens at the socket. */
   record Absent(Path socket) implements DaemonAnswer {}
 
   /**
-   * Somebody listens there and did not answer.
+   * The socket exists, but the daemon did not answer.
    *
-   * @param isForbidden whether this user may not ask it
-   * @param why in words
+   * @param isForbidden whether this user may not use the socket
+   * @param why the reason, for people
    */
   record Mute(Path socket, boolean isForbidden, String why) implements DaemonAnswer {}
 
-  /** It answered. */
+  /** The daemon answered. */
   record Told(Path socket, DaemonReport facts) implements DaemonAnswer {}
 
-  /** What it said, if it answered. */
+  /** Returns the daemon's report, if it answered. */
   default Optional<DaemonReport> said() {
     return this instanceof Told told ? Optional.of(told.facts()) : Optional.empty();
   }
 
-  /** What it said, if it has joined the lockspace of the directory that it was asked about. */
+  /** Returns the daemon's report, if it has joined the lockspace of the queried directory. */
   default Optional<DaemonReport> joined() {
     return said().filter(facts -> facts.here().isPresent());
   }
 
-  /** Its lockspace in the directory that it was asked about, if it has joined that. */
+  /** Returns the daemon's lockspace in the queried directory, if it has joined that. */
   default Optional<DaemonSpace> here() {
     return said().flatMap(DaemonReport::here);
   }
@@ -46,7 +46,7 @@ public sealed interface DaemonAnswer {
     return said().flatMap(DaemonReport::report).map(it -> it.problemsOf(kind)).orElse(List.of());
   }
 
-  /** W in seconds, as this host reckons with it. */
+  /** Returns the watchdog timeout (W) that this host assumes, in seconds. */
   default int fireTimeout() {
     return said().map(facts -> facts.watchdog().fireTimeout()).orElse(DaemonWatchdog.USUAL);
   }

@@ -4,8 +4,8 @@ package dev.leasehold.console.hostdaemon;
 /**
  * A lease that the daemon holds for a process.
  *
- * @param lease its name
- * @param pid of the process; 0 if it has ended and the lease is kept
- * @param process in words; empty if nothing is known
+ * @param lease the name of the lease
+ * @param pid the holder's pid; 0 if the process has ended and the lease is kept
+ * @param process the name of the process; empty if it is not known
  */
 public record DaemonHeld(String lease, boolean shared, int pid, String process) {}

@@ -29,12 +29,12 @@ import java.util.concurrent.TimeoutException;
 /** Asks the daemon of this host, and does not wait long for one that hangs. */
 public final class DaemonInquiry {
   /**
-   * A daemon that is well answers within some milliseconds, whatever its storage does; on a host
-   * that is overloaded, both it and this command are slower.
+   * The limit for one request. A healthy daemon answers within milliseconds, whatever its storage
+   * does, but on an overloaded host both it and this command are slower.
    */
   private static final Duration LIMIT = Duration.ofSeconds(3);
 
-  /** For all questions together, which only a host that is overloaded needs. */
+  /** The limit for all requests together, which only an overloaded host reaches. */
   private static final Duration LIMIT_OF_ALL = Duration.ofSeconds(6);
 
   private static final int USUAL_IO_TIMEOUT = 10;
@@ -42,12 +42,13 @@ public final class DaemonInquiry {
   private DaemonInquiry() {}
 
   /**
-   * Asks about itself and about the lockspace of this directory. Comes back three seconds after the
-   * last answer, six after the first question at the latest; at once if nobody listens.
+   * Queries the daemon about itself and about the lockspace of a directory. It waits at most three
+   * seconds for each answer and six in all, and returns at once if no daemon listens.
    */
   public static DaemonAnswer ask(LeaseDirectory directory, Map<String, String> environment) {
     Path socket = DaemonSocket.of(environment);
-    if (Files.notExists(socket)) { // else it may be hidden from this user
+    if (Files.notExists(
+        socket)) { // not !exists(), which is also true if the socket is hidden from this user
       return new DaemonAnswer.Absent(socket);
     }
     if (!Files.isWritable(socket)) {
@@ -65,8 +66,8 @@ public final class DaemonInquiry {
   }
 
   /**
-   * Whether this host's daemon keeps its leases in this directory, or does not say. The storage is
-   * not asked.
+   * Whether this host's daemon keeps its leases in this directory; also true if the daemon does not
+   * answer. The storage is not accessed.
    */
   public static boolean uses(LeaseDirectory directory) {
     return switch (ask(directory, System.getenv())) {
@@ -79,24 +80,23 @@ public final class DaemonInquiry {
 
   /** How the storage of a directory answers the daemon. */
   public enum Answering {
-    /** At once, or nobody could find out. */
+    /** The storage answered at once, or the daemon could not find out. */
     SOON,
-    /** Not within some seconds. A read may take as long as the io timeout. */
+    /** The storage did not answer within some seconds, but the io timeout has not passed yet. */
     LATE,
-    /** Not within the io timeout. */
+    /** The storage did not answer within the io timeout. */
     NEVER
   }
 
   /**
-   * How the storage of this directory answers. Whoever reads from storage that hangs cannot end
-   * before it answers, not even if he is killed: so the daemon, which stays, is asked to read
-   * first.
+   * Has the daemon probe the storage of a directory. A process that reads from hanging storage
+   * cannot exit, even if it is killed, so the daemon, which keeps running anyway, reads first.
    */
   public static Answering storage(LeaseDirectory directory, DaemonAnswer daemon) {
     return storage(directory, daemon, LIMIT);
   }
 
-  /** The same, but waits for as long as a read may take. */
+  /** Like {@link #storage}, but waits for a whole io timeout, and returns whether it answered. */
   public static boolean answersInTheEnd(LeaseDirectory directory, DaemonAnswer daemon) {
     int ioTimeout = daemon.here().map(DaemonSpace::ioTimeout).orElse(USUAL_IO_TIMEOUT);
     return storage(directory, daemon, LIMIT.plusSeconds(ioTimeout)) == Answering.SOON;
@@ -118,7 +118,7 @@ public final class DaemonInquiry {
       boolean late = e.code().filter(code -> code == ErrorCode.AIO_TIMEOUT).isPresent();
       return late ? Answering.NEVER : Answering.SOON;
     } catch (IOException e) {
-      return Answering.SOON; // whoever looks next finds out
+      return Answering.SOON; // the caller's own read will find out
     }
   }
 
@@ -126,7 +126,7 @@ public final class DaemonInquiry {
     try {
       return new DaemonAnswer.Told(socket, new DaemonReader(socket, LIMIT).read(directory));
     } catch (ConnectException | NoSuchFileException e) {
-      return new DaemonAnswer.Absent(socket); // left behind by one that ended
+      return new DaemonAnswer.Absent(socket); // the socket of a daemon that has exited
     } catch (SocketTimeoutException e) {
       return late(socket, LIMIT);
     } catch (IOException | SanlockException e) {

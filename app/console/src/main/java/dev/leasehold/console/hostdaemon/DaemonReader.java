@@ -31,7 +31,7 @@ import java.util.Optional;
 public final class DaemonReader {
   private static final Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);
 
-  /** Of the flags of a host. */
+  /** The bits of a host's flags that hold its state. */
   private static final int STATE = 0xF;
 
   private final Path socket;
@@ -39,9 +39,9 @@ public final class DaemonReader {
   private final SanlockClient client;
 
   /**
-   * Of the daemon that listens there.
+   * Creates a reader for the daemon at a socket.
    *
-   * @param limit for each question: it answers at once, or it is not worth waiting for
+   * @param limit the timeout of each request; a healthy daemon answers at once
    */
   public DaemonReader(Path socket, Duration limit) {
     this.socket = socket;
@@ -49,7 +49,7 @@ public final class DaemonReader {
     this.client = SanlockClient.at(socket).with(ClientTimeouts.all(limit));
   }
 
-  /** What it says of itself, and of the lockspace in this directory. */
+  /** Reads the state of the daemon, and of its lockspace in this directory. */
   public DaemonReport read(LeaseDirectory directory) throws IOException, SanlockException {
     DaemonSocket.requireDaemon(socket, limit);
     List<WireState> status = client.status(0);
@@ -74,7 +74,9 @@ public final class DaemonReader {
         bootNanos);
   }
 
-  /** The lockspace in this directory, in whatever state, and nothing else: quicker. */
+  /**
+   * Reads only the lockspace in this directory, in any state. This is faster than {@link #read}.
+   */
   public Optional<DaemonSpace> space(LeaseDirectory directory)
       throws IOException, SanlockException {
     DaemonSocket.requireDaemon(socket, limit);
@@ -88,7 +90,7 @@ public final class DaemonReader {
     return of(directory, withoutResources()).flatMap(DaemonWords::geometry);
   }
 
-  /** Of which there may be many. */
+  /** Reads the status without the resources, of which there may be many. */
   private DaemonWords withoutResources() throws IOException, SanlockException {
     List<WireState> status = client.status(WireState.LOCKSPACE);
     return new DaemonWords(status, Duration.ofNanos(HostPorts.clock().bootNanos()).toSeconds());
@@ -101,12 +103,14 @@ public final class DaemonReader {
         .findFirst();
   }
 
-  /** The words about the last renewals of that lockspace, oldest first. */
+  /** Returns the fields of the latest renewals of the primary lockspace, oldest first. */
   public List<Map<String, String>> renewals() throws IOException, SanlockException {
     return client.renewals(LOCKSPACE).stream().map(WireState::words).toList();
   }
 
-  /** Nothing if it has not looked at them yet, or leaves in this moment. */
+  /**
+   * What the daemon has seen of the hosts; empty if it has not read them yet, or is just leaving.
+   */
   private Map<Long, DaemonSighting> hosts(DaemonWords words, Name name) throws IOException {
     try {
       List<Long> changing =
@@ -127,7 +131,9 @@ public final class DaemonReader {
     }
   }
 
-  /** Of storage that hangs nothing is asked. */
+  /**
+   * Whether a lockspace is the file {@code ours}. If its storage hangs, only paths are compared.
+   */
   private static boolean isSame(WireState lockspace, String ours) {
     String path = lockspace.lockspace().orElseThrow().disk().path().toString();
     try {

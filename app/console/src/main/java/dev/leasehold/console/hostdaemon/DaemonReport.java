@@ -11,17 +11,18 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What a daemon said of itself at one moment.
+ * The state that a daemon reported at one moment.
  *
- * @param hostName its name in the records of its host ids
- * @param lockspaces all of them
- * @param here the one of the directory that it was asked about, once it is joined
- * @param hosts what it has seen of the hosts in that, by host id
- * @param held what it holds in that
- * @param resumed when it was restarted and went on with its leases, in words; empty if it was not
- * @param askedPath the path of the lockspace that it was asked about
+ * @param hostName the daemon's name in its delta leases
+ * @param lockspaces all its lockspaces
+ * @param here the lockspace of the queried directory, once it is joined
+ * @param hosts what the daemon has seen of the hosts in that lockspace, by host id
+ * @param held the leases that it holds in that lockspace
+ * @param resumed a sentence that says when it was restarted and resumed its leases; empty if it was
+ *     not
+ * @param askedPath the path of the queried lockspace
  * @param report empty if the daemon is sanlock's, which has no report
- * @param askedNanos that moment, by the clock that counts suspended time
+ * @param askedNanos the moment of the query, in nanoseconds of CLOCK_BOOTTIME
  */
 public record DaemonReport(
     String hostName,

@@ -4,13 +4,15 @@ package dev.leasehold.console.hostdaemon;
 import java.time.Duration;
 
 /**
- * What the daemon has seen of another host. It looks with each of its own renewals.
+ * What the daemon has seen of another host. It reads that host's record at each of its own
+ * renewals.
  *
- * @param generation in the host's record at the last look
- * @param timestamp likewise, by that host's clock
- * @param changing whether it ever saw the record change; else it has watched it since it joined
- * @param lookedAgo how long ago the last look was
- * @param changedAgo how long ago it found the record changed
+ * @param generation the generation in the record at the last read
+ * @param timestamp the timestamp in the record at the last read, by that host's clock
+ * @param changing whether the daemon ever saw the record change; if not, it has been unchanged
+ *     since the daemon joined
+ * @param lookedAgo how long ago the last read was
+ * @param changedAgo how long ago the daemon found the record changed
  * @param respite how much longer than usual the daemon waits for the host, because of outage terms
  * @param promised for how long a promise still runs by which the host outlives a storage outage
  */

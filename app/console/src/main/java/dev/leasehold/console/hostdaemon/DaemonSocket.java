@@ -22,8 +22,8 @@ public final class DaemonSocket {
   private DaemonSocket() {}
 
   /**
-   * By SANLOCK_RUN_DIR, else the usual place, else where leasehold.conf says. Nothing is read where
-   * the usual one is there: a command that only looks is to be quick.
+   * Returns the socket in SANLOCK_RUN_DIR, else at the usual path, else where leasehold.conf says.
+   * If the usual socket exists, no configuration is read, which keeps read-only commands fast.
    */
   public static Path of(Map<String, String> environment) {
     Optional<String> directory = Optional.ofNullable(environment.get("SANLOCK_RUN_DIR"));
@@ -33,7 +33,10 @@ public final class DaemonSocket {
     return Files.exists(USUAL) || !Files.exists(ConfigFiles.LEASEHOLD) ? USUAL : configured();
   }
 
-  /** The environment, in which a configuration names the place; the variable has the last word. */
+  /**
+   * Returns this process's environment, with SANLOCK_RUN_DIR taken from the configuration unless it
+   * is set already.
+   */
   public static Map<String, String> environment(LeaseholdConfig config) {
     Map<String, String> variables = new HashMap<>(System.getenv());
     Optional<Path> place = config.sanlockSocket().map(socket -> Path.of(socket).getParent());
@@ -42,10 +45,11 @@ public final class DaemonSocket {
   }
 
   /**
-   * Makes sure that a daemon listens there. Where none runs, others may be able to make a socket in
-   * its place, and say that a disk is free.
+   * Checks that the listener at a socket is a daemon. While none runs, another user might create a
+   * socket there and claim that a disk is free.
    *
-   * @throws IOException if nobody listens, or somebody whom root has not started
+   * @throws IOException if nobody listens, or the listener is not root, this user or the user
+   *     sanlock
    */
   public static void requireDaemon(Path socket, Duration limit) throws IOException {
     requireDaemonUser(UnixSockets.userOfListener(socket, limit));
@@ -56,7 +60,7 @@ public final class DaemonSocket {
     boolean believed =
         user == 0
             || user == OwnDirectory.userId()
-            // The original acts as this user from before it listens.
+            // sanlock's daemon switches to this user before it listens.
             || Account.ofUser("sanlock").filter(account -> account.uid() == user).isPresent();
     if (!believed) {
       throw new IOException(
@@ -68,7 +72,7 @@ public final class DaemonSocket {
     try {
       return ConfigFiles.readUsual().config().sanlockSocket().map(Path::of).orElse(USUAL);
     } catch (ConfException e) {
-      return USUAL; // no daemon could have been started with it
+      return USUAL; // no daemon can have started with this configuration
     }
   }
 }

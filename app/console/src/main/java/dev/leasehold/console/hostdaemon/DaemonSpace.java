@@ -12,13 +12,14 @@ import java.util.Optional;
 /**
  * A lockspace of the daemon (docs/spec/algorithms.md 2.4: after 8N without a renewal it is lost).
  *
- * @param path of its file or device
- * @param hostId of the daemon in it
- * @param generation of that
- * @param ioTimeout N in seconds
+ * @param path the path of its file or device
+ * @param hostId the daemon's host id
+ * @param generation the generation of that host id
+ * @param ioTimeout the io timeout (N) in seconds
  * @param hangs whether the storage gave no answer to the last attempt to renew it
  * @param unrenewed how long ago the last renewal was that reached the disk
- * @param remaining for how long its leases are good; empty unless the daemon states outage terms
+ * @param remaining for how long its leases are still valid; empty unless the daemon states outage
+ *     terms
  */
 public record DaemonSpace(
     String name,
@@ -31,28 +32,28 @@ public record DaemonSpace(
     Duration unrenewed,
     Optional<Duration> remaining) {
 
-  /** How well it is. */
+  /** The state of a lockspace. */
   public enum Health {
-    /** It is being joined. */
+    /** The daemon is joining the lockspace. */
     JOINING,
-    /** It is renewed in time. */
+    /** The host lease is renewed in time. */
     WELL,
-    /** It is renewed, but its file is not there any more: no new lease is granted in it. */
+    /** The host lease is renewed, but the lockspace file is gone, so no new lease is granted. */
     MISSING,
-    /** The last renewal failed; there is time. */
+    /** The last renewal failed, but there is time for more attempts. */
     FAILING,
-    /** It cannot be renewed, but stays good by the promises of the other hosts. */
+    /** The host lease cannot be renewed, but stays valid by the promises of the other hosts. */
     OUTAGE,
-    /** More than half of the time is over. */
+    /** More than half of the time until the host lease expires has passed. */
     AT_RISK,
-    /** The time is over, or its record was destroyed: holders are being ended. */
+    /** The host lease has expired or its record was destroyed, and holders are being stopped. */
     LOST,
-    /** It is being left. */
+    /** The daemon is leaving the lockspace. */
     LEAVING
   }
 
   /**
-   * As the engine of the daemon itself has it.
+   * Converts the engine's view of a lockspace, for use within the daemon.
    *
    * @param monotonicSeconds now, by the clock of the records on the disk
    */
@@ -82,12 +83,15 @@ public record DaemonSpace(
         remaining);
   }
 
-  /** Who this host is in it. */
+  /** Returns this host's id and generation in the lockspace. */
   public Member member() {
     return new Member(hostId, generation);
   }
 
-  /** Whether its holders need a watchdog. Of a lost one it is cleared once all are dead. */
+  /**
+   * Whether the watchdog must be armed for this lockspace. A lost lockspace does not count, because
+   * its watchdog is disarmed once all holders are dead.
+   */
   public boolean needsWatchdog() {
     return switch (health) {
       case WELL, MISSING, FAILING, OUTAGE, AT_RISK -> true;
@@ -95,12 +99,12 @@ public record DaemonSpace(
     };
   }
 
-  /** Whether what is held in it is at risk, or lost already. */
+  /** Whether the leases in this lockspace are at risk, or lost already. */
   public boolean isAtRisk() {
     return health == Health.AT_RISK || health == Health.LOST;
   }
 
-  /** Until its leases are lost, if it is not renewed before. */
+  /** Returns the time left until the leases are lost, unless a renewal succeeds. */
   public Duration lostIn() {
     return lostIn(unrenewed, ioTimeout, remaining);
   }
@@ -110,7 +114,7 @@ public record DaemonSpace(
     return left.isNegative() ? Duration.ZERO : left;
   }
 
-  /** The same as a time of day. */
+  /** Returns the time of day at which {@link #lostIn()} runs out. */
   public String lostAt(Instant now) {
     return ClockTime.of(now.plus(lostIn()), now);
   }
@@ -120,11 +124,11 @@ public record DaemonSpace(
   }
 
   /**
-   * How well a lockspace is that is neither being joined nor left.
+   * The state of a lockspace that is neither being joined nor left.
    *
-   * @param survivesOutage whether promises keep its leases good
-   * @param missing whether its file is not there any more
-   * @param failed whether the last attempt to renew it did
+   * @param survivesOutage whether promises keep its leases valid
+   * @param missing whether its file is gone
+   * @param failed whether the last renewal failed
    * @param dead whether the daemon has given it up
    */
   static Health health(

@@ -7,14 +7,15 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * The watchdog of a daemon, as that tells it.
+ * The state of a daemon's watchdog, as the daemon reports it.
  *
- * @param off what says that it is to use none; empty if it is to use one
- * @param protects whether what it arms resets this host
- * @param armed for how many lockspaces it is; empty if the daemon does not tell (sanlock's)
+ * @param off the setting that disables the watchdog; empty if it is enabled
+ * @param protects whether the watchdog really resets this host
+ * @param armed for how many lockspaces it is armed; empty for sanlock's daemon, which does not tell
  * @param needed for how many lockspaces it should be armed
- * @param fireTimeout W in seconds
- * @param resetIn this host is reset within that time, whatever is done; empty if it is not
+ * @param fireTimeout the watchdog timeout (W) in seconds
+ * @param resetIn the time within which this host will inevitably be reset; empty if no reset is
+ *     pending
  */
 public record DaemonWatchdog(
     Optional<String> off,
@@ -23,10 +24,10 @@ public record DaemonWatchdog(
     long needed,
     int fireTimeout,
     Optional<Duration> resetIn) {
-  /** W in seconds where nothing else is said: every sanlock host has this. */
+  /** The default watchdog timeout (W) in seconds, which every sanlock host has. */
   public static final int USUAL = 60;
 
-  /** Whether the daemon is to use one. */
+  /** Whether the daemon is configured to use a watchdog. */
   public boolean configured() {
     return off.isEmpty();
   }
@@ -36,7 +37,7 @@ public record DaemonWatchdog(
     return protects && armed.orElse(needed) >= needed;
   }
 
-  /** In one line. */
+  /** Describes the state of the watchdog in one line. */
   public String words() {
     if (resetIn.isPresent()) {
       Instant at = Instant.now().plus(resetIn.get());

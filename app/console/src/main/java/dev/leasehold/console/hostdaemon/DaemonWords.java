@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** The words of one STATUS (docs/spec/wire.md 4.21), understood. */
+/** Interprets the key-value pairs of one STATUS reply (docs/spec/wire.md 4.21). */
 public final class DaemonWords {
   private static final String PROTECTS = "watchdog_protects";
 
@@ -26,14 +26,14 @@ public final class DaemonWords {
 
   /**
    * @param status all records, or those up to the lockspaces
-   * @param bootSeconds of the clock that counts suspended time, now
+   * @param bootSeconds the current CLOCK_BOOTTIME in seconds
    */
   DaemonWords(List<WireState> status, long bootSeconds) {
     this.status = status;
     this.daemon =
         records(WireState.DAEMON).stream().findFirst().map(WireState::words).orElse(Map.of());
     this.monotonic = number(daemon, "monotime", 0);
-    // Leasehold's daemon notes when it looked at other hosts by another clock than sanlock's.
+    // Leasehold's daemon times its reads of other hosts by CLOCK_BOOTTIME, unlike sanlock's.
     this.lookClock = isLeasehold() ? bootSeconds : monotonic;
   }
 
@@ -47,7 +47,7 @@ public final class DaemonWords {
     return own.isEmpty() ? "" : own.getFirst().name().toString();
   }
 
-  /** The records of lockspaces, whatever becomes of them. */
+  /** The records of all lockspaces, including those that are being joined or left. */
   List<WireState> lockspaces() {
     return records(WireState.LOCKSPACE);
   }
@@ -65,7 +65,7 @@ public final class DaemonWords {
     long resetAt = number(daemon, "watchdog_resets_at", 0);
     return new DaemonWatchdog(
         configured ? Optional.empty() : Optional.of(offBy.orElse("use_watchdog = 0")),
-        // sanlock's joins nothing unless wdmd takes part.
+        // sanlock's daemon joins no lockspace unless wdmd takes part.
         isLeasehold() ? flag(daemon, PROTECTS) : configured,
         isLeasehold() ? Optional.of(number(daemon, "watchdog_armed", 0)) : Optional.empty(),
         lockspaces().stream().map(this::space).filter(DaemonSpace::needsWatchdog).count(),
@@ -73,7 +73,7 @@ public final class DaemonWords {
         resetAt == 0 ? Optional.empty() : Optional.of(between(monotonic, resetAt)));
   }
 
-  /** Whether the daemon was restarted, and its guests ran on. */
+  /** Says when the daemon was restarted and resumed its leases; empty if it was not. */
   String resumed() {
     long at = number(daemon, "resumed_at", 0);
     if (at == 0) {
@@ -129,7 +129,7 @@ public final class DaemonWords {
         (int) number(space.words(), "align_size", 0));
   }
 
-  /** Empty if the daemon has not looked yet. */
+  /** What the daemon has seen of a host; empty if it has not read the host's record yet. */
   Optional<DaemonSighting> sighting(Map<String, String> words, boolean changing) {
     long looked = number(words, "last_check", 0);
     long changed = number(words, "last_live", 0);
@@ -162,7 +162,7 @@ public final class DaemonWords {
     return new DaemonHeld(name, shared, pid, process(pid));
   }
 
-  /** As it registered, else its program: it runs on this host. */
+  /** The name under which a process registered, else the name of its program. */
   private String process(int pid) {
     return records(WireState.CLIENT).stream()
         .filter(client -> client.data32() == pid)
@@ -190,7 +190,7 @@ public final class DaemonWords {
     }
   }
 
-  /** The number that a word has, if it has one. */
+  /** Returns the numeric value of a key, or {@code otherwise} if it is missing or not a number. */
   public static long number(Map<String, String> words, String name, long otherwise) {
     try {
       String text = words.getOrDefault(name, "");

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * What this host's daemon, Leasehold's or sanlock's, tells at the sanlock socket, for commands that
- * look: its lockspaces and how well they are, its watchdog, what it has seen of other hosts. Only
- * asks, never for long, and never of the storage.
+ * Queries this host's daemon, Leasehold's or sanlock's, at the sanlock socket: its lockspaces and
+ * their state, its watchdog, and what it has seen of other hosts. This package changes nothing,
+ * never waits long, and does not read the storage itself.
  */
 @NullMarked
 package dev.leasehold.console.hostdaemon;

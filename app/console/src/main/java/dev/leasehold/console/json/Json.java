@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 
 /** A JSON object. Its members keep the order in which they were put. */
 public final class Json {
-  /** What stands for a value that is not known, or not there. */
+  /** Stands for the JSON value {@code null}. */
   static final Object NULL = new Object();
 
   private final Map<String, Object> members = new LinkedHashMap<>();
@@ -29,12 +29,12 @@ public final class Json {
     return this;
   }
 
-  /** Adds a list of values that are made from others. */
+  /** Adds a member that is a list, with each item converted by {@code make}. */
   public <T> Json put(String name, List<T> items, Function<T, Object> make) {
     return put(name, items.stream().map(make).toList());
   }
 
-  /** Adds a number of 64 bits without a sign: what is on disk. */
+  /** Adds an unsigned 64-bit number, such as a field of an on-disk record. */
   public Json putUnsigned(String name, long value) {
     return put(name, new BigInteger(Long.toUnsignedString(value)));
   }
@@ -92,7 +92,10 @@ public final class Json {
     };
   }
 
-  /** Each is an object, a list, a string, a number, a truth value or {@link #NULL}. */
+  /**
+   * The members by name. A value is an object, a list, a string, a number, a boolean or {@link
+   * #NULL}.
+   */
   Map<String, Object> members() {
     return members;
   }

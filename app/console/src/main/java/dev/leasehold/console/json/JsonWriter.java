@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Renders {@link Json} for people and programs. Control characters are escaped, and the character
- * that begins a tag of HTML.
+ * Renders {@link Json} for people and programs. Control characters are escaped, and so is the
+ * character that begins an HTML tag.
  */
 public final class JsonWriter {
   private final StringBuilder text = new StringBuilder();
@@ -83,7 +83,7 @@ public final class JsonWriter {
         case '\t' -> text.append("\\t");
         default -> {
           if (Character.getType(c) == Character.SURROGATE) {
-            text.append('\uFFFD'); // no character, and strict readers refuse it
+            text.append('\uFFFD'); // strict parsers refuse a lone surrogate
           } else if (c < ' ' || c == '<' || c == 0x7F) {
             text.append("\\u00").append(HexFormat.of().toHexDigits((byte) c));
           } else {
