@@ -19,7 +19,7 @@ public final class GuestDisks {
 
   private GuestDisks() {}
 
-  /** The paths of all images of all guests, also those that are only read. */
+  /** Returns the paths of all images of all guests, including read-only images. */
   public static List<String> ofThisHost() {
     return in(GUESTS);
   }

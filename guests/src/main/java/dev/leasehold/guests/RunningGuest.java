@@ -16,10 +16,11 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * A guest that runs on this host, as libvirt notes it (docs/spec/libvirt-lockd.md 7.4).
+ * A guest that runs on this host, according to libvirt's status file (docs/spec/libvirt-lockd.md
+ * 7.4).
  *
- * @param pid its process
- * @param disks that it writes to
+ * @param pid the pid of its QEMU
+ * @param disks the disks that it writes to
  */
 public record RunningGuest(String name, int pid, List<String> disks) {
   /** Copies the list. */
@@ -28,10 +29,11 @@ public record RunningGuest(String name, int pid, List<String> disks) {
   }
 
   /**
-   * Whether it has its leases. One that was started without any has that of a disk that was plugged
-   * in since. Whoever takes leases by other names than those of disks needs one.
+   * Whether the guest has the leases of all its disks. One lease is not enough, because a guest
+   * that was started without leases gets one for a disk that is plugged in later. A guest that has
+   * only leases of other kinds, such as {@code <lease>} elements, needs at least one.
    *
-   * @param leases of this host
+   * @param leases the leases that this host holds
    */
   public boolean hasLeases(List<LeaseSnapshot> leases) {
     List<LeaseSnapshot> held =
@@ -43,13 +45,16 @@ public record RunningGuest(String name, int pid, List<String> disks) {
             || disks.stream().allMatch(disk -> held.stream().anyMatch(it -> isOf(it, disk))));
   }
 
-  /** The key of a {@code <lease>}, in a lockspace of its own, may look like the name for a disk. */
+  /**
+   * Whether a lease is that of a disk. The lockspace is checked too, because the key of a {@code
+   * <lease>} in another lockspace may look like the name of a disk's lease.
+   */
   private static boolean isOfDisk(LeaseSnapshot lease) {
     return StoreAddress.isStore(lease.where().id().lockspace().toString())
         && LeaseName.is(name(lease));
   }
 
-  /** By another lease_identity it has another name, but is noted with the disk's path. */
+  /** Whether a lease is for this disk. With another lease_identity only its noted path matches. */
   private static boolean isOf(LeaseSnapshot lease, String disk) {
     return lease.diskPath().filter(disk::equals).isPresent()
         || name(lease).equals(LeaseName.ofPath(disk));

@@ -11,12 +11,12 @@ import dev.leasehold.cluster.fault.Findings;
 import java.util.List;
 import java.util.function.Predicate;
 
-/** Looks at everything, in the order in which it is best put right. */
+/** Runs all checks of {@code leasehold check}, in the order in which problems are best fixed. */
 public final class Doctor {
   private Doctor() {}
 
   /**
-   * All findings.
+   * Runs all checks and returns their findings.
    *
    * @param directory the lease directory, absolute
    * @param answers whether the storage of an additional store answers; a call to one that hangs
@@ -50,7 +50,7 @@ public final class Doctor {
     return found.all();
   }
 
-  /** Whether a file that libvirt reads at its start was changed since. */
+  /** Whether a configuration file of libvirt was changed after libvirt was started. */
   public static boolean isLibvirtOutdated(Surroundings host) {
     return !LibvirtCheck.outdated(host).isEmpty();
   }

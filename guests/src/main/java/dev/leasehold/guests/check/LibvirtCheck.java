@@ -22,14 +22,17 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Whether libvirt asks, and whether somebody answers (docs/spec/libvirt-lockd.md 1, 7.1). */
+/**
+ * Checks that libvirt asks for leases, and that the daemon answers (docs/spec/libvirt-lockd.md 1,
+ * 7.1).
+ */
 record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
   private static final String QEMU = "/etc/libvirt/qemu.conf";
   private static final String LOCKD = "/etc/libvirt/qemu-lockd.conf";
   private static final String SANLOCK = "/etc/libvirt/qemu-sanlock.conf";
   private static final List<String> LIBVIRT = List.of("libvirtd", "virtqemud");
 
-  /** How far the start of a process, as the kernel tells it, is off. */
+  /** The error of the start time that the kernel reports for a process. */
   private static final Duration INEXACT = Duration.ofSeconds(2);
 
   void look() {
@@ -59,7 +62,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
     }
   }
 
-  /** libvirt asks nobody for leases. */
+  /** The finding for a libvirt that uses no lock manager that protects disks. */
   static Finding unasked(String manager) {
     return Finding.unsafe(
         Topic.LIBVIRT,
@@ -93,7 +96,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
     }
   }
 
-  /** What is wrong with the driver, whether libvirt uses it or not. */
+  /** Checks the lockd driver and its configuration, whether libvirt uses it or not. */
   void lockdDriver() {
     driver("lockd", "libvirt-daemon-plugin-lockd");
     ConfFile lockd = read(LOCKD).orElse(ConfFile.empty(LOCKD));
@@ -133,7 +136,10 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
     }
   }
 
-  /** A package of its own in newer systems, which libvirt's others only recommend. */
+  /**
+   * Checks that a lock driver is installed. Newer systems have it in a separate package, which
+   * libvirt's other packages only recommend.
+   */
   private void driver(String name, String packageName) {
     for (Path modules : modules()) {
       if (Files.notExists(modules.resolve("lock-driver/" + name + ".so"))) {
@@ -146,7 +152,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
     }
   }
 
-  /** Where libvirt's modules are, by the one for QEMU. */
+  /** The directories of libvirt's modules, recognized by the QEMU driver in them. */
   private List<Path> modules() {
     List<Path> places = new ArrayList<>();
     places.add(host.file("/usr/lib64/libvirt"));
@@ -155,7 +161,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
         Files.newDirectoryStream(host.file("/usr/lib"), "*-linux-*")) {
       ofMachines.forEach(directory -> places.add(directory.resolve("libvirt")));
     } catch (IOException e) {
-      // This host has none.
+      // This host has no multiarch directories.
     }
     places.removeIf(
         place -> Files.notExists(place.resolve("connection-driver/libvirt_driver_qemu.so")));
@@ -193,7 +199,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
     }
   }
 
-  /** libvirt reads its files when it starts: those that were changed since. */
+  /** The configuration files that were changed after libvirt read them at its start. */
   static List<String> outdated(Surroundings host) {
     Optional<Instant> started = host.running(LIBVIRT).flatMap(Surroundings.Program::started);
     return Stream.of(QEMU, LOCKD, SANLOCK)
@@ -205,7 +211,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
     try {
       return Files.getLastModifiedTime(file).toInstant().isAfter(then.plus(INEXACT));
     } catch (IOException e) {
-      return false; // it is not there
+      return false; // the file does not exist
     }
   }
 

@@ -16,28 +16,28 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Who answers libvirt's lockd driver. The socket is libvirt's own unit and starts virtlockd, unless
- * the drop-in of our package gives it to the daemon.
+ * Finds out which daemon answers libvirt's lockd driver. The socket is libvirt's own systemd unit,
+ * and starts virtlockd unless the drop-in of our package redirects it to Leasehold.
  */
 public final class LockSocket {
-  /** What starts virtlockd. */
+  /** The systemd unit of virtlockd. */
   static final String VIRTLOCKD = "virtlockd.service";
 
-  /** What puts an end to it. */
+  /** The advice for replacing virtlockd by Leasehold. */
   public static final String REMEDY =
       "shut down the guests that virtlockd guards, on all hosts that share disks, then run"
           + " /usr/lib/leasehold/take-over";
 
   private static final Path QEMU = ConfigFiles.LIBVIRT.resolve("qemu.conf");
 
-  /** Where libvirt asks, by its lock_manager. */
+  /** The socket that libvirt connects to, for each value of lock_manager. */
   private static final Map<String, String> SOCKETS =
       Map.of("lockd", "/run/libvirt/virtlockd-sock", "sanlock", "/run/sanlock/sanlock.sock");
 
   /** SELinux' types for guests of type='kvm' and of type='qemu'. */
   private static final List<String> GUESTS = List.of("svirt_t", "svirt_tcg_t");
 
-  /** For systemctl, which gives up by itself before that. */
+  /** The time limit for systemctl, which gives up by itself earlier. */
   private static final int SECONDS = 120;
 
   private LockSocket() {}
@@ -51,26 +51,27 @@ public final class LockSocket {
   }
 
   /**
-   * Whether libvirt asks on this host, and virtlockd answers. Quick where libvirt is not configured
-   * to ask.
+   * Whether libvirt on this host uses its lockd driver, and virtlockd answers. This returns at once
+   * if libvirt does not use that driver.
    */
   public static boolean isVirtlockds() {
     return manager().filter("lockd"::equals).isPresent() && startsVirtlockd();
   }
 
-  /** Whether libvirt's lock socket starts virtlockd, whomever libvirt asks. */
+  /** Whether libvirt's lock socket starts virtlockd, regardless of libvirt's lock_manager. */
   public static boolean startsVirtlockd() {
     return service().filter(VIRTLOCKD::equals).isPresent();
   }
 
-  /** That libvirt's QEMU driver is here and asks nobody for leases. */
+  /** Returns a finding if libvirt's QEMU driver is installed but does not ask for leases. */
   public static Optional<Finding> unasked() {
     return manager().filter(name -> !SOCKETS.containsKey(name)).map(LibvirtCheck::unasked);
   }
 
   /**
-   * That SELinux keeps guests from the socket at which libvirt asks: it does so with their label.
-   * The daemon never hears of such a start, and libvirt says no more than "Permission denied".
+   * Returns a finding if SELinux keeps guests from the lock socket, to which libvirt connects with
+   * the guest's label. The daemon never hears of such a start, and libvirt says only "Permission
+   * denied".
    */
   public static Optional<Finding> denied() {
     if (!SeLinux.enforces()) {
@@ -96,7 +97,7 @@ public final class LockSocket {
         }
       }
     } catch (ConfException | IOException e) {
-      // Nobody listens, or this user may not look: "check" says both.
+      // No daemon listens, or this user lacks access. "leasehold check" reports both.
     }
     return Optional.empty();
   }
@@ -106,12 +107,12 @@ public final class LockSocket {
     return manager().filter("lockd"::equals).isPresent();
   }
 
-  /** Whom libvirt asks; empty if it is not here, or this user may not read that. */
+  /** The lock_manager of qemu.conf; empty if the file is missing or cannot be read. */
   private static Optional<String> manager() {
     try {
       return ConfFile.read(QEMU).map(file -> file.text("lock_manager").orElse(""));
     } catch (ConfException e) {
-      return Optional.empty(); // "check" says it
+      return Optional.empty(); // "leasehold check" reports this
     }
   }
 }

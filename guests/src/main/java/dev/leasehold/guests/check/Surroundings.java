@@ -20,17 +20,16 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * The host that is looked at.
+ * The host that the checks examine.
  *
- * @param root what {@code /etc}, {@code /run} and {@code /dev} are below: {@code /} outside of
- *     tests
- * @param state where this host remembers lease directories
- * @param storage the lease directory's
- * @param programs what runs as root
- * @param hostName of this host
- * @param lockService the unit that libvirt's lock socket starts; empty: not known
- * @param denial whether SELinux keeps guests from asking
- * @param hostId which one this host's daemon has in the lease directory now; 0: none
+ * @param root the parent of {@code /etc}, {@code /run} and {@code /dev}: {@code /} outside of tests
+ * @param state the state directory, where this host remembers lease directories
+ * @param storage gives access to the lease directory
+ * @param programs the processes that run as root
+ * @param hostName the name of this host
+ * @param lockService the unit that libvirt's lock socket starts; empty if it is not known
+ * @param denial gives a finding if SELinux keeps guests from the lock socket
+ * @param hostId gives the daemon's current host id in the lease directory, or 0 if it has none
  */
 public record Surroundings(
     Path root,
@@ -42,10 +41,10 @@ public record Surroundings(
     Supplier<Optional<Finding>> denial,
     LongSupplier hostId) {
   /**
-   * A process.
+   * A running process.
    *
-   * @param name of its executable, without directory
-   * @param started when, if that is known
+   * @param name the name of its executable, without the directory
+   * @param started its start time, if that is known
    */
   public record Program(String name, Optional<Instant> started) {}
 
@@ -54,13 +53,13 @@ public record Surroundings(
     programs = List.copyOf(programs);
   }
 
-  /** This host. */
+  /** Describes the real host on which this process runs. */
   public static Surroundings here(
       Path state, Storage storage, String hostName, LongSupplier hostId) {
     List<Program> programs = new ArrayList<>();
     for (ProcessHandle.Info process :
         ProcessHandle.allProcesses().map(ProcessHandle::info).toList()) {
-      // Any user may have a libvirt of his own, or call his programs so.
+      // Only root's count: any user may run a session libvirt, or a program of the same name.
       if (process.user().equals(Optional.of("root")) && process.command().isPresent()) {
         String command = process.command().get();
         programs.add(
@@ -92,7 +91,7 @@ public record Surroundings(
     return programs.stream().filter(program -> names.contains(program.name())).findFirst();
   }
 
-  /** Whether somebody listens there. */
+  /** Whether a process listens at the socket. */
   boolean listens(String socket) {
     Path path = file(socket);
     if (!Files.exists(path)) {

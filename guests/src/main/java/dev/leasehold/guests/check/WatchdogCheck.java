@@ -10,7 +10,9 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
 
-/** What resets this host when a guest that lost its leases cannot be killed. */
+/**
+ * Checks the watchdog, which resets this host when a guest that lost its leases cannot be killed.
+ */
 final class WatchdogCheck {
   private static final String WDMD = "/run/wdmd/wdmd.sock";
   private static final int TYPE = 0170000;
@@ -49,7 +51,7 @@ final class WatchdogCheck {
         "load a watchdog driver (softdog at least) and start wdmd");
   }
 
-  /** It is not opened: that would start it. */
+  /** Checks the watchdog device without opening it, which would start the watchdog. */
   private static Finding device(Surroundings host, LeaseholdConfig config, String path) {
     int mode;
     try {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * The doctor: what is wrong with the set-up of this host, in words, with the remedy.
+ * The checks of {@code leasehold check}: what is wrong with the set-up of this host, and how to fix
+ * it.
  *
- * <p>It takes part in nothing. All it writes is a probe file in the lease directory, which it
- * removes.
+ * <p>This package joins no lockspace and takes no lease. It writes only a probe file in the lease
+ * directory, which it removes.
  */
 @NullMarked
 package dev.leasehold.guests.check;

@@ -76,7 +76,9 @@ record DiskSources(Path pools) {
         .map(source -> source.attribute("pool") + "/" + source.attribute("volume"));
   }
 
-  /** The directory of active pools has each inside a {@code <poolstate>}. */
+  /**
+   * The definition of a source's pool. The file of an active pool wraps it in {@code <poolstate>}.
+   */
   private Optional<XmlElement> pool(XmlElement source) {
     return Optional.of(source.attribute("pool"))
         .filter(name -> !name.isEmpty())

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 /**
  * The definition of a guest: what Leasehold needs of libvirt's {@code <domain>}. Immutable.
  *
- * @param disks those that have a path, in the order of the XML
+ * @param disks the disks that have a path, in the order of the XML
  * @param mirrors the targets of block copies and active commits that are under way
  * @param networkDisks writable disks that QEMU reaches by itself, such as {@code rbd:pool/web}
  * @param unresolvedVolumes writable volumes of pools whose paths only libvirt knows, as {@code
@@ -50,13 +50,13 @@ public record Domain(
 
   /** Things that matter when a guest is to be started on another host. */
   public enum Feature {
-    /** Its memory consists of huge pages. */
+    /** The guest's memory consists of huge pages. */
     HUGE_PAGES,
-    /** A device of the host is passed through to it. */
+    /** A device of the host is passed through to the guest. */
     HOST_DEVICE,
-    /** It has a TPM. */
+    /** The guest has a TPM. */
     TPM,
-    /** One of its disks is {@code <transient/>}. */
+    /** One of the guest's disks is {@code <transient/>}. */
     TRANSIENT_DISK,
     /** A block copy or an active commit is under way. */
     MIRROR

@@ -88,7 +88,7 @@ public record DomainStatus(
     return LibvirtFiles.guestOf(directory, pid).flatMap(name -> read(directory, name));
   }
 
-  /** Parses the text of a status file; else like {@link #read}. */
+  /** Like {@link #read}, but parses the given text of a status file. */
   public static Optional<DomainStatus> parse(String xml, Path directory) {
     DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(directory));
     try {
@@ -168,7 +168,7 @@ public record DomainStatus(
         .toList();
   }
 
-  /** Cut out of the text, so that every detail reaches the libvirt that gets it as a definition. */
+  /** Cuts the definition out of the text, so that it keeps every detail for another libvirt. */
   private static String domainXml(String xml) {
     int begin = xml.indexOf("<domain ", xml.indexOf("<domstatus "));
     int end = xml.lastIndexOf("</domain>");

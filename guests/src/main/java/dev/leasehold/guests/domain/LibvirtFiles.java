@@ -28,7 +28,7 @@ public final class LibvirtFiles {
     try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*" + suffix)) {
       files.forEach(file -> nameOf(file, suffix).ifPresent(names::add));
     } catch (IOException e) {
-      // libvirt has not run yet, or only root may look.
+      // libvirt has not run yet, or only root may read the directory.
     }
     return names.stream().sorted().toList();
   }

@@ -18,10 +18,10 @@ public final class StatusFile {
   private record Parsed(String text, Optional<DomainStatus> status) {}
 
   /**
-   * Reads nothing yet.
+   * Creates the reader, without reading the file yet.
    *
    * @param directory where libvirt keeps status files
-   * @param name of the guest
+   * @param name the name of the guest
    */
   public StatusFile(Path directory, String name) {
     this.directory = directory;

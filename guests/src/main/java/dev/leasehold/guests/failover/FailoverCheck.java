@@ -21,14 +21,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Says which guests would not run again if this host died now, and why. */
+/** Says which guests would not be restarted on another host if this host died now, and why. */
 public final class FailoverCheck {
   private final LeaseholdConfig config;
   private final GuestStore store;
   private final ThisMachine machine;
   private final Instant now;
 
-  /** What is left on each other host, in MiB. */
+  /** The free memory that is left on each other host, in MiB. */
   private final Map<Offer, Long> room = new HashMap<>();
 
   FailoverCheck(LeaseholdConfig config, GuestStore store, ThisMachine machine, Instant now) {
@@ -39,7 +39,8 @@ public final class FailoverCheck {
   }
 
   /**
-   * Of the guests that run here; nothing without {@code restart_guests}. Blocks on storage.
+   * Checks the guests that run on this host. There are no findings without {@code restart_guests}.
+   * Blocks on storage.
    *
    * @param state the state directory
    */

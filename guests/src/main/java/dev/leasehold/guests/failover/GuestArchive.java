@@ -104,7 +104,7 @@ public final class GuestArchive {
     return unpack(part, xml, MOST_XML_BYTES) ? Optional.of(xml.toByteArray()) : Optional.empty();
   }
 
-  /** Writes a part of at most so many bytes to a stream; false if the archive lacks it. */
+  /** Writes a part of at most {@code most} bytes to a stream; false if the archive lacks it. */
   boolean unpack(String part, OutputStream out, long most) throws IOException {
     try (ZipInputStream in = new ZipInputStream(new ByteArrayInputStream(zip))) {
       for (ZipEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {

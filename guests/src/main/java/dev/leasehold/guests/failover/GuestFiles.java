@@ -32,24 +32,24 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * A guest with a process on this host, as libvirt's files have it (docs/spec/libvirt-lockd.md 7.4,
- * 7.6).
+ * A guest with a process on this host, as libvirt's files describe it (docs/spec/libvirt-lockd.md
+ * 7.4, 7.6).
  *
- * @param name of its files
+ * @param name the guest's name, which is also that of its files
  */
 public record GuestFiles(String name, DomainStatus status) {
 
   /** Where libvirt keeps definitions. */
   public static final Path DEFINITIONS = ConfigFiles.LIBVIRT.resolve("qemu");
 
-  /** Has a link for each guest that libvirt starts at boot. */
+  /** The directory that has a link for each guest with autostart enabled. */
   public static final Path AUTOSTART = DEFINITIONS.resolve("autostart");
 
   private static final String XML = ".xml";
   private static final DiskFacts FACTS = new DiskFacts();
   private static final Path VARIABLES = Path.of("/var/lib/libvirt/qemu/nvram");
 
-  /** The guest of a name, if it has a process. */
+  /** Returns the guest with this name, if it has a process. */
   public static Optional<GuestFiles> of(String name) {
     return DomainStatus.read(ConfigFiles.RUNNING_GUESTS, name)
         .map(status -> new GuestFiles(name, status))
@@ -76,7 +76,7 @@ public record GuestFiles(String name, DomainStatus status) {
     return Domain.parse(new String(xml, StandardCharsets.UTF_8), DEFINITIONS);
   }
 
-  /** Where the guest of a name is defined, if it is. */
+  /** Returns the path of a guest's definition, whether the file exists or not. */
   public static Path defined(String name) {
     return DEFINITIONS.resolve(name + XML);
   }
@@ -86,12 +86,12 @@ public record GuestFiles(String name, DomainStatus status) {
     return definitionOf(name).map(Domain::uuid);
   }
 
-  /** The definition of the guest of a name, if it has one that this user may read. */
+  /** Returns the definition of the named guest, if there is one that this user may read. */
   public static Optional<Domain> definitionOf(String name) {
     return Domain.read(DEFINITIONS, name);
   }
 
-  /** The disks that the guest of a name alone writes to, by its definition on this host. */
+  /** Returns the exclusive disks of the named guest, according to its definition on this host. */
   public static List<String> definedDisks(String name) {
     return own(GuestDisks.ofGuest(name).orElse(List.of())).map(DomainDisk::path).toList();
   }
@@ -101,7 +101,7 @@ public record GuestFiles(String name, DomainStatus status) {
     return own(GuestDisks.leased(domain)).map(DomainDisk::path).toList();
   }
 
-  /** When libvirt has written the status file of the guest of a name. */
+  /** Returns when libvirt last wrote the status file of the named guest. */
   public static Optional<Instant> noted(String name) {
     return LibvirtFiles.written(ConfigFiles.RUNNING_GUESTS, name);
   }
@@ -115,17 +115,17 @@ public record GuestFiles(String name, DomainStatus status) {
     }
   }
 
-  /** Whether its process is still there. */
+  /** Whether the guest's process still exists. */
   public boolean lives() {
     return Files.exists(ProcFile.of(pid()));
   }
 
-  /** Whether libvirt is to start it at boot. */
+  /** Whether the guest has autostart enabled. */
   public boolean autostart() {
     return isMarked(name);
   }
 
-  /** The same of the guest of a name, which need not run. */
+  /** Whether the named guest, which need not be running, has autostart enabled. */
   public static boolean isMarked(String name) {
     return Files.exists(AUTOSTART.resolve(name + XML), LinkOption.NOFOLLOW_LINKS);
   }
@@ -150,7 +150,10 @@ public record GuestFiles(String name, DomainStatus status) {
         .toList();
   }
 
-  /** MiB. Huge pages are set aside, and libvirt refuses a guest for which there are too few. */
+  /**
+   * Returns the guest's memory in MiB, or 0 if it uses huge pages. Those are reserved in advance,
+   * and libvirt refuses a guest for which there are too few.
+   */
   public long memory() {
     return domain().has(Feature.HUGE_PAGES) ? 0 : domain().memoryKiB() / 1024;
   }
@@ -161,8 +164,9 @@ public record GuestFiles(String name, DomainStatus status) {
   }
 
   /**
-   * What it has that only this host has. libvirt would not always refuse it elsewhere: there the
-   * same path or address may be something else. Blocks for as long as the disks' storage does.
+   * Names what binds the guest to this host, such as a local disk; empty if nothing does. libvirt
+   * would not always refuse such a guest elsewhere, where the same path or address may be something
+   * else. Blocks for as long as the disks' storage does.
    */
   public String bound(LeaseholdConfig config) {
     if (domain().has(Feature.HOST_DEVICE)) {
@@ -187,7 +191,10 @@ public record GuestFiles(String name, DomainStatus status) {
         .orElse("");
   }
 
-  /** Why its definition may not name the images with its data; empty if it does. */
+  /**
+   * Says why the guest's definition may not name the images with its current data; empty if it does
+   * name them.
+   */
   public String unfit() {
     if (domain().has(Feature.MIRROR)) {
       return "a block job was changing its disks";
@@ -196,8 +203,8 @@ public record GuestFiles(String name, DomainStatus status) {
   }
 
   /**
-   * What the block devices among these disks are known by on all hosts. A path says little: each
-   * host may have a volume of its own with that name.
+   * Returns the identities that the block devices among these disks have on all hosts. A path is
+   * not enough, because each host may have a different volume with that name.
    */
   public static List<String> devices(List<String> disks) {
     return disks.stream()

@@ -22,7 +22,8 @@ import java.util.stream.Stream;
  *
  * @param leases the exclusive leases of the guest's disks
  * @param restarts the times of the last few failovers of the guest
- * @param tried whether a host has found it lost, and has tried to start it; it has not run since
+ * @param tried whether a host has found the guest lost and has tried to start it, without success
+ *     so far
  * @param starter the host that is trying to start the guest, or that has died in that attempt
  */
 public record GuestRecord(
@@ -111,12 +112,12 @@ public record GuestRecord(
         .equals(Set.copyOf(guest.disks()));
   }
 
-  /** Its restarts in the hour before that moment, the oldest first. */
+  /** The guest's restarts in the hour before {@code now}, the oldest first. */
   List<Instant> recentRestarts(Instant now) {
     return restarts.stream().filter(now.minusSeconds(3600)::isBefore).toList();
   }
 
-  /** What {@code former} is to be in the next record of the guest, which has these disks. */
+  /** Returns the value of {@code former} for the guest's next record, which has these disks. */
   public List<String> leftFor(List<String> disks) {
     return Stream.concat(guest.disks().stream(), guest.former().stream())
         .filter(disk -> !disks.contains(disk))
@@ -198,22 +199,25 @@ public record GuestRecord(
     return run.machine().isEmpty();
   }
 
-  /** Whether it ran on that host. Clones are one machine, but each has a host id of its own. */
+  /**
+   * Whether the guest ran on this machine under this host id. The id counts too, because cloned
+   * hosts have the same machine id.
+   */
   public boolean isAtHome(String machine, Member member) {
     return run.machine().equals(machine) && run.member().hostId() == member.hostId();
   }
 
-  /** Whether that is its name, or its UUID. */
+  /** Whether {@code name} is the guest's name or its UUID. */
   public boolean isCalled(String name) {
     return guest.name().equals(name) || guest.uuid().toString().equals(name);
   }
 
   /**
-   * Why this host's definition of the guest may not be started, if it would put older data in the
-   * place of this run's. Blocks for as long as the disks' storage does.
+   * Says why this host's definition of the guest must not be started, if it names older data than
+   * the recorded run had. Blocks for as long as the disks' storage does.
    *
-   * @param name of the guest here
-   * @param domain that definition
+   * @param name the guest's name on this host
+   * @param domain the definition on this host
    */
   public Optional<String> refusal(String name, Domain domain) {
     List<String> disks = GuestFiles.disksIn(domain);
@@ -223,7 +227,8 @@ public record GuestRecord(
             .filter(disk -> leased.containsAll(guest.disks()) && !guest.disks().contains(disk))
             .filter(GuestRecord::mayExist)
             .toList();
-    // A definition that has the overlay of a snapshot knows of it; a block job may be unfinished.
+    // A definition that names a snapshot's new overlay is current, unless a block job may be
+    // unfinished.
     if (!coming.isEmpty()
         && (!guest.unfit().isEmpty() || disks.stream().noneMatch(coming::contains))) {
       return Optional.of(
@@ -252,18 +257,18 @@ public record GuestRecord(
   }
 
   /**
-   * The disks of this run that an older definition lacks. One that only has more or fewer disks is
-   * not older.
+   * The disks of the recorded run that a definition lacks because it is older. A definition that
+   * merely has more or fewer disks is not older.
    *
-   * @param edited when it was changed last, if that is known: a disk that the guest never had is
-   *     meant if it was put in after this run began
+   * @param edited when the definition was last changed, if that is known. A disk that the guest
+   *     never had counts as intended if it was added after the run began
    */
   List<String> newerThan(List<String> disks, List<String> below, Optional<Instant> edited) {
     List<String> had = Stream.concat(guest.disks().stream(), guest.network().stream()).toList();
     List<String> others = disks.stream().filter(disk -> !had.contains(disk)).toList();
     boolean hasAll =
         Stream.concat(disks.stream(), below.stream()).toList().containsAll(guest.disks());
-    // A snapshot of an older definition makes it no newer.
+    // An older definition stays older even if a snapshot was made of it.
     boolean isOnOlder =
         below.stream()
             .filter(guest.former()::contains)

@@ -79,7 +79,7 @@ public final class GuestStore {
    *
    * @param room the memory that the host has for further guests, in MiB
    * @param networks as {@link GuestFiles#networks} names them
-   * @param guests that are defined there, as {@link ThisMachine#guests} names them
+   * @param guests the guests that are defined there, as {@link ThisMachine#guests} names them
    * @param keys the ids of the cluster keys that the host has, the newest first
    */
   public record Offer(
@@ -103,7 +103,7 @@ public final class GuestStore {
   public record Kept(GuestRecord record, GuestArchive archive) {}
 
   /**
-   * The file of a guest that this host does not believe.
+   * The file of a guest that this host refuses.
    *
    * @param cause what is wrong with it, in words for people
    */
@@ -216,8 +216,8 @@ public final class GuestStore {
   }
 
   /**
-   * This host cannot tell whether its own key or the key of a record is the wrong one. So it leaves
-   * the record alone for as long as the offer of another host is sealed with the record's key.
+   * Fails if a record is sealed with a foreign key that the offer of another host uses too. This
+   * host cannot tell which of the two keys is the wrong one, so it leaves the record alone.
    */
   private void requireReplaceable(String name, String machine, List<String> own)
       throws IOException {

@@ -22,31 +22,33 @@ import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
 
 /**
- * Decides which lost guests this host starts, and when.
+ * Decides which lost guests this host restarts, and when.
  *
  * <p><b>A guest is lost</b> if the generation of its host has ended, and its leases are still as
- * its record has them: it has not given them back, and nobody has had them since. Hosts do not talk
- * to each other: each goes through the lost guests in the same order, and takes the next one for
- * which it has room and gets the claim, which is a lease too.
+ * its record has them: the guest has not released them, and nobody has acquired them since. Hosts
+ * do not talk to each other. Each goes through the lost guests in the same order, and takes the
+ * next guest for which it has room and gets the claim, which is a lease too.
  *
- * <p>That no disk has two writers is not decided here, but by the leases of the disks, which
- * libvirt asks for as at any start. {@link #look} is called by one task, {@link #attempt} by one
- * for each guest.
+ * <p>This class does not keep two writers off a disk. The leases of the disks do that, which
+ * libvirt asks for as at any start. One task calls {@link #look}, and a separate task for each
+ * guest calls {@link #attempt}.
  */
 public final class Restarter {
-  /** Guests that this host starts at a time. */
+  /** The most guests that this host starts at the same time. */
   static final int AT_ONCE = 3;
 
-  /** Restarts of one guest within an hour. */
+  /** The most restarts of one guest within an hour. */
   public static final int MOST_RESTARTS = 3;
 
-  /** For so long a host that may be coming back has its own guests for itself. */
+  /** For this long, a host that may be coming back has the first right to restart its guests. */
   static final Duration HOME_FIRST = Duration.ofSeconds(60);
 
-  /** For so long another host may do what this one cannot, before people are told. */
+  /**
+   * How long another host has to start a guest that this one cannot, before it is reported down.
+   */
   private static final Duration UNTOLD = Duration.ofSeconds(15);
 
-  /** After so long people are told, also if nothing is known to be wrong. */
+  /** After this long a guest is reported as down, even if no obstacle is known. */
   private static final Duration OVERDUE = Duration.ofMinutes(2);
 
   private static final Duration AGAIN = Duration.ofSeconds(3);
@@ -55,17 +57,22 @@ public final class Restarter {
 
   /** What has become of one generation of a host. */
   public enum Life {
-    /** It renews, or nothing else is known. */
+    /** The host renews its lease, or nothing is known about it. */
     LIVES,
-    /** It has missed a renewal, and may still write. */
+    /** The host has missed a renewal, and may still write. */
     SILENT,
-    /** Its time is over: it has ended its guests, or its watchdog has reset it, if it has one. */
+    /**
+     * The host's lease has run out: it has ended its guests, or its watchdog, if any, has reset it.
+     */
     DEAD,
-    /** It has left after its last guest had ended; after a loss it joins again at once. */
+    /**
+     * The host left the lockspace after its last guest had ended. A host that has lost its lease
+     * does so too, and joins again at once.
+     */
     LEFT,
-    /** Somebody has said that it is off. */
+    /** The host is confirmed as fenced. */
     OFF,
-    /** Its host id has a later generation: of the same host, or of another one. */
+    /** The host id has a later generation, of the same host or of another one. */
     REPLACED;
 
     boolean isOver() {
@@ -89,9 +96,11 @@ public final class Restarter {
     }
   }
 
-  /** The world, as this host sees it. */
+  /**
+   * The port through which the restarter reaches the clock, the storage, libvirt and the events.
+   */
   public interface Site {
-    /** Of a clock that never jumps, in nanoseconds. */
+    /** Returns the time of a clock that never jumps, in nanoseconds. */
     long nanos();
 
     /** The time of day. */
@@ -100,59 +109,60 @@ public final class Restarter {
     /** This host's {@code watchdog_fire_timeout}, in seconds. */
     int fireTimeout();
 
-    /** A moment as people read it. */
+    /** Formats a time for messages. */
     String shown(Instant at);
 
-    /** Every record on the storage. */
+    /** Reads the records of all guests from the storage. */
     List<GuestRecord> records() throws IOException;
 
-    /** One of them, as it is now. */
+    /** Reads the current record of one guest. */
     Optional<GuestRecord> record(UUID guest) throws IOException;
 
-    /** Writes a record; false if the one before it is not there any more. */
+    /** Replaces a record; returns false if the stored record is no longer {@code before}. */
     boolean replace(GuestRecord before, GuestRecord after) throws IOException;
 
-    /** Of a lease; empty if it was removed. */
+    /** Reads the leader record of a lease; empty if the lease was removed. */
     Optional<Leader> leader(String lease) throws IOException;
 
-    /** Until when restarts of this guest, from its host or on this one are paused. */
+    /** Returns the end of any pause of failover for this guest, for its host, or for this host. */
     Optional<Instant> pausedUntil(GuestRecord guest) throws IOException;
 
-    /** As who a machine has joined last, if it has said so. */
+    /** Returns the host id and generation that a machine has published last, if any. */
     Optional<Member> lastAs(String machine) throws IOException;
 
     /**
-     * Whether somebody here has ended or suspended its last run, or has changed its disks since.
+     * Whether the guest was deliberately ended or suspended on this host, or its disks were
+     * changed, after its record was written.
      */
     boolean endedOnPurpose(GuestRecord guest) throws IOException;
 
-    /** MiB that this host has for guests, beside those that run. */
+    /** Returns the memory that this host has for further guests, in MiB. */
     long room();
 
-    /** The disks of a silent host are wanted: {@code fence_command} may switch it off. */
+    /** Reports that guests of an unresponsive host wait, so {@code fence_command} may fence it. */
     void wanted(Member silent);
 
-    /** The claim to start a guest; empty if another host has it. */
+    /** Acquires the claim to start a guest; empty if another host has it. */
     Optional<Start> claim(GuestRecord guest) throws IOException;
 
-    /** It runs again, here. */
+    /** Reports that the guest was restarted on this host. */
     void restarted(GuestRecord guest);
 
-    /** It is down, and nobody has started it. */
+    /** Reports that the guest is down, and why it was not restarted. */
     void notRestarted(GuestRecord guest, String why);
 
-    /** After that: it is not down any more, or not to be started. */
+    /** Reports that a guest which was reported as down no longer waits for a restart. */
     void settled(GuestRecord guest);
   }
 
   /** The right to start one guest, until it is closed. */
   public interface Start extends AutoCloseable {
     /**
-     * Has libvirt start it. The start must be refused unless it gets the next version of each lease
-     * in the record ({@link #follows}). Before the guest runs its record is replaced; if it fails
-     * after that, this one is put back.
+     * Has libvirt start the guest. The start must be refused unless it gets the next version of
+     * each lease in the record ({@link #follows}). The record is replaced before the guest runs,
+     * and is put back if the start fails after that.
      *
-     * @return why it did not start, if it did not
+     * @return why the guest did not start; empty if it started
      */
     Optional<String> run(GuestRecord guest) throws IOException;
 
@@ -161,10 +171,10 @@ public final class Restarter {
   }
 
   /**
-   * The hosts at one moment.
+   * The state of the hosts at one moment.
    *
-   * @param me this one
-   * @param all the last generation of each host id
+   * @param me this host
+   * @param all the state of the last generation of each host id
    */
   public record Cluster(Member me, Map<Member, Life> all) {
     Life life(Member member) {
@@ -197,10 +207,10 @@ public final class Restarter {
   }
 
   /**
-   * What the leases say of a record.
+   * What the leases say about a guest's record.
    *
-   * @param untouched those that nobody has had since, in their present versions
-   * @param inUse whether a host that lives has one of them
+   * @param untouched the leases that no guest has used since, in their present versions
+   * @param inUse whether a live host holds one of the guest's leases
    */
   private record Found(List<RecordedLease> untouched, boolean inUse) {}
 
@@ -216,7 +226,7 @@ public final class Restarter {
   private List<GuestRecord> records = List.of();
   private volatile boolean isOutdated;
 
-  /** In this look a guest waits to see how much room the starts before it leave. */
+  /** Whether a guest waits, in this poll, to see how much memory the earlier starts leave. */
   private boolean isRoomOpen;
 
   private long readAt;
@@ -224,8 +234,10 @@ public final class Restarter {
   private long joinedAt;
 
   /**
-   * @param machine this one
-   * @param rank of a guest's name: the lowest is started first
+   * Creates the restarter of this host.
+   *
+   * @param machine the machine id of this host
+   * @param rank ranks the guests by name; the lowest rank is started first
    */
   public Restarter(Site site, String machine, ToIntFunction<String> rank) {
     this.site = site;
@@ -237,9 +249,9 @@ public final class Restarter {
   }
 
   /**
-   * Looks for lost guests. To be called about once a second while this host has joined.
+   * Looks for lost guests. Call this about once a second while this host is joined.
    *
-   * @return those for which {@link #attempt} is to be called now
+   * @return the guests for which {@link #attempt} must be called now
    */
   public List<GuestRecord> look(Cluster hosts) throws IOException {
     long now = site.nanos();
@@ -247,7 +259,8 @@ public final class Restarter {
       records = site.records().stream().sorted(order).toList();
       over.retainAll(new HashSet<>(records));
       readAt = now;
-      isOutdated = down.values().stream().anyMatch(guest -> guest.starting); // that may still fail
+      isOutdated =
+          down.values().stream().anyMatch(guest -> guest.starting); // a start may still fail
       if (cluster.filter(before -> before.me().equals(hosts.me())).isEmpty()) {
         joinedAt = now;
       }
@@ -286,7 +299,7 @@ public final class Restarter {
     return next;
   }
 
-  /** Whether the guest would be started if its silent host were off. */
+  /** Whether the guest would be restarted if its unresponsive host were fenced. */
   private boolean isWaitedFor(GuestRecord record) throws IOException {
     if (record.guest().bound().isEmpty()
         && record.guest().unfit().isEmpty()
@@ -305,8 +318,10 @@ public final class Restarter {
   }
 
   /**
-   * @param known its record when all were read
-   * @param next takes it if it is to be started now
+   * Returns whether a guest is lost, and chooses it for a start if its turn has come.
+   *
+   * @param known the guest's record from the last full read
+   * @param next receives the record if the guest is to be started now
    */
   private boolean isDown(GuestRecord known, Cluster hosts, List<GuestRecord> next)
       throws IOException {
@@ -332,7 +347,7 @@ public final class Restarter {
       return false;
     }
     if (isOfThisMachine(record) && site.endedOnPurpose(record)) {
-      // Its leases could not be given back, so the other hosts have to be told.
+      // The guest's leases could not be released, so its record must tell the other hosts.
       return !site.replace(record, with(record, List.of(), record.restarts(), Optional.empty()));
     }
     Down guest = down.computeIfAbsent(record.uuid(), _ -> new Down(record, now));
@@ -347,7 +362,7 @@ public final class Restarter {
       guest.why = refusal.or(() -> tooBig).orElseThrow();
       guest.notBefore = now + AGAIN.toNanos();
     } else if (tooBig.isPresent()) {
-      isRoomOpen = true; // later ones must not pass it
+      isRoomOpen = true; // later guests must not overtake this one
     } else if (starting.size() < AT_ONCE && !isRoomOpen) {
       guest.starting = true;
       next.add(record);
@@ -356,8 +371,8 @@ public final class Restarter {
   }
 
   /**
-   * A starter may have had a lease without the guest having run: for that its record would have
-   * been replaced.
+   * Compares a record with the guest's leases. A lease that the record's starter has acquired
+   * counts as untouched, because the record would have been replaced if the guest had run.
    */
   private Found found(GuestRecord record, Cluster hosts) throws IOException {
     List<RecordedLease> untouched = new ArrayList<>();
@@ -387,9 +402,10 @@ public final class Restarter {
   }
 
   /**
-   * After an outage that all had, hosts come back one after the other; one that is a virtual
-   * machine under another host id. And a host whose watchdog fires later than ours is not reset yet
-   * when we count it as dead.
+   * Whether to wait because the guest's own host may still have it or restart it. After a
+   * cluster-wide outage the hosts come back one by one, and a host that is a virtual machine comes
+   * back under another host id. Also, a host whose watchdog fires later than ours has not been
+   * reset yet when we count it as dead.
    */
   private boolean isLeftToItsHost(GuestRecord record, Down guest, Cluster hosts, long now)
       throws IOException {
@@ -440,7 +456,7 @@ public final class Restarter {
           "it has %s, which stays with host %s; bring that host back"
               .formatted(record.guest().bound(), host));
     }
-    // A host joins again only after its guests have ended, and who has tried has made sure.
+    // A host rejoins only after its guests have ended, and an earlier starter has checked this.
     boolean hasEnded =
         record.run().watchdog()
             || life == Life.OFF
@@ -466,7 +482,9 @@ public final class Restarter {
                 .formatted(recent.size(), site.shown(recent.getFirst().plusSeconds(3600))));
   }
 
-  /** A host had room for its own guests before. */
+  /**
+   * Says why this host lacks the memory for a guest. Its own guests always fit, as they did before.
+   */
   private Optional<String> noRoom(GuestRecord record, Cluster hosts, long room) {
     return record.isAtHome(machine, hosts.me()) || record.guest().memory() <= Math.max(0, room)
         ? Optional.empty()
@@ -475,7 +493,7 @@ public final class Restarter {
                 .formatted(record.guest().memory(), Math.max(0, room)));
   }
 
-  /** Tells people what has changed; true if the guest is not down any more. */
+  /** Reports changes in the state of a lost guest, and returns true if it is no longer down. */
   private boolean tell(Down guest, boolean isLost, long now) {
     if (!isLost && !guest.starting) {
       if (guest.told && !guest.started) {
@@ -495,7 +513,10 @@ public final class Restarter {
     return false;
   }
 
-  /** Starts a guest that {@link #look} has chosen, unless another host does. Blocks until then. */
+  /**
+   * Starts a guest that {@link #look} has chosen, unless another host does. Blocks until the
+   * attempt has ended.
+   */
   public void attempt(GuestRecord chosen) {
     Down guest = down.get(chosen.uuid());
     if (guest == null) {
@@ -523,14 +544,14 @@ public final class Restarter {
       return Optional.empty();
     }
     try (Start start = claim.get()) {
-      // Another host may have had the claim since the look.
+      // Another host may have held the claim since the poll.
       Found found = found(chosen, hosts);
       if (found.inUse()
           || (isOfThisMachine(chosen) && site.endedOnPurpose(chosen))
           || refusal(chosen, found, hosts).isPresent()) {
         return Optional.empty();
       }
-      // Counted before: a guest that takes this host down lets it write nothing afterwards.
+      // Count the restart first: if the guest crashes this host, nothing can be written later.
       List<Instant> restarts =
           Stream.concat(chosen.recentRestarts(site.now()).stream(), Stream.of(site.now())).toList();
       GuestRecord begun = with(chosen, found.untouched(), restarts, Optional.of(hosts.me()));
@@ -542,7 +563,7 @@ public final class Restarter {
         guest.started = true;
         site.restarted(chosen);
       } else {
-        // From here on a lease in a later version is not that of this try.
+        // Record the present versions, so that a later one is not attributed to this attempt.
         List<RecordedLease> now = found(begun, hosts).untouched();
         boolean _ =
             now.size() == begun.leases().size()
@@ -561,8 +582,8 @@ public final class Restarter {
   }
 
   /**
-   * Whether a start may go on with these leases. If one is not the next version, the guest has run
-   * since it was chosen, and somebody may have stopped it.
+   * Whether a start may continue with the granted leases. If a lease is not in the next version,
+   * the guest has run since it was chosen, and may have been stopped on purpose.
    */
   public static boolean follows(GuestRecord begun, List<RecordedLease> granted) {
     return granted.stream()
@@ -573,19 +594,21 @@ public final class Restarter {
                     .allMatch(before -> lease.lver() == before.lver() + 1));
   }
 
-  /** What is to become of a guest of this host that is marked to start at boot. */
+  /** What to do at boot with a guest of this host that has autostart enabled. */
   public enum AtBoot {
-    /** It starts, as libvirt would start it. */
+    /** The guest is started, as libvirt would start it. */
     STARTS,
-    /** Another host has had it last, or one of its disks; or it is forgotten. */
+    /**
+     * Another host was the last to run the guest or to use one of its disks, or it was forgotten.
+     */
     MOVED,
-    /** It is lost, and is started by the rules for that. */
+    /** The guest is lost, and is restarted by the rules of failover. */
     LOST,
-    /** It is not known yet. */
+    /** The decision cannot be made yet. */
     LATER
   }
 
-  /** Of the guest of a record. */
+  /** Decides what to do at boot with the guest of a record. */
   public AtBoot atBoot(GuestRecord record, Cluster hosts) throws IOException {
     if (!isOfThisMachine(record)) {
       return AtBoot.MOVED;
@@ -595,7 +618,7 @@ public final class Restarter {
       return AtBoot.STARTS;
     }
     if (!record.wantsFailover() || found(record, hosts).untouched().isEmpty()) {
-      // It may have run elsewhere with another UUID, or on a host that keeps no records.
+      // The guest may have run elsewhere under another UUID, or on a host that keeps no records.
       for (RecordedLease lease : record.leases()) {
         if (site.leader(lease.name())
             .map(leader -> leader.owner().hostId())

@@ -24,16 +24,16 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * This host, as records of guests know it.
+ * The identity of this host in the records of guests.
  *
  * @param id see {@link GuestRecord.Run#machine}
- * @param name for people
+ * @param name the host's name, for messages
  */
 public record ThisMachine(String id, String name) {
   private static final RecordKind KIND = new RecordKind("machine", 1);
   private static final String RECORD = "machine";
 
-  /** For so long a guest is expected to take the rest of its memory. */
+  /** For this long after its start, a guest is expected to allocate the rest of its memory. */
   private static final Duration GROWS = Duration.ofMinutes(10);
 
   /**
@@ -63,7 +63,7 @@ public record ThisMachine(String id, String name) {
     return seed;
   }
 
-  /** MiB that are free, less what guests that have just started will take. */
+  /** Returns the free memory in MiB, less what recently started guests will still allocate. */
   public static long free(Collection<GuestFiles> guests, Instant now) {
     long free = mebibytes(Path.of("/proc/meminfo"), "MemAvailable:");
     for (GuestFiles guest : guests) {
@@ -88,14 +88,17 @@ public record ThisMachine(String id, String name) {
     }
   }
 
-  /** The guests that are defined here: UUID, a space, name. */
+  /** Lists the guests that are defined on this host, each as its UUID, a space, and its name. */
   public static List<String> guests() {
     return LibvirtFiles.names(GuestFiles.DEFINITIONS).stream()
         .flatMap(name -> GuestFiles.uuidOf(name).map(uuid -> uuid + " " + name).stream())
         .toList();
   }
 
-  /** Whether libvirt would refuse a guest beside these: one has its name or its UUID, not both. */
+  /**
+   * Whether libvirt would refuse to define a guest, because one of {@code guests} has either its
+   * name or its UUID, but not both.
+   */
   public static boolean conflicts(List<String> guests, UUID uuid, String name) {
     return guests.stream()
         .anyMatch(
@@ -104,7 +107,7 @@ public record ThisMachine(String id, String name) {
                     != guest.substring(guest.indexOf(' ') + 1).equals(name));
   }
 
-  /** What it has for guests' interfaces, as {@link GuestFiles#networks} names it. */
+  /** Lists this host's networks and bridges, as {@link GuestFiles#networks} names them. */
   public static List<String> networks() {
     Stream<String> active =
         LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS.resolveSibling("network")).stream();

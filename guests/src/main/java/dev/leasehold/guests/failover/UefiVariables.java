@@ -96,7 +96,8 @@ public record UefiVariables(Path file, OptionalInt ownUser) {
       try {
         AtomicFile.replace(directory, name(), out -> unpack(archive, out), 0600);
         if (ownUser.isPresent()) {
-          directory.giveAway(name(), ownUser.getAsInt()); // With relabel='no' libvirt does not.
+          directory.giveAway(
+              name(), ownUser.getAsInt()); // With relabel='no', libvirt does not change the owner.
         }
       } catch (IOException e) {
         if (aside.isPresent()) {

@@ -27,7 +27,7 @@ final class Announcements {
    */
   private record Announcement(Wanted wanted, Optional<DomainStatus> before, boolean withdrawn) {}
 
-  /** Adds an announcement. An exclusive one is not weakened by a later one that shares. */
+  /** Adds an announcement. A later shared announcement does not weaken an exclusive one. */
   void add(Wanted wanted, Optional<DomainStatus> status) {
     Wanted strongest =
         get(wanted.key()).filter(known -> wanted.shared() && !known.shared()).orElse(wanted);

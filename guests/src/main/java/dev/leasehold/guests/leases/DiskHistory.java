@@ -63,7 +63,8 @@ final class DiskHistory {
     try {
       return manager.leases().lastWriter(lease.where());
     } catch (LeaseException e) {
-      return Optional.empty(); // it was never taken, or its acquisition will say what is wrong
+      return Optional
+          .empty(); // the lease was never taken, or its acquisition will report the fault
     }
   }
 
@@ -89,7 +90,7 @@ final class DiskHistory {
     try {
       return !Files.notExists(Path.of(image));
     } catch (InvalidPathException e) {
-      return true; // this locale cannot ask for it
+      return true; // this locale cannot encode the path
     }
   }
 

@@ -30,7 +30,7 @@ import java.util.stream.Collectors;
  * may block for as long as the engine needs to find out that a dead host is dead.
  */
 public final class DiskLeases implements AutoCloseable {
-  /** How long an image's storage may take to answer. */
+  /** How long an image's storage may take to answer one file access. */
   private static final Duration LOOK = Duration.ofSeconds(30);
 
   private final LeaseManager manager;
@@ -45,11 +45,11 @@ public final class DiskLeases implements AutoCloseable {
   private final Log log;
 
   /**
-   * What leases need beside the engine.
+   * What the leases of guests need from the host.
    *
-   * @param tasks the engine's
-   * @param processes the engine's
-   * @param clock the engine's
+   * @param tasks the same as the engine uses
+   * @param processes the same as the engine uses
+   * @param clock the same as the engine uses
    * @param guests where libvirt keeps the status files of guests that have a process
    */
   public record World(
@@ -61,9 +61,9 @@ public final class DiskLeases implements AutoCloseable {
     public static final Path GUESTS = ConfigFiles.RUNNING_GUESTS;
   }
 
-  /** Hears of starts and of new disks while libvirt waits for the answer. May block. */
+  /** A listener that is told of starts and of new disks while libvirt waits. It may block. */
   public interface Witness {
-    /** A witness that hears nothing. */
+    /** A listener that does nothing. */
     Witness NONE = new Witness() {};
 
     /**
@@ -72,12 +72,14 @@ public final class DiskLeases implements AutoCloseable {
      */
     default void starts(Guest guest, DomainStatus status) throws LeaseFailure {}
 
-    /** A guest has a disk for itself, and is about to run with it. A failure prevents that. */
+    /**
+     * A guest has got an exclusive disk, and is about to run with it. A failure refuses the disk.
+     */
     default void got(Guest guest, String disk) throws LeaseFailure {}
   }
 
   /**
-   * Nothing happens before {@link #start}.
+   * Creates the service, which does nothing before {@link #start}.
    *
    * @param cluster is started and closed by the caller
    */
@@ -106,7 +108,7 @@ public final class DiskLeases implements AutoCloseable {
     return holders.all();
   }
 
-  /** Takes over the guests of the daemon before this one, and returns at once. */
+  /** Takes over the guests of the previous daemon, and returns at once. */
   public void start() {
     holders.recover();
     follower.start();
@@ -140,14 +142,14 @@ public final class DiskLeases implements AutoCloseable {
       try {
         GuestHolder _ = holders.of(guest);
       } catch (LeaseFailure e) {
-        log.debug(e.words()); // it has just ended
+        log.debug(e.words()); // the guest has just ended
       }
     }
   }
 
   /**
    * Gives a guest's new process its leases, before that process becomes QEMU. Without a status file
-   * it only notes the process down, and the leases follow libvirt's calls.
+   * it only registers the process, and the leases follow libvirt's calls.
    *
    * @throws LeaseFailure if QEMU must not be executed, in words for whoever started the guest
    */
@@ -173,9 +175,9 @@ public final class DiskLeases implements AutoCloseable {
   }
 
   /**
-   * Answers libvirt's request for one thing: afterwards the guest has its leases.
+   * Answers libvirt's request for one disk or lease element. Afterwards the guest has its leases.
    *
-   * @throws LeaseFailure in words for whoever has given the command to libvirt
+   * @throws LeaseFailure if it is refused, with a message for the user of libvirt
    */
   public void acquire(Guest guest, Wanted wanted) throws LeaseFailure {
     GuestHolder holder = holders.of(guest);
@@ -186,7 +188,7 @@ public final class DiskLeases implements AutoCloseable {
           tellWitness(holder, wanted, path);
         }
         if (!config.autoDiskLeases() && config.requireLeaseForDisks() && !holder.hasAny()) {
-          // As libvirt's plugin has it (docs/spec/libvirt-sanlock.md 4).
+          // The same rule as in libvirt's plugin (docs/spec/libvirt-sanlock.md 4).
           throw LeaseFailure.unavailable(
               wanted.described()
                   + " has no lease: auto_disk_leases = 0 and the guest's XML names none, but"
@@ -202,7 +204,10 @@ public final class DiskLeases implements AutoCloseable {
     Guest guest = holder.guest();
     try {
       files.run("the record of " + guest, () -> witness.got(guest, disk));
-      manager.lockspaces().ensureValid(Name.of(cluster.primary().lockspace())); // that took time
+      manager
+          .lockspaces()
+          .ensureValid(
+              Name.of(cluster.primary().lockspace())); // the host lease may have expired meanwhile
     } catch (LeaseFailure | LeaseException e) {
       holder.release(wanted.key());
       throw e instanceof LeaseFailure told
@@ -212,8 +217,8 @@ public final class DiskLeases implements AutoCloseable {
   }
 
   /**
-   * Takes note that libvirt gives one thing up. The guest keeps its leases for as long as QEMU has
-   * the image open, so a paused guest keeps them.
+   * Notes that libvirt gives up one disk or lease element. The guest keeps its leases for as long
+   * as QEMU has the image open, so a paused guest keeps them.
    *
    * @throws LeaseFailure if the guest's leases are not known yet after a restart; it keeps them
    */
@@ -251,7 +256,9 @@ public final class DiskLeases implements AutoCloseable {
     return follower.troubles();
   }
 
-  /** Whether another process of this host has a lease for this thing, and this guest has none. */
+  /**
+   * Whether another process on this host has the lease for {@code key}, and this guest does not.
+   */
   public boolean belongsToAnother(Guest guest, Wanted.Key key) {
     return holders.find(guest).filter(holder -> holder.has(key)).isEmpty()
         && manager.leases().snapshot().leases().stream()

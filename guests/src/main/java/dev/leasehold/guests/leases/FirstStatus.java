@@ -12,7 +12,10 @@ import java.util.Optional;
  * (docs/spec/libvirt-lockd.md 7.4).
  */
 final class FirstStatus {
-  /** It takes milliseconds, but a start that does not wait long enough is unprotected. */
+  /**
+   * How long to wait for the file. It usually takes milliseconds, but a start that gives up too
+   * early is unprotected.
+   */
   private static final Duration PATIENCE = Duration.ofSeconds(20);
 
   private static final Duration PAUSE = Duration.ofMillis(1);

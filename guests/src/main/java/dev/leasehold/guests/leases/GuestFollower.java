@@ -24,11 +24,11 @@ import java.util.stream.Stream;
 
 /**
  * Has the leases of each guest reconciled whenever libvirt writes the guest's status file, and
- * again and again while something is missing. It tells people what cannot be mended. Each guest has
- * a task of its own, so storage that hangs holds up only the guests that use it. Thread-safe.
+ * repeatedly while a lease is missing. It reports what cannot be repaired. Each guest has a task of
+ * its own, so storage that hangs holds up only the guests that use it. Thread-safe.
  */
 final class GuestFollower implements AutoCloseable {
-  /** How often a status file is looked at without a notice from the kernel. */
+  /** How often a status file is polled without a notification from the kernel. */
   private static final Duration POLL = Duration.ofSeconds(2);
 
   private static final Duration FIRST_RETRY = Duration.ofMillis(20);
@@ -41,7 +41,10 @@ final class GuestFollower implements AutoCloseable {
 
   private static final int BURST = 100;
 
-  /** A lease may be in use for a moment, such as at the end of a migration: that is no alarm. */
+  /**
+   * How long a lease may be missing before that is reported. It may be in use for a moment, such as
+   * at the end of a migration.
+   */
   private static final Duration ALARM = Duration.ofSeconds(3);
 
   private final DiskLeases.World world;
@@ -148,7 +151,7 @@ final class GuestFollower implements AutoCloseable {
       }
     }
 
-    /** Returns the version of the signal at the end of the wait. */
+    /** Waits for a pause in libvirt's calls, and returns the version of the signal at that time. */
     private long awaitQuiet() {
       for (int i = 0; i < BURST; i++) {
         if (!changed.await(changed.version(), QUIET) && !holder.isBusy()) {

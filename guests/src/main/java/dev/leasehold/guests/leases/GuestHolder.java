@@ -32,14 +32,14 @@ import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * The QEMU process of one guest. This is the one place that compares the leases that a guest has
- * with those that it needs, and mends the difference.
+ * with those that it needs, and corrects the difference.
  *
  * <p><b>The process has the leases of its disks from before QEMU is executed until it cannot write
  * to them any more.</b> What it needs is what libvirt's status file lists, and the {@link
- * Announcements} that the file does not list yet. libvirt's calls are hints to look: they only
- * bracket the time in which the guest's CPUs run, and QEMU uses its images outside that time, too.
- * Only a migration takes leases from a process that lives ({@link Handover}). The engine watches
- * the process, and releases its leases when it has ended.
+ * Announcements} that the file does not list yet. libvirt's calls are just hints to compare again:
+ * they only bracket the time in which the guest's CPUs run, and QEMU uses its images outside that
+ * time, too. Only a migration takes leases from a process that lives ({@link Handover}). The engine
+ * watches the process, and releases its leases when it has ended.
  *
  * <p>Thread-safe: one command at a time. Commands block on storage.
  */
@@ -76,7 +76,7 @@ final class GuestHolder {
   private final Announcements announcements = new Announcements();
   private final ReentrantLock turn = new ReentrantLock(true);
 
-  /** The announcements as the engine has noted them. */
+  /** The encoded announcements, as they were last passed to the engine. */
   private String memo;
 
   /** Whether the guest's CPUs have run in this process, or a revert has changed its disks. */
@@ -89,7 +89,8 @@ final class GuestHolder {
   private volatile Optional<String> limitation = Optional.empty();
 
   /**
-   * @param memo what the daemon before this one has noted of the process; empty for a new one
+   * @param memo the announcements that the previous daemon saved for the process; empty for a new
+   *     process
    */
   GuestHolder(
       GuestServices services, Guest guest, HolderId id, Processes.Handle process, String memo) {
@@ -118,12 +119,12 @@ final class GuestHolder {
     return process.alive();
   }
 
-  /** Whether a command is under way; no promise about the next moment. */
+  /** Whether a command is in progress. The answer may be outdated at once. */
   boolean isBusy() {
     return turn.isLocked();
   }
 
-  /** Whether the process holds a lease for this thing; no promise about the next moment. */
+  /** Whether the process holds a lease for {@code key}. The answer may be outdated at once. */
   boolean has(Wanted.Key key) {
     return !held.forThing(key).isEmpty();
   }
@@ -163,7 +164,9 @@ final class GuestHolder {
     return statusFile.written();
   }
 
-  /** To be asked when the process has ended: whether libvirt may have ended it for a revert. */
+  /**
+   * Whether libvirt may have ended the process for a revert. Call this after the process has ended.
+   */
   boolean hasSuccessor() {
     return status()
         .filter(status -> status.is(Operation.START) || status.is(Operation.SNAPSHOT))
@@ -287,7 +290,8 @@ final class GuestHolder {
           .filter(_ -> Planner.isImage(plan.getKey()))
           .ifPresent(imagesAtSource::add);
     }
-    // libvirt does not say which disks it copies. But if none is a new one, it copies a shared one.
+    // libvirt does not say which disks it copies. If the source holds the leases of all images, the
+    // migration would copy a disk onto itself.
     long images = own.keySet().stream().filter(Planner::isImage).count();
     if (status.job().copiesStorage() && images > 0 && imagesAtSource.size() == images) {
       throw Refusals.copiedOntoItself(imagesAtSource.getFirst(), services.planner());
@@ -304,7 +308,10 @@ final class GuestHolder {
     return refusal;
   }
 
-  /** A source with libvirt's sanlock plugin does not say which guest it holds a lease for. */
+  /**
+   * Whether the refused lease may be held by the source of the migration. A source with libvirt's
+   * sanlock plugin does not say which guest it holds a lease for.
+   */
   private boolean mayBeOfSource(Refusal refusal) {
     Optional<LeaseHolder> holder = refusal.culprit();
     return refusal.code().isInUse()
@@ -315,10 +322,11 @@ final class GuestHolder {
   // ---- libvirt's calls ----
 
   /**
-   * libvirt asks for one thing: it is about to let QEMU open it, or to start the guest's CPUs.
+   * Answers libvirt's request for one disk or lease element: libvirt is about to let QEMU open it,
+   * or to start the guest's CPUs.
    *
-   * @return whether the guest did not have the thing, or has not run with it yet
-   * @throws LeaseFailure if libvirt must not go on
+   * @return whether the guest did not have it before, or has not run with it yet
+   * @throws LeaseFailure if libvirt must not continue
    */
   boolean acquire(Wanted asked) throws LeaseFailure {
     turn.lock();
@@ -351,7 +359,7 @@ final class GuestHolder {
   private boolean announce(GuestNeeds needs, Wanted asked) throws LeaseFailure {
     Optional<Wanted> before = announcements.get(asked.key());
     announcements.add(asked, needs.status());
-    rememberAnnouncements(); // before the leases are granted: what cannot be noted is refused
+    rememberAnnouncements(); // first, so that nothing is granted that could not be saved
     Wanted wanted = announcements.get(asked.key()).orElseThrow();
     try {
       leases.take(
@@ -372,7 +380,10 @@ final class GuestHolder {
     return needs.is(Operation.MIGRATION_OUT) ? OTHER_END : Duration.ZERO;
   }
 
-  /** The first call gets the guest all its own disks at once, because it may be in its downtime. */
+  /**
+   * Prepares the start of the CPUs. The first call acquires all exclusive disks at once, because
+   * the guest may be in the downtime of a migration.
+   */
   private void startCpus(GuestNeeds needs, DomainStatus status, Wanted asked) throws LeaseFailure {
     if (mayBeRestored && status.isRestored()) {
       history.requireFreshManagedSave(needs, leases);
@@ -384,7 +395,7 @@ final class GuestHolder {
             .waitingForSameGuest(patience(needs))
             .withShareEnough(migration.isHeld()));
     handover.cpusStart(status);
-    // The destination of a migration is recorded when it runs: until then the source may go on.
+    // The destination of a migration is recorded only once it runs, since the source may resume.
     if (!status.is(Operation.MIGRATION_IN)) {
       hasWritten = true;
       boolean _ = history.update(needs, leases, true);
@@ -404,8 +415,8 @@ final class GuestHolder {
   }
 
   /**
-   * libvirt gives one thing up: the guest's CPUs have stopped, or QEMU has closed the image. The
-   * leases stay for as long as the status file lists the thing.
+   * Notes that libvirt gives up one disk or lease element: the guest's CPUs have stopped, or QEMU
+   * has closed the image. The leases stay for as long as the status file lists it.
    */
   void release(Wanted.Key key) throws LeaseFailure {
     turn.lock();
@@ -429,7 +440,9 @@ final class GuestHolder {
 
   // ---- the comparison ----
 
-  /** Mends the difference between the guest's leases and its needs. Waits for no other holder. */
+  /**
+   * Corrects the difference between the guest's leases and its needs. Waits for no other holder.
+   */
   Outcome reconcile() {
     turn.lock();
     try {
@@ -538,7 +551,9 @@ final class GuestHolder {
     return isDone;
   }
 
-  /** The leases that may be for nothing any more: all, if the guest's needs are known in full. */
+  /**
+   * The leases that may no longer be needed: all of them, if the guest's needs are known in full.
+   */
   private Set<ResourceId> formerLeases(GuestNeeds needs) throws LeaseFailure {
     Set<ResourceId> former = new HashSet<>();
     if (needs.isComplete()) {
@@ -577,7 +592,7 @@ final class GuestHolder {
         && held.holdersOf(need.where()).stream().anyMatch(this::isSameGuestElsewhere);
   }
 
-  /** Host ids would not do: a host may have another one in each store. */
+  /** Compares UUIDs and not host ids, because a host may have a different id in each store. */
   private boolean isSameGuestElsewhere(LeaseHolder holder) {
     return !holder.local() && holder.guestUuid().equals(Optional.of(guest.uuid()));
   }

@@ -57,7 +57,7 @@ final class GuestHolders {
     return Optional.ofNullable(byPid.get(guest.pid())).filter(GuestHolder::alive);
   }
 
-  /** All holders that are known. */
+  /** Returns all known holders. */
   synchronized List<GuestHolder> all() {
     return List.copyOf(byPid.values());
   }
@@ -68,7 +68,7 @@ final class GuestHolders {
     return known.isPresent() ? known.get() : register(guest);
   }
 
-  /** Takes over the guests of the daemon before this one. */
+  /** Takes over the guests of the previous daemon. */
   synchronized void recover() {
     for (HolderSnapshot holder : manager.leases().snapshot().holders()) {
       Optional<UUID> uuid = holder.label().guestUuid();
@@ -173,7 +173,7 @@ final class GuestHolders {
         .anyMatch(holder -> !services.world().processes().lives(holder.process()));
   }
 
-  /** Releases those of these leases that no process has adopted. */
+  /** Releases the inherited leases that no process has adopted. */
   void releaseUnclaimed(List<GrantedLease> inherited) {
     for (GrantedLease lease : inherited) {
       ResourceId id = lease.where().id();

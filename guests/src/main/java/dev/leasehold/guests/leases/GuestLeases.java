@@ -21,9 +21,10 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Translates between the things that one process wants and its leases: which leases a thing needs,
- * in which store they lie, and which of them the process holds. It takes the leases of several
- * things together, all or none. Not thread-safe; blocks on storage.
+ * Translates between the {@link Wanted} things of one process (disks, backing files, lease
+ * elements) and its leases: which leases a thing needs, in which store they lie, and which of them
+ * the process holds. It takes the leases of several things together, all or none. Not thread-safe;
+ * blocks on storage.
  */
 final class GuestLeases {
   /** After a wait of this length, another guest may have come and gone since the checks. */
@@ -120,8 +121,8 @@ final class GuestLeases {
     try {
       return locate(wanted, services.planner().needs(wanted), terms);
     } catch (LeaseFailure e) {
-      // What the guest has stays its own, though it could not be granted now: libvirt ends a guest
-      // that is refused at a reboot.
+      // The guest keeps the leases that it has, even if they could not be granted now, because
+      // libvirt ends a guest that is refused at a reboot.
       List<Need> has = heldFor(wanted);
       if (has.isEmpty()) {
         throw e;
@@ -138,7 +139,7 @@ final class GuestLeases {
       requireJoined(element, terms);
       return needs;
     }
-    // A free lease may move to another store now, where it has no records.
+    // Check before a free lease moves to another store, where its records would be missing.
     Cluster.Consent toMove =
         () -> {
           terms.check().require(wanted, needs.getFirst());

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
  *
  * @param status the guest's status file; empty if it is missing or of an unknown shape
  * @param listed what the status file lists
- * @param wanted the same, together with the {@link Announcements}
+ * @param wanted what is listed, together with the {@link Announcements}
  */
 record GuestNeeds(
     Optional<DomainStatus> status, Map<Wanted.Key, Wanted> listed, Map<Wanted.Key, Wanted> wanted) {

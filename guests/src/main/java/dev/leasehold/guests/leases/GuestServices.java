@@ -7,9 +7,9 @@ import dev.leasehold.cluster.host.TimedCalls;
 import dev.leasehold.engine.LeaseManager;
 
 /**
- * What the guests of one host have in common.
+ * The services that all guests of one host share.
  *
- * @param files for file calls that may hang
+ * @param files runs file calls that may hang
  */
 record GuestServices(
     LeaseManager manager,

@@ -21,11 +21,14 @@ final class Handover {
   enum Role {
     /** The guest lives in this process, which needs its leases. */
     OWNER,
-    /** The guest is on its way to this process, whose images are inactive. It takes no lease. */
+    /** The guest is migrating to this process, whose images are inactive. It takes no lease. */
     ARRIVING,
     /** The CPUs are stopped for a destination with Leasehold. The leases are shared with it. */
     OFFERING,
-    /** The CPUs are stopped for a destination with libvirt's sanlock plugin. It needs them free. */
+    /**
+     * The CPUs are stopped for a destination with libvirt's sanlock plugin, which needs the leases
+     * to be free.
+     */
     YIELDING
   }
 
@@ -43,11 +46,11 @@ final class Handover {
   /** The status file that still says "running" although the CPUs have stopped. */
   private Optional<Outdated> outdated = Optional.empty();
 
-  /** A guest that resumes by itself may get the same text again, but with another time. */
+  /** A status file with its time. A guest that resumes by itself may get the same text again. */
   private record Outdated(DomainStatus status, Optional<Instant> written) {}
 
   /**
-   * @param hasDestination looks whether another host holds the guest's migration lease
+   * @param hasDestination checks whether another host holds the guest's migration lease
    */
   Handover(BooleanSupplier hasDestination) {
     this.hasDestination = hasDestination;

@@ -30,8 +30,8 @@ import java.util.Optional;
 
 /**
  * The leases of one guest's process in the engine, and the commands that change them. It decides
- * nothing about which leases the guest should have. One command at a time; the questions are
- * thread-safe.
+ * nothing about which leases the guest should have. Only one command may run at a time; the queries
+ * are thread-safe.
  */
 final class HeldLeases {
   /** How long to wait while this host is changing a lease, or while a cleanup holds it. */
@@ -140,7 +140,7 @@ final class HeldLeases {
         .isPresent();
   }
 
-  /** The guest's leases that say themselves that they are for this thing. */
+  /** The guest's leases whose own disk path or id matches {@code key}. */
   List<ResourceLocation> forThing(Wanted.Key key) {
     return manager.leases().snapshot().leases().stream()
         .filter(lease -> key.isOf(lease) && mode(lease.where().id()).isPresent())
@@ -148,7 +148,7 @@ final class HeldLeases {
         .toList();
   }
 
-  /** Fails if the host lease is lost under which the guest holds a lease. */
+  /** Fails if this host has lost its host lease in the lockspace of {@code need}. */
   void requireValid(Need need) throws LeaseFailure {
     try {
       manager.lockspaces().ensureValid(need.id().lockspace());
@@ -181,7 +181,7 @@ final class HeldLeases {
     return refusal;
   }
 
-  /** Acquires one of the requested leases by itself, with patience, and then the others. */
+  /** Acquires one of the requested leases first, with retries, and then the others. */
   private Optional<Refusal> acquireAfter(
       LeaseRequest first, List<LeaseRequest> requests, AcquireOptions options, Duration sameGuest)
       throws LeaseFailure {
@@ -238,7 +238,7 @@ final class HeldLeases {
         || culprit.flatMap(LeaseHolder::who).filter(Claim.HOLDER::equals).isPresent()) {
       return PASSING;
     }
-    // A holder without a note may be either: a host with sanlock's daemon writes no notes.
+    // A holder without a note may be this guest or another: sanlock's daemon writes no notes.
     boolean isSameGuest =
         culprit
             .filter(holder -> !holder.local())
@@ -304,7 +304,9 @@ final class HeldLeases {
         "process " + guest.pid() + " of guest " + guest.name() + " has ended");
   }
 
-  /** Pauses between the attempts of one command; they grow, since a guest may be waiting. */
+  /**
+   * The pauses between the attempts of one command. They start short, as a guest may be waiting.
+   */
   private final class Retries {
     private final long begun = clock.bootNanos();
     private Duration pause = FIRST_PAUSE;

@@ -14,12 +14,12 @@ import java.util.UUID;
  * the disks are safe even if libvirt does not answer (docs/libvirt.md).
  */
 public record LossProgram(LeaseholdConfig config) {
-  /** Well below the grace period: a virsh that hangs for ever is not to be left behind. */
+  /** Limits virsh to well below the grace period, so that none that hangs is left behind. */
   private static final String BOUND = "timeout 30 ";
 
   private static final String DESTROY = "destroy";
 
-  /** The program; empty for plain signals. */
+  /** The program for a guest; empty if the guest is ended by plain signals. */
   Optional<KillPath> of(UUID guest) {
     return script(config.lostLeaseAction(), guest)
         // Escaped, so that the arguments are split where we want it (wire.md 4.3).
@@ -27,7 +27,7 @@ public record LossProgram(LeaseholdConfig config) {
         .map(arguments -> new KillPath("/bin/sh", arguments, false));
   }
 
-  /** What becomes of whoever has this program, as in {@code is being powered off}. */
+  /** Says what this program does to a holder, as in {@code is being powered off}. */
   public static String inWords(KillPath program) {
     return program.arguments().contains(DESTROY + "\\ ")
         ? "is being powered off"

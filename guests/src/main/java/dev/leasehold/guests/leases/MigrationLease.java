@@ -25,7 +25,7 @@ import java.util.UUID;
  */
 record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
 
-  /** Its name looks like that of a disk's lease, so that a cleanup removes it. */
+  /** The migration lease of a guest. Its name looks like a disk's, so that a cleanup removes it. */
   private Need of(UUID uuid) {
     return new Need(
         services.cluster().primary().lease(LeaseName.ofPath("migration of " + uuid)),
@@ -47,7 +47,7 @@ record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
    * Takes the lease for an incoming process.
    *
    * @param earlier for how long to wait for the destination of an earlier migration
-   * @throws LeaseFailure if that one keeps the lease
+   * @throws LeaseFailure if that destination keeps the lease
    */
   void take(AcquireOptions options, Duration earlier) throws LeaseFailure {
     if (services.cluster().isPrimaryWell()) {
@@ -80,7 +80,7 @@ record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
 
   /**
    * Refuses a disk whose guest is migrating. Its lease may be shared or free for a moment then, but
-   * it is spoken for.
+   * the disk is reserved for that guest.
    *
    * @param last the guest that has run last on the disk
    */
@@ -91,7 +91,7 @@ record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
     if (isOnlyRead || hasArrived || holder(last.guest()).isEmpty()) {
       return;
     }
-    // The destination may be silent, or just ending: an acquisition waits until that is known.
+    // The destination may be unresponsive or just ending. An acquisition waits until that is known.
     Need migration = of(last.guest());
     Optional<Refusal> refusal =
         held.acquire(List.of(migration.request(HoldMode.SHARED)), options, Duration.ZERO);

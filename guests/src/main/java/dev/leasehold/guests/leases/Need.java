@@ -24,7 +24,7 @@ record Need(
     return where.id();
   }
 
-  /** Of the lease, and of its file. */
+  /** The name of the lease and of its file. */
   String name() {
     return id().resource().toString();
   }
@@ -48,12 +48,12 @@ record Need(
     return new Need(other, mode, create, disk);
   }
 
-  /** The same lease, of something that is only read. */
+  /** The same lease in shared mode. */
   Need shared() {
     return new Need(where, HoldMode.SHARED, create, disk);
   }
 
-  /** As a request, in this mode. */
+  /** The engine's request for this lease in the mode {@code as}. */
   LeaseRequest request(HoldMode as) {
     LeaseRequest request = LeaseRequest.of(where, as);
     if (create.isPresent()) {

@@ -108,7 +108,9 @@ final class Planner {
     return names(path).stream().distinct().map(name -> need(name, path, mode)).toList();
   }
 
-  /** A backing file without a safe identity keeps no guest from starting. */
+  /**
+   * The leases of a backing file. Without a safe identity its path is used, so the guest can start.
+   */
   private List<Need> backing(String path) {
     try {
       return disk(path, HoldMode.SHARED);

@@ -46,7 +46,7 @@ import java.util.Set;
  * <p>Thread-safe. It keeps no state, so a restart of the daemon loses nothing.
  */
 public final class PluginGuests {
-  /** How long the lease directory may take to answer. */
+  /** How long the lease directory may take to answer one file access. */
   private static final Duration LOOK = Duration.ofSeconds(30);
 
   /** For how long to wait for the leases of a process of this guest that has just ended. */

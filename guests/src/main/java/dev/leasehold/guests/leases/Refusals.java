@@ -14,20 +14,19 @@ import dev.leasehold.ondisk.ShellWord;
 import java.util.Collection;
 import java.util.Optional;
 
-/** Refusals of the engine as a person at {@code virsh} should read them. */
+/** Turns the engine's refusals into messages for the user of {@code virsh}. */
 final class Refusals {
-  /** {@code (EROFS, read-only file system): mount …}. */
   private Refusals() {}
 
   /**
-   * A refused acquisition.
+   * The failure for a refused acquisition.
    *
-   * @param guest that has asked
+   * @param guest the guest that asked
    * @param things what the leases were asked for
    */
   static LeaseFailure of(Refusal refusal, Guest guest, Collection<Wanted> things, Planner planner) {
     if (isBusy(refusal.code())) {
-      // One guest has the same disks on every host, so the hint would lead its owner astray.
+      // A guest has the same disks on every host, so the hint would be misleading.
       boolean isSameGuest =
           refusal.culprit().flatMap(LeaseHolder::guestUuid).equals(Optional.of(guest.uuid()));
       String hint = isSameGuest ? "" : hint(refusal, planner);
@@ -40,7 +39,7 @@ final class Refusals {
         LeaseFailure.withRemedy(refusal.message(), refusal.code()));
   }
 
-  /** Whoever reads it may not know that the disks of the two guests have to do with each other. */
+  /** Explains how the disks of the two guests are related, which the user may not know. */
   private static String relation(Refusal refusal, Collection<Wanted> things) {
     for (Wanted thing : things) {
       if (thing instanceof Wanted.Backing(String path, Wanted.Disk disk)
@@ -65,7 +64,9 @@ final class Refusals {
             "a backing file of " + image.disk().described() + ": " + failure.words());
   }
 
-  /** Another host may have a different file under the same path. */
+  /**
+   * Suggests {@code local_directories} if another host may have a different file at the same path.
+   */
   private static String hint(Refusal refusal, Planner planner) {
     return disk(refusal)
         .filter(_ -> refusal.culprit().filter(holder -> !holder.local()).isPresent())
@@ -79,7 +80,7 @@ final class Refusals {
   }
 
   /**
-   * A disk is spoken for, because its guest migrates.
+   * The failure for a disk that is reserved because its guest is migrating.
    *
    * @param migration the refusal of that guest's migration lease
    */
@@ -92,7 +93,7 @@ final class Refusals {
   /** A guest cannot come to this host, because an earlier migration of it is not complete. */
   static LeaseFailure stillMigrating(Guest guest, Refusal migration) {
     if (migration.code() == ErrorCode.EBUSY) {
-      // No other host is involved: this one is still settling the lease, as after a crash.
+      // No other host is involved: this host is still settling the lease, as after a crash.
       return busy(
           "guest %s cannot be migrated to this host yet: %s; try again in a moment"
               .formatted(guest.name(), migration.message()));
@@ -124,7 +125,7 @@ final class Refusals {
     return new LeaseFailure(LeaseFailure.Kind.BUSY, words);
   }
 
-  /** A refused conversion or registration, of that thing. */
+  /** The failure for a refused conversion or registration of {@code subject}. */
   static LeaseFailure of(String subject, LeaseException e) {
     return isBusy(e.code())
         ? new LeaseFailure(LeaseFailure.Kind.BUSY, LeaseFailure.inWords(subject, e))

@@ -20,31 +20,37 @@ import java.util.stream.Stream;
  * @param written when the file was written last, or copied
  */
 record SavedMemory(Path file, Instant written) {
-  /** Where libvirt keeps those of {@code managedsave}. */
+  /** Where libvirt keeps the files of {@code managedsave}. */
   private static final Path MANAGED = Path.of("/var/lib/libvirt/qemu/save");
 
   private static final String MAGIC = "LibvirtQemudSave";
 
-  /** Its XML begins after some words, with name and UUID. */
+  /**
+   * The bytes that are read of a file. They include the start of its XML, with the name and UUID.
+   */
   private static final int HEAD = 4096;
 
   /** A process can have millions of descriptors. Those that it has inherited come first. */
   private static final int MOST_DESCRIPTORS = 20_000;
 
   /**
-   * Looks for it. Reads files, so it takes as long as their storage does.
+   * Looks for the file among those that a starting guest has open. Blocks for as long as their
+   * storage does.
    *
-   * @param guest whose process is still one of libvirt's, with all files that libvirt has open
+   * @param guest a guest whose process has not executed QEMU yet, and still has libvirt's open
+   *     files
    */
   static Optional<SavedMemory> ofStart(Guest guest) {
     try (Stream<Path> open = Files.list(Path.of("/proc", Integer.toString(guest.pid()), "fd"))) {
       return first(guest, open.limit(MOST_DESCRIPTORS).toList());
     } catch (IOException | UncheckedIOException e) {
-      return Optional.empty(); // it has ended
+      return Optional.empty(); // the process has ended
     }
   }
 
-  /** Of a guest whose file another process reads, past the page cache. */
+  /**
+   * The guest's file of {@code managedsave}, for when a helper process reads it with direct I/O.
+   */
   static Optional<SavedMemory> managed(Guest guest) {
     return first(guest, List.of(MANAGED.resolve(guest.name() + ".save")));
   }

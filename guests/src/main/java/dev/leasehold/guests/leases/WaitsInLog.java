@@ -18,10 +18,10 @@ import java.util.Map;
 
 /**
  * Tells the log why the start of a guest takes so long: {@code virsh start} says nothing while it
- * waits for the end of a silent host. One line for each lease. Thread-safe.
+ * waits for an unresponsive host to count as dead. There is one line for each lease. Thread-safe.
  */
 final class WaitsInLog implements AcquireProgress {
-  /** A live host whose next renewal is only a moment away is not worth a line. */
+  /** The report at which the line is logged. Before that, a live owner may renew at any moment. */
   private static final int CALLS_BEFORE_A_WORD = 3;
 
   private final Guest guest;

@@ -38,7 +38,7 @@ public sealed interface Wanted {
     boolean isOf(LeaseSnapshot lease);
   }
 
-  /** An image by its path as the guest's XML has it. */
+  /** Identifies an image by its path in the guest's XML. */
   record DiskKey(String path) implements Key {
     @Override
     public String described() {
@@ -51,7 +51,7 @@ public sealed interface Wanted {
     }
   }
 
-  /** A {@code <lease>} element. */
+  /** Identifies a {@code <lease>} element. */
   record ElementKey(String lockspace, String key) implements Key {
     @Override
     public String described() {
