@@ -12,10 +12,11 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * Completion for bash and zsh, from the commands' own descriptions. No process is started for it.
+ * Generates the completion scripts for bash and zsh from the commands' specifications. The scripts
+ * start no process.
  *
  * @param specs the commands
- * @param scripts directory with what is around them
+ * @param scripts the directory with the templates of the scripts
  */
 public record Completion(List<CommandSpec> specs, Path scripts) {
   private static final Pattern NO_WORD = Pattern.compile("[^|]*[^a-z|-][^|]*");
@@ -47,7 +48,7 @@ public record Completion(List<CommandSpec> specs, Path scripts) {
     return specs.stream().map(part).collect(Collectors.joining());
   }
 
-  /** For bash. */
+  /** Returns the completion script for bash. */
   public String bash() throws IOException {
     return Files.readString(scripts.resolve("bash"))
         .replace("@NAMES@", all(spec -> spec.name() + " ").strip())
@@ -80,7 +81,7 @@ public record Completion(List<CommandSpec> specs, Path scripts) {
             spec.name(), values, names, spec.rest().isPresent() ? " --" : "", operand(spec).bash());
   }
 
-  /** For zsh. */
+  /** Returns the completion script for zsh. */
   public String zsh() throws IOException {
     return Files.readString(scripts.resolve("zsh"))
         .replace(

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.dist;
 
-/** The two packages (docs/decisions/0072), and what they say of themselves in both formats. */
+/** The two packages (docs/decisions/0072), with the metadata that deb and rpm share. */
 enum Control {
   PROGRAM(
       "leasehold",
@@ -44,7 +44,7 @@ enum Control {
     this.description = description;
   }
 
-  /** The one that has an installed file. */
+  /** The package that an installed file belongs to. */
   static Control of(String path) {
     return path.startsWith(Product.JRE) || path.contains(RUNTIME.packageName) ? RUNTIME : PROGRAM;
   }

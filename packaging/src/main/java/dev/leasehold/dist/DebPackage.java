@@ -15,7 +15,7 @@ import org.vafer.jdeb.shaded.commons.compress.archivers.tar.TarConstants;
 
 /** The .deb, made by jdeb from the stage. */
 record DebPackage(Path sources, Stage stage, Release release, Control control) {
-  /** Writes it into a directory; the file. */
+  /** Writes the package into a directory, and returns its file. */
   Path write(Path directory) throws IOException {
     Path deb =
         directory.resolve(control.packageName + "_" + release.version() + "_" + machine() + ".deb");
@@ -31,7 +31,7 @@ record DebPackage(Path sources, Stage stage, Release release, Control control) {
     DebMaker maker = new DebMaker(new Quiet(), List.of(this::produce), List.of());
     maker.setControl(files.toFile());
     maker.setDeb(deb.toFile());
-    // Not xz: in Java it takes a minute, and saves a tenth of what is compressed already.
+    // Not xz, which takes a minute in Java and saves only a tenth: most files are compressed.
     maker.setCompression("gzip");
     maker.setTarLongFileMode("posix");
     maker.setOutputTimestampMs(release.time().toEpochMilli());
@@ -57,12 +57,12 @@ record DebPackage(Path sources, Stage stage, Release release, Control control) {
           Suggests: libvirt-daemon-system\
           """
               .formatted(release.version());
-      // Before the first release its files were in the program's package.
+      // Before the first release, the runtime's files were in the program's package.
       case RUNTIME -> "Depends: libc6 (>= 2.28), zlib1g\nReplaces: leasehold (<< 0.1.0)";
     };
   }
 
-  /** jdeb adds the installed size. */
+  /** The text of the control file, to which jdeb adds the installed size. */
   private String fields() {
     String indented = " " + control.description.strip().replace("\n", "\n ");
     return """
@@ -91,7 +91,7 @@ record DebPackage(Path sources, Stage stage, Release release, Control control) {
       try {
         produce(consumer, entry);
       } catch (IOException | RuntimeException e) {
-        // jdeb would hide it behind one of its own.
+        // Print the exception, because jdeb would hide it behind one of its own.
         System.err.println(entry.path() + ": " + e);
         throw e;
       }

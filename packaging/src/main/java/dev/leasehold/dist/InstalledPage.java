@@ -8,11 +8,11 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A document of the directory {@code docs} as it is installed: a link to what is not installed
- * would lead nowhere, so the file is named in its place.
+ * Adapts a document of {@code docs} for installation. A link to a file that is not installed would
+ * lead nowhere, so it is replaced by the file's name.
  */
 final class InstalledPage {
-  /** Words in brackets, and where they lead: a file, and perhaps a heading in it. */
+  /** A Markdown link: its text, its file, and an optional anchor. */
   static final Pattern LINK = Pattern.compile("\\[([^\\]]+)\\]\\(([^)#\\s]*)(#[^)\\s]*)?\\)");
 
   private static final Path DOCS = Path.of("docs");
@@ -20,9 +20,9 @@ final class InstalledPage {
   private InstalledPage() {}
 
   /**
-   * The page, from its text.
+   * Returns the text of a page as it is installed.
    *
-   * @param installed whether a file is, by its name relative to the directory
+   * @param installed tells whether a file is installed, by its path relative to {@code docs}
    */
   static String of(String text, Predicate<String> installed) {
     return LINK.matcher(text)

@@ -22,9 +22,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Man pages. What a command takes comes from its own description, exit codes, environment variables
- * and keys from the documents: nothing is written down twice. The other pages are in {@code
- * packaging/man}, where a line such as {@code @KEYS@} stands for what is described elsewhere.
+ * Generates the man pages. A command's options come from its specification; exit codes, environment
+ * variables and keys come from the documents, so nothing is written twice. The other pages are in
+ * {@code packaging/man}, where a line such as {@code @KEYS@} stands for what is described
+ * elsewhere.
  */
 public record ManPages(Path sources, Release release) {
   private static final Pattern INSERTION = Pattern.compile("(?m)^@([A-Z]+) ?(.*)@$");

@@ -17,7 +17,7 @@ import java.util.zip.CRC32;
 
 /** Lays out what is installed. */
 record Product(Path sources, Path target, Stage stage, Release release) {
-  /** Everything private to the product. */
+  /** The directory with the product's private files. */
   static final String HOME = "/usr/lib/leasehold";
 
   /** The Java of the package leasehold-runtime. */
@@ -26,9 +26,9 @@ record Product(Path sources, Path target, Stage stage, Release release) {
   private static final String DOC = "/usr/share/doc/leasehold";
 
   /**
-   * Names that the packages of the originals own on a site that uses them. What is behind them is
-   * in {@link #HOME}; they are links to it, which each kind of package makes in its own way: Debian
-   * sets the originals' aside, RPM leaves names that are taken alone.
+   * Paths that the original packages own where those are installed. Our files lie in {@link #HOME},
+   * and these paths become links to them. The deb package diverts the original files, and the rpm
+   * package leaves existing paths alone.
    */
   static final List<String> SHARED_NAMES =
       List.of(
@@ -54,7 +54,7 @@ record Product(Path sources, Path target, Stage stage, Release release) {
     }
   }
 
-  /** The jar, and what says what is in it. */
+  /** Installs the jar and its SBOM, and writes the jar's checksum into the launcher scripts. */
   private void jar() throws IOException {
     Path jar = stage.at(HOME + "/leasehold.jar");
     Path repository = target.resolve("jars");
@@ -77,14 +77,14 @@ record Product(Path sources, Path target, Stage stage, Release release) {
     }
   }
 
-  /** In the package, and beside it. */
+  /** Writes an SBOM into the package, and a copy beside the package file. */
   private void sbom(Control control, String directory, String text) throws IOException {
     stage.text(directory + "/" + control.packageName + ".cdx.json", text);
     Files.writeString(
         target.resolve(control.packageName + "-" + release.version() + ".cdx.json"), text);
   }
 
-  /** What is as it is in the sources, by the list "install". */
+  /** Copies the files that the list "install" names from the sources, unchanged. */
   private void files() throws IOException {
     for (String line : Files.readAllLines(packaging().resolve("install"))) {
       if (line.startsWith("#") || line.isBlank()) {
@@ -111,7 +111,7 @@ record Product(Path sources, Path target, Stage stage, Release release) {
     return sources.resolve("packaging/src/main/files");
   }
 
-  /** Where a file is: in the product's own directory if its name is one that others may own. */
+  /** Where a file is installed: below {@link #HOME} if its path is one of the shared names. */
   private static String place(String path) {
     return SHARED_NAMES.contains(path) ? HOME + path.substring("/usr".length()) : path;
   }
@@ -155,7 +155,7 @@ record Product(Path sources, Path target, Stage stage, Release release) {
     Completion completion = new Completion(Main.specs(), packaging().resolve("completion"));
     stage.text("/usr/share/bash-completion/completions/leasehold", completion.bash());
     stage.text("/usr/share/zsh/site-functions/_leasehold", completion.zsh());
-    // Debian's zsh looks there, and not into the directory above.
+    // Debian's zsh searches vendor-completions, and not site-functions.
     stage.link(DEBIANS_ZSH, "../site-functions/_leasehold");
   }
 }

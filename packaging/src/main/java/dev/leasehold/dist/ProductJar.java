@@ -23,9 +23,9 @@ import java.util.zip.Deflater;
 import java.util.zip.ZipEntry;
 
 /**
- * All classes of the product in one jar. One, because the JVM opens a jar when it first needs it: a
- * daemon that was started before an upgrade would load late classes from the new version's jars.
- * The one jar is open from the start to the end.
+ * Merges all classes of the product into one jar. The JVM opens a jar when it first needs it, so
+ * with several jars a daemon that was started before an upgrade would load classes of the new
+ * version. A single jar stays open from the start.
  */
 final class ProductJar {
   private static final String MANIFEST = "Manifest-Version: 1.0\r\nMulti-Release: false\r\n\r\n";
@@ -36,7 +36,9 @@ final class ProductJar {
 
   private ProductJar() {}
 
-  /** Merges jars; the first that has a name wins, which may not be a class. */
+  /**
+   * Merges jars. Of two resources with the same name the first wins; a duplicate class is an error.
+   */
   static void merge(List<Path> jars, Path to, Instant time) throws IOException {
     Map<String, byte[]> entries = new TreeMap<>();
     for (Path jar : jars) {
@@ -67,7 +69,10 @@ final class ProductJar {
     }
   }
 
-  /** Without the names of local variables, which only a debugger wants; line numbers stay. */
+  /**
+   * Removes the names of local variables from a class, which only a debugger needs. Line numbers
+   * stay.
+   */
   private static byte[] stripped(String name, byte[] bytes) {
     if (!name.endsWith(".class")) {
       return bytes;
@@ -79,7 +84,8 @@ final class ProductJar {
   private static void put(JarOutputStream out, String name, byte[] bytes, Instant time)
       throws IOException {
     ZipEntry entry = new ZipEntry(name);
-    entry.setTimeLocal(LocalDateTime.ofInstant(time, ZoneOffset.UTC)); // in any time zone
+    entry.setTimeLocal(
+        LocalDateTime.ofInstant(time, ZoneOffset.UTC)); // the same bytes in every time zone
     out.putNextEntry(entry);
     out.write(bytes);
     out.closeEntry();

@@ -8,7 +8,7 @@ import java.util.Locale;
  * What is packaged.
  *
  * @param projectVersion as in the pom, e.g. {@code 0.1.0-SNAPSHOT}
- * @param time of every file in it, so that the same sources give the same packages
+ * @param time the modification time of every file, so that the same sources give the same packages
  * @param machine what its runtime image runs on
  */
 public record Release(String projectVersion, Instant time, Machine machine) {
@@ -21,9 +21,9 @@ public record Release(String projectVersion, Instant time, Machine machine) {
    */
   public record Machine(String debian, String rpm) {
     /**
-     * That of the running JVM.
+     * Returns the architecture of the running JVM.
      *
-     * @throws IllegalStateException on another one, for which nothing was ever tested
+     * @throws IllegalStateException if it is neither amd64 nor aarch64; no other was ever tested
      */
     public static Machine current() {
       String arch = System.getProperty("os.arch", "");
@@ -35,7 +35,7 @@ public record Release(String projectVersion, Instant time, Machine machine) {
     }
   }
 
-  /** A tilde sorts a snapshot before its release, with both package managers. */
+  /** Returns the package version, in which a tilde sorts a snapshot before its release. */
   public String version() {
     return projectVersion.toLowerCase(Locale.ROOT).replace('-', '~');
   }

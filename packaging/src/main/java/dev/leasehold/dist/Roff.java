@@ -25,7 +25,7 @@ final class Roff {
     return raw(".TP\n\\fB" + escaped(term) + "\\fR\n" + indented + "\n");
   }
 
-  /** As it is, e.g. a command line. */
+  /** Adds lines that are not reflowed, e.g. a command line. */
   Roff literal(String lines) {
     return raw(".PP\n.in +4n\n.nf\n" + escaped(lines) + "\n.fi\n.in\n");
   }
@@ -36,12 +36,11 @@ final class Roff {
     return this;
   }
 
-  /** The page. */
   String page() {
     return text.toString();
   }
 
-  /** Text with the marks of Markdown that our tables have, made safe for roff. */
+  /** Converts text with the Markdown that our tables use into escaped roff. */
   static String escaped(String words) {
     String plain = LINK.matcher(words).replaceAll("$1");
     String safe =

@@ -31,7 +31,7 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
           "/usr/share/leasehold",
           "/etc/leasehold");
 
-  /** What only Debian reads. */
+  /** Files that only Debian uses. */
   private static final List<String> LEFT_OUT =
       List.of(
           "/usr/share/lintian",
@@ -39,10 +39,10 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
           "/usr/share/doc/leasehold-runtime/changelog.gz",
           Product.DEBIANS_ZSH);
 
-  /** The distribution's. */
+  /** The distribution's Java package. */
   private static final String JAVA = "java-25-openjdk-headless";
 
-  /** Writes it into a directory; the file. */
+  /** Writes the package into a directory, and returns its file. */
   Path write(Path directory) throws IOException {
     RpmVersion version = new RpmVersion(release.version(), "1");
     String machine = control == Control.PROGRAM ? "noarch" : release.machine().rpm();
@@ -104,17 +104,18 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
         RpmDependencyFlags.RPMLIB,
         RpmDependencyFlags.LESS,
         RpmDependencyFlags.EQUAL);
-    builder.addSuggests(JAVA, ""); // which of the two dnf takes
+    builder.addSuggests(JAVA, ""); // makes dnf prefer this to leasehold-runtime
     builder.addRequirement("/bin/sh", "", RpmDependencyFlags.INTERPRETER);
     builder.addRequirement(
         "config(leasehold)", "" + builder.getVersion(), RpmDependencyFlags.EQUAL);
     builder.addProvides("config(leasehold)", "" + builder.getVersion(), RpmDependencyFlags.EQUAL);
-    // libvirt's plugin, VDSM and lvmlockd ask for it. The original may stay beside this one: wdmd
-    // comes with it, and that the two daemons do not run together is seen to by units and lock.
+    // libvirt's plugin, VDSM and lvmlockd require "sanlock". The original package may stay
+    // installed, since it brings wdmd. The units and a lock keep the two daemons from running
+    // together.
     builder.addProvides("sanlock", "3.8.5", RpmDependencyFlags.EQUAL);
   }
 
-  /** Whenever a Java that it may run on is installed, updated or removed. */
+  /** Runs make-cache whenever a Java that Leasehold can use is installed, updated or removed. */
   private static void triggers(Header<RpmTag> header) {
     int in = RpmDependencyFlags.encode(EnumSet.of(RpmDependencyFlags.TRIGGER_IN));
     int gone = RpmDependencyFlags.encode(EnumSet.of(RpmDependencyFlags.TRIGGER_POSTUN));
@@ -137,7 +138,7 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
       String path = entry.path();
       if (Product.SHARED_NAMES.contains(path)
           || LEFT_OUT.stream().anyMatch(Path.of(path)::startsWith)) {
-        continue; // the script makes the links of names that are free
+        continue; // the install script creates the links whose paths are free
       }
       if (entry.link().isPresent()) {
         context.addSymbolicLink(path, entry.link().get(), (_, _, _) -> information(entry));

@@ -21,9 +21,9 @@ final class RuntimeImage {
           "java.xml"); // the parser for libvirt's files
 
   /**
-   * Not needed to run anything: an index for making other archives, a program for jars, sorting for
-   * the second compiler, which is switched off, signal handlers for programs that contain a JVM,
-   * and what belongs to TLS.
+   * Files that the product does not need: the class list for CDS archives, the launcher of jars, a
+   * sort library for the disabled C2 compiler, signal chaining for programs that embed a JVM, and
+   * the files of TLS.
    */
   private static final List<String> UNUSED =
       List.of(
@@ -37,7 +37,7 @@ final class RuntimeImage {
           "lib/security/public_suffix_list.dat",
           "bin/keytool");
 
-  /** Symbol tables are of no use to anybody here; five megabytes. */
+  /** A script that strips the symbol tables, which saves five megabytes. */
   private static final String STRIP =
       """
       command -v strip >/dev/null || exit 0
@@ -46,9 +46,9 @@ final class RuntimeImage {
       """;
 
   /**
-   * The product speaks no TLS and makes no certificates, so it needs neither those classes, nor the
-   * lists of authorities and domains, nor the tool. Then the provider must not be named either. One
-   * class of each package stays, or jlink refuses.
+   * The excluded classes of TLS and keytool. The product uses no TLS and makes no certificates. The
+   * provider must then be removed from java.security too. One class of each package stays, or jlink
+   * fails.
    */
   private static final List<String> NO_TLS =
       List.of(
@@ -56,7 +56,7 @@ final class RuntimeImage {
           "/java.base/sun/security/tools/keytool/Main*",
           "/java.base/sun/security/tools/keytool/resources/keytool_*");
 
-  /** The names of all characters, and translations of what the launcher and the tools say. */
+  /** The excluded names of Unicode characters, and translations of the launcher and the tools. */
   private static final List<String> NO_NAMES =
       List.of(
           "/java.base/java/lang/uniName.dat",
@@ -68,7 +68,9 @@ final class RuntimeImage {
 
   private RuntimeImage() {}
 
-  /** Makes it in a directory that does not exist yet, with the jlink of the running JDK. */
+  /**
+   * Creates the image in a directory that does not exist yet, with the jlink of the running JDK.
+   */
   static void make(Path image) throws IOException, InterruptedException {
     ToolProvider jlink =
         ToolProvider.findFirst("jlink").orElseThrow(() -> new IOException("this JDK has no jlink"));
@@ -95,8 +97,8 @@ final class RuntimeImage {
   }
 
   /**
-   * Takes these providers out of the numbered list, whose numbers must have no gap; and the
-   * remarks, which are most of the file.
+   * Removes the excluded providers from java.security and renumbers the others, since the numbers
+   * must have no gap. Also drops the comments, which are most of the file.
    */
   static String withoutTls(String settings) {
     StringBuilder text = new StringBuilder();

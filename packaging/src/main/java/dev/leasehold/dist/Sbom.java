@@ -7,12 +7,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What is in a package, for scanners: CycloneDX 1.6. */
+/** The software bill of materials (SBOM) of a package, for scanners, in CycloneDX 1.6. */
 record Sbom(Release release) {
   /**
-   * Of the program.
+   * The SBOM of the program's package.
    *
-   * @param libraries the jars of others in it, by their paths in a Maven repository
+   * @param libraries the third-party jars in it, by their paths in a Maven repository
    */
   String program(List<Path> libraries) {
     List<Json> parts = new ArrayList<>();
@@ -23,7 +23,7 @@ record Sbom(Release release) {
       String version = jar.getName(depth - 2).toString();
       parts.add(component("library", "maven/" + group, name, version).put("group", group));
     }
-    // Without a version: a scanner learns that from the package that has it.
+    // Java has no version here: a scanner learns it from the package that contains Java.
     parts.add(
         new Json()
             .put("type", "platform")
@@ -32,13 +32,13 @@ record Sbom(Release release) {
     return document(Control.PROGRAM, parts);
   }
 
-  /** Of the runtime, which is a part of the JDK that runs this. */
+  /** The SBOM of the runtime package, which is a part of the JDK that runs this build. */
   String runtime() {
     String version = System.getProperty("java.version", "");
     String modules = String.join(", ", RuntimeImage.MODULES);
     Json java =
         component("platform", "generic/oracle", "openjdk", version)
-            // The name under which its vulnerabilities are listed, whoever has built it.
+            // Vulnerabilities of OpenJDK are listed under this name, whoever has built it.
             .put("cpe", "cpe:2.3:a:oracle:openjdk:" + version + ":*:*:*:*:*:*:*")
             .put("publisher", System.getProperty("java.vendor", ""))
             .put("description", "Build " + Runtime.version() + ": " + modules);

@@ -21,19 +21,19 @@ import java.util.zip.GZIPOutputStream;
  * The installed files as a tree: the packages of both formats are made from it, so they cannot
  * differ. Owner and group are root for all of them.
  *
- * @param root where it is now
- * @param time of all files
+ * @param root the root of the tree in the build directory
+ * @param time the modification time of all files
  */
 public record Stage(Path root, Instant time) {
   /**
-   * One thing in the tree.
+   * A file, directory or link in the tree.
    *
    * @param path as installed, e.g. {@code /usr/bin/leasehold}
-   * @param file where it is now
-   * @param link what a symbolic link leads to
+   * @param file its path in the build directory
+   * @param link the target of a symbolic link
    */
   public record Entry(String path, Path file, Optional<String> link) {
-    /** Whether it is a directory. */
+    /** Whether the entry is a directory, and not a link to one. */
     public boolean isDirectory() {
       return link.isEmpty() && Files.isDirectory(file);
     }
@@ -50,12 +50,12 @@ public record Stage(Path root, Instant time) {
     return new Stage(Files.createDirectories(root), time);
   }
 
-  /** Where an installed path is now. */
+  /** Returns the path in the build directory for an installed path. */
   public Path at(String path) {
     return root.resolve(path.substring(1));
   }
 
-  /** The same; its directory is made. */
+  /** Like {@link #at}, and creates the parent directory. */
   private Path place(String path) throws IOException {
     Path file = at(path);
     Files.createDirectories(Objects.requireNonNull(file.getParent()));
@@ -93,7 +93,7 @@ public record Stage(Path root, Instant time) {
     Files.createSymbolicLink(place(path), Path.of(target));
   }
 
-  /** Sets times; the last thing to be done. */
+  /** Sets the modification times of all files. Call this last. */
   public void finish() throws IOException {
     for (Entry entry : entries()) {
       if (entry.link().isEmpty()) {
@@ -102,7 +102,7 @@ public record Stage(Path root, Instant time) {
     }
   }
 
-  /** Everything in it but the root, parents first. */
+  /** Returns all entries except the root, parents first. */
   public List<Entry> entries() throws IOException {
     List<Entry> entries = new ArrayList<>();
     try (Stream<Path> paths = Files.walk(root)) {
@@ -117,7 +117,7 @@ public record Stage(Path root, Instant time) {
     return entries;
   }
 
-  /** What a package has of it, with the directories above that. */
+  /** The entries of one package, with their parent directories. */
   List<Entry> entries(Control control) throws IOException {
     List<Entry> all = entries();
     List<Path> own =
