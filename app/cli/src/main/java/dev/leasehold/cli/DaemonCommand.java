@@ -44,7 +44,7 @@ import java.util.function.UnaryOperator;
 final class DaemonCommand implements Command {
   private static final List<String> LEVELS = List.of("info", "error", "warning", "debug");
 
-  /** As syslog counts them. */
+  /** The names of syslog's priorities. The index is the priority's number. */
   private static final List<String> PRIORITIES =
       List.of("emergency", "alert", "critical", "error", "warning", "notice", "info", "debug");
 
@@ -115,8 +115,8 @@ final class DaemonCommand implements Command {
   private static DaemonOptions options(
       Arguments arguments, Terminal terminal, ConfigFiles leases, Path sanlock) throws BadOption {
     DaemonOptions options = new DaemonOptions();
-    // Guests are other users' processes, and the lease directory is root's: unlike the daemon of
-    // the sanlock socket alone, this one is root unless it is told otherwise.
+    // Guests are other users' processes, and the lease directory belongs to root. So, unlike
+    // "sanlock daemon", this daemon runs as root unless it is configured otherwise.
     options.put(DaemonOption.UNAME, "root");
     if (arguments.value("config").isPresent()) {
       SanlockConf.readNamed(sanlock, options);
@@ -147,14 +147,15 @@ final class DaemonCommand implements Command {
     }
   }
 
-  /** What is served, in the order in which it is opened. */
+  /** The daemon's services, in the order in which they are opened. */
   private static List<Service.Maker> services(LeaseholdConfig leases, Optional<String> named)
       throws BadOption {
     List<Service.Maker> services = new ArrayList<>();
     if (leases.sanlockSocket().isPresent()) {
       services.add(SanlockService::new);
     }
-    // Before libvirt can ask for anything: it must not start marked guests by itself.
+    // Failover is opened before libvirt can ask for leases: libvirt must not autostart guests
+    // itself.
     List<FailoverService> restarts = new CopyOnWriteArrayList<>();
     AtomicReference<Optional<LibvirtService>> libvirt = new AtomicReference<>(Optional.empty());
     if (leases.virtlockdSocket().isPresent()) {

@@ -8,8 +8,9 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 
 /**
- * What leasehold.conf says of the daemon itself. A key that it does not set leaves what
- * sanlock.conf says: a watchdog_fire_timeout that is not that of the other hosts would be unsafe.
+ * Applies the keys of leasehold.conf that concern the daemon itself. A key that is not set there
+ * keeps its value from sanlock.conf, because a watchdog_fire_timeout that differs from the other
+ * hosts' would be unsafe.
  */
 final class LeaseOptions {
   private LeaseOptions() {}
@@ -28,13 +29,13 @@ final class LeaseOptions {
     }
     leases.hostName().ifPresent(name -> options.put(DaemonOption.OUR_HOST_NAME, name));
     leases.notifyCommand().ifPresent(it -> options.put(DaemonOption.NOTIFY_COMMAND, it));
-    // Without that socket the leases there are those of another daemon, which may run.
+    // Without the virtlockd socket, the lease directory may belong to another daemon.
     leases
         .virtlockdSocket()
         .ifPresent(_ -> options.put(DaemonOption.LEASE_DIRECTORY, leases.diskLeaseDir()));
     switch (leases.watchdog()) {
       case AUTO -> {
-        // A device that sanlock.conf names, or no watchdog at all, stays.
+        // Keep the choice of sanlock.conf: its device, or no watchdog at all.
         if (options.text(DaemonOption.WATCHDOG_DEVICE).isEmpty()) {
           options.put(DaemonOption.WATCHDOG_DEVICE, leases.watchdogDevice());
           options.put(DaemonOption.AUTO_WATCHDOG, 1);

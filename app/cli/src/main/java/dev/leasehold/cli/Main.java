@@ -41,7 +41,7 @@ import java.util.List;
 
 /** Entry point of the {@code leasehold} command. */
 public final class Main {
-  /** What the whole is for, in one sentence. */
+  /** The purpose of Leasehold in one sentence, for help and man pages. */
   public static final String PURPOSE =
       "Keeps two processes, on one host or on many, off one disk: holds a lease on shared storage"
           + " for every disk while a command runs.";
@@ -85,7 +85,7 @@ public final class Main {
         .toList();
   }
 
-  /** What every command is called and takes, for help, man pages and completion. */
+  /** Returns the specifications of all commands, for help, man pages and completion. */
   public static List<CommandSpec> specs() {
     return commands().stream().map(Command::spec).toList();
   }

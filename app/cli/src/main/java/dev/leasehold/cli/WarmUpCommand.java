@@ -31,16 +31,15 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * {@code leasehold warm-up}, which help does not list: does once what users do, so that the cache
- * that the JVM writes meanwhile (docs/decisions/0004-launcher.md) has what later starts need. To be
- * started with {@code LEASEHOLD_STATE_DIR} and {@code LEASEHOLD_RUNTIME_DIR} in a directory that is
- * thrown away.
+ * {@code leasehold warm-up}, which help does not list. It runs the common commands once, so that
+ * the JVM's start-up cache (docs/decisions/0004-launcher.md) gets the classes that later starts
+ * need. Start it with {@code LEASEHOLD_STATE_DIR} and {@code LEASEHOLD_RUNTIME_DIR} in a temporary
+ * directory.
  */
 final class WarmUpCommand implements Command {
-  /** Its name. */
   static final String NAME = "warm-up";
 
-  /** What is done with a daemon in a lease directory, which it has for itself. */
+  /** The commands that are run against a daemon with a private lease directory. */
   private static final String WITH_DAEMON =
       """
       sanlock client init -s __LIBVIRT__DISKS__:0:DIR/__LIBVIRT__DISKS__:0 -o 1
@@ -71,7 +70,7 @@ final class WarmUpCommand implements Command {
         new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
     Terminal silent = new Terminal(nowhere, nowhere, true);
     CompletableFuture<Void> daemon = start(() -> useDaemon(silent));
-    // It would become its command, if that could be started.
+    // The script cannot be executed, so the run returns instead of replacing this process.
     int _ = Main.run(List.of("run", "--disk", disk, "--", script()), silent);
     List<Disk> disks = List.of(new Disk(disk, DiskMode.EXCLUSIVE, Disk.fileAt(disk)));
     try (RunEntry _ = LocalRuns.HERE.enter(RunRecord.local("sleep", disks))) {
@@ -90,7 +89,7 @@ final class WarmUpCommand implements Command {
     return CompletableFuture.runAsync(work, task -> Thread.ofPlatform().daemon().start(task));
   }
 
-  /** In the directory that SANLOCK_RUN_DIR names; does nothing without one. */
+  /** Runs a daemon and its clients in SANLOCK_RUN_DIR; does nothing if that is not set. */
   private static void useDaemon(Terminal silent) {
     Optional<String> place = Optional.ofNullable(System.getenv("SANLOCK_RUN_DIR"));
     Path leases = Path.of(place.orElse(""), "leases"); // not beside the daemon's own files
@@ -119,17 +118,19 @@ final class WarmUpCommand implements Command {
     return Main.run(List.of(line.split(" ", -1)), silent);
   }
 
-  /** What is not done here costs tens of milliseconds later. */
+  /**
+   * Runs a read-only command. Code that is not run here costs tens of milliseconds at later starts.
+   */
   private static void look(Terminal silent, String... line) throws Failure {
     int code = Main.run(List.of(line), silent);
-    // Where libvirt asks virtlockd, say, "status" has something to find fault with.
+    // NO is fine: "status" returns it, for example, if libvirt uses virtlockd.
     if (code != ExitCode.OK.number() && code != ExitCode.NO.number()) {
       throw new Failure(
           ExitCode.INTERNAL, "warm-up: " + String.join(" ", line) + " ended with " + code);
     }
   }
 
-  /** A program that no system has the interpreter of. */
+  /** Writes a script whose interpreter does not exist, and returns its path. */
   private static String script() throws Failure {
     Path script = StateDirectory.path().resolve("script");
     try {

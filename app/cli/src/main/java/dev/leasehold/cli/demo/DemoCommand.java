@@ -42,7 +42,7 @@ public final class DemoCommand implements Command {
     return ExitCode.OK.number();
   }
 
-  /** On a real disk where possible: /tmp may be a file system without direct I/O. */
+  /** Creates the demo's directory, in /var/tmp if possible: /tmp may not support direct I/O. */
   private static Path directory() throws Failure {
     Path base = Path.of("/var/tmp");
     Path usual = Path.of(System.getProperty("java.io.tmpdir", "/tmp"));

@@ -47,30 +47,30 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * {@code leasehold demo-host}, which help does not list: one host of the demonstration. It does
- * what it reads, {@code join}, {@code start}, {@code take} (which also waits for a holder) and
- * {@code stop}, and answers each with a line.
+ * {@code leasehold demo-host}, which help does not list: one host of the demonstration. It reads
+ * the commands {@code join}, {@code start}, {@code take} (which also waits for a holder) and {@code
+ * stop} from standard input, and answers each with a line.
  */
 public final class DemoHostCommand implements Command {
-  /** Its name. */
+  /** The name of the command. */
   public static final String NAME = "demo-host";
 
   static final String GUEST = "web1";
   static final String DISK = "disk.img";
 
-  /** N of the demonstration. */
+  /** The io timeout (N) of the demonstration, in seconds. */
   static final int IO_TIMEOUT = 1;
 
-  /** W of the demonstration; 60 for real. */
+  /** The watchdog timeout (W) of the demonstration, in seconds. Real hosts have 60. */
   static final int WATCHDOG = 5;
 
-  /** More than a dead host can take. */
+  /** How long {@code take} waits. This is longer than a host needs to count as dead. */
   private static final Duration PATIENCE = Duration.ofSeconds(30);
 
   private static final int NOTE_LOOKS = 250;
   private static final int NOTE_LOOK_MILLIS = 20;
 
-  /** QEMU where it is installed, else a shell that writes. */
+  /** The guest's script: QEMU where it is installed, else a shell loop that writes to the disk. */
   private static final String GUEST_PROGRAM =
       """
       read -r go || exit
@@ -172,7 +172,10 @@ public final class DemoHostCommand implements Command {
     return "granted, the guest runs as process " + guest.pid();
   }
 
-  /** A holder is noted down a moment after it has the lease, and a refusal is to say who it is. */
+  /**
+   * Whether a holder has no note yet. The note follows a moment after the acquisition, and the
+   * demo's refusal should name the holder.
+   */
   private static boolean isHeldByNobodyKnown(
       LeaseManager manager, Path file, ResourceLocation lease) throws LeaseException {
     return Files.exists(file)

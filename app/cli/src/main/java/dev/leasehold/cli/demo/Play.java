@@ -26,12 +26,12 @@ final class Play {
   private final List<Host> hosts = new ArrayList<>();
   private int scene;
 
-  /** A {@link DemoHostCommand}. */
+  /** The process of a {@link DemoHostCommand}. */
   private record Host(String name, Process process) {
-    /** The power cut: engine and guest are gone at once, and nothing was tidied up. */
+    /** Simulates a power cut: kills the engine and the guest at once, without any cleanup. */
     void kill() {
       Stream.concat(Stream.of(process.toHandle()), process.descendants())
-          .filter(_ -> process.isAlive()) // else its number may be that of a stranger
+          .filter(_ -> process.isAlive()) // else its pid may have been reused
           .toList()
           .forEach(ProcessHandle::destroyForcibly);
     }
@@ -100,9 +100,9 @@ final class Play {
   }
 
   /**
-   * Has a host do something, and says what came of it.
+   * Sends a host a command, and prints its answer.
    *
-   * @param wanted how its answer has to begin
+   * @param wanted the prefix that the answer must have
    */
   private void ask(Host host, String command, String wanted) throws Failure {
     terminal.flush();
@@ -130,7 +130,7 @@ final class Play {
             Locale.ROOT, "%s: %s (%.1f s)", host.name(), Printable.line(answer), seconds));
   }
 
-  /** For the end, whatever happened. */
+  /** Kills the hosts and removes the directory, however the demonstration has ended. */
   synchronized void leaveNothing() {
     hosts.forEach(Host::kill);
     try {

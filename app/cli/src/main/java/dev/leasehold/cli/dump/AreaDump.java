@@ -62,7 +62,7 @@ record AreaDump(AreaReader reader, long offset) {
     return Geometry.ofLeader(leader.flags(), leader.sectorSize());
   }
 
-  /** The first sector; on storage with small sectors also of a file that ends right after it. */
+  /** Reads the first 4096 bytes, or only 512 if the file is shorter and has such small sectors. */
   private MemorySegment head() throws Failure {
     var head = reader.read(offset, SECTOR_4K);
     if (head.isEmpty() && reader.store().ioUnit() == SMALLEST) {
@@ -96,7 +96,7 @@ record AreaDump(AreaReader reader, long offset) {
     void run() throws LeaseException;
   }
 
-  /** What the check says against the record. */
+  /** Runs a check of a record, and returns the fault that it finds. */
   private static Optional<String> fault(Check check) {
     try {
       check.run();

@@ -108,7 +108,7 @@ public final class CheckCommand implements Command {
             directory,
             place -> LocalHost.ask(leases.at(place)).storage() == DaemonInquiry.Answering.SOON);
     List<Finding> findings = endangered(leases, found);
-    // If the cluster sets the timeout, each host is waited for by its own.
+    // If the cluster sets the timeout, each host is waited for by the timeout that it publishes.
     if (!files.isSetByCluster(Key.WATCHDOG_FIRE_TIMEOUT)) {
       soon(WatchdogFire.of(files)).ifPresent(findings::add);
     }
@@ -159,7 +159,7 @@ public final class CheckCommand implements Command {
     return found;
   }
 
-  /** Of this host's daemon, if it has joined. */
+  /** The host id of this host's daemon, or 0 if it has not joined. */
   private static long hostId(LeaseDirectory leases) {
     return DaemonInquiry.ask(leases, System.getenv())
         .here()
@@ -169,10 +169,10 @@ public final class CheckCommand implements Command {
   }
 
   /**
-   * Guests that run without the daemon, or without leases, and what keeps it out: nothing else is
-   * as urgent.
+   * The most urgent findings: guests that run without the daemon or without leases, and what keeps
+   * the daemon from joining.
    *
-   * @param known what need not be said again
+   * @param known the findings that need not be repeated
    */
   private static List<Finding> endangered(LeaseDirectory leases, List<Finding> known) {
     Instant now = HostPorts.clock().wallTime();
@@ -205,7 +205,10 @@ public final class CheckCommand implements Command {
     return found;
   }
 
-  /** Each host takes it for granted that the watchdogs of the others fire as soon as its own. */
+  /**
+   * Reports a watchdog timeout below the default. That is unsafe, because each host assumes that
+   * the other watchdogs fire as soon as its own.
+   */
   private static Optional<Finding> soon(int fireTimeout) {
     return fireTimeout >= DaemonWatchdog.USUAL
         ? Optional.empty()

@@ -28,7 +28,10 @@ import java.util.function.IntConsumer;
 
 /** The cleanup of one store, with its progress on the terminal. */
 final class CleanupRun {
-  /** The C daemon has eight threads for acquisitions; ours has no such limit. */
+  /**
+   * The number of parallel claims through a daemon. sanlock's daemon has eight threads for
+   * acquisitions; ours has no such limit.
+   */
   private static final int DAEMON_WIDTH = 16;
 
   private static final String NO_LOCKSPACE =

@@ -56,7 +56,9 @@ final class ClusterStores {
     return stores;
   }
 
-  /** False also for a store whose lockspace is missing or cannot be read. */
+  /**
+   * Whether a store has Leasehold's format; false if its lockspace is missing or cannot be read.
+   */
   static boolean hasLeaseholdFormat(LeaseStore store) {
     try {
       return store.lockspace().filter(found -> found.first().hasLeaseholdFormat()).isPresent();

@@ -19,16 +19,16 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * A key in a configuration file that {@code leasehold setup} changes. What stood there before stays
- * as a comment above the new line, so that it can be put back.
+ * A key in a configuration file that {@code leasehold setup} changes. The old line stays as a
+ * comment above the new one, so that it can be restored.
  *
- * @param file in libvirt's syntax; may be missing
+ * @param file a file in libvirt's syntax; may be missing
  */
 record ConfLine(Path file, String key) {
   private static final String BEFORE = "# Before \"leasehold setup\" this was: ";
   private static final String NOT_SET = BEFORE + "not set";
 
-  /** What it is set to; empty if it is not set. */
+  /** The value of the key; empty if it is not set. */
   Optional<String> value() throws Failure {
     try {
       return ConfFile.read(file).flatMap(found -> found.text(key));
@@ -37,15 +37,16 @@ record ConfLine(Path file, String key) {
     }
   }
 
-  /** Whether it is set to this. */
+  /** Whether the key has this value. */
   boolean is(String value) throws Failure {
     return value().equals(Optional.of(value));
   }
 
   /**
-   * Sets it; what is set already is kept from the first time.
+   * Sets the key. The comment keeps the line from before the first change.
    *
-   * @throws Failure if the file cannot be changed, or would not say that then; it is as it was
+   * @throws Failure if the file cannot be changed, or would not have that value afterwards; it is
+   *     then unchanged
    */
   void set(String value) throws Failure {
     byte[] bytes = (key + " = \"" + value + "\"").getBytes(StandardCharsets.UTF_8);
@@ -54,12 +55,18 @@ record ConfLine(Path file, String key) {
     if (lines.stream().noneMatch(old -> old.startsWith(BEFORE))) {
       lines.add(NOT_SET);
     }
-    lines.add(new String(bytes, StandardCharsets.ISO_8859_1)); // as the others are read
+    lines.add(
+        new String(
+            bytes,
+            StandardCharsets.ISO_8859_1)); // the charset in which read() decodes the other lines
     requireSet(lines, value);
     write(lines);
   }
 
-  /** There are no escapes, and several settings may be on one line: the first one counts. */
+  /**
+   * Checks that the new lines really set the value. The syntax has no escapes, and a line may have
+   * several settings, of which the first counts.
+   */
   private void requireSet(List<String> lines, String value) throws Failure {
     byte[] content = String.join("\n", lines).getBytes(StandardCharsets.ISO_8859_1);
     String why = "another line sets it, or it has a character that cannot stand there";
@@ -75,12 +82,12 @@ record ConfLine(Path file, String key) {
         file + " was not changed, since " + key + " cannot be set to " + value + ": " + why);
   }
 
-  /** Whether {@link #set} has changed it. */
+  /** Whether {@link #set} has changed the file. */
   boolean isOurs() throws Failure {
     return read().stream().anyMatch(line -> line.startsWith(BEFORE));
   }
 
-  /** Puts back what stood there before. */
+  /** Restores the line from before the first {@link #set}. */
   void restore() throws Failure {
     write(restored());
   }

@@ -14,7 +14,7 @@ import dev.leasehold.linux.HostName;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** The configuration that a command line means. */
+/** Reads the configuration that a command line selects. */
 final class Configuration {
   static final Option CONFIG =
       Option.value(
@@ -47,7 +47,7 @@ final class Configuration {
     }
   }
 
-  /** The lease directory. */
+  /** The lease directory: that of {@code --lease-dir}, else that of the configuration. */
   static String directory(Arguments arguments, ConfigFiles files) {
     return arguments
         .value(LEASE_DIR.name())
@@ -55,7 +55,7 @@ final class Configuration {
         .orElse(files.config().diskLeaseDir());
   }
 
-  /** This host, for those who look at it before it has joined. */
+  /** This host without a host id, for checks before it has joined. */
   static Surroundings host() {
     return Surroundings.here(
         StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> 0);

@@ -15,13 +15,13 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * Through the daemon of this host, Leasehold's or sanlock's, over the sanlock socket. If the
- * lockspace is lost meanwhile, the daemon ends this process.
+ * A claim that takes leases through this host's daemon, Leasehold's or sanlock's, over the sanlock
+ * socket. If the lockspace is lost meanwhile, the daemon ends this process.
  */
 final class DaemonClaim implements Claim {
   private final RegisteredProcess process;
 
-  /** Registers this process once more. */
+  /** Registers this process on a new connection. */
   DaemonClaim(SanlockClient client) throws IOException {
     this.process = client.register();
   }
@@ -44,7 +44,7 @@ final class DaemonClaim implements Claim {
     }
   }
 
-  /** Asked of the daemon: it would not name a lease that is lost. */
+  /** Asks the daemon, which does not list a lease that is lost. */
   @Override
   public void ensureValid() throws LeaseException {
     try {
@@ -65,7 +65,7 @@ final class DaemonClaim implements Claim {
     try {
       process.releaseAll();
     } catch (SanlockException | IOException e) {
-      // Cleared: there is nothing to release.
+      // The lease was cleared, so there is nothing to release.
     }
   }
 

@@ -103,7 +103,10 @@ public final class GuestsCommand implements Command {
     return ExitCode.OK.number();
   }
 
-  /** Our daemon goes by the key; the path is for libvirt's sanlock plugin. */
+  /**
+   * A guest's {@code <lease>} element. Our daemon uses its key; the path is for libvirt's sanlock
+   * plugin.
+   */
   private static String lease(Optional<String> name, LeaseholdConfig config) throws Failure {
     String guest = name.orElseThrow(() -> new UsageException(MISSING));
     Optional<UUID> uuid =
@@ -149,7 +152,7 @@ public final class GuestsCommand implements Command {
           name.isPresent()
               ? one(name, guests).uuid().toString()
               : ThisMachine.of(StateDirectory.path(), config).id(),
-          until.equals(now) ? Instant.EPOCH : until); // over by every host's clock
+          until.equals(now) ? Instant.EPOCH : until); // in the past by every host's clock
       String whose =
           name.map(it -> "of guest " + Printable.line(it)).orElse("from and on this host");
       String how =

@@ -142,8 +142,8 @@ public final class KeyCommand implements Command {
   }
 
   /**
-   * A host that was installed anew has left the offer of its former installation behind. That offer
-   * is left out if it is not fresh any more.
+   * The offers to show. A reinstalled host leaves the offer of its former installation behind,
+   * which is left out once it is no longer fresh.
    */
   private static List<Offer> current(List<Offer> offers, Instant now) {
     return offers.stream()
@@ -187,7 +187,10 @@ public final class KeyCommand implements Command {
     terminal.print("This host has " + inWords(key.ids()) + ".\n");
   }
 
-  /** An import in the wrong direction must not destroy the only copy of the right key. */
+  /**
+   * Saves a key that an import replaces, so that an import in the wrong direction does not destroy
+   * the only copy of the right key.
+   */
   private static void keepIfReplaced(ClusterKey next, Terminal terminal) throws Failure {
     ClusterKey former;
     try {

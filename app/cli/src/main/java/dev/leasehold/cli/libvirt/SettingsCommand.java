@@ -40,7 +40,7 @@ import java.util.function.Function;
 
 /** {@code leasehold settings}. */
 public final class SettingsCommand implements Command {
-  /** In place of a value: the cluster does not set the key. */
+  /** The value which says that the cluster does not set a key. */
   private static final String UNSET = "unset";
 
   @Override
@@ -176,7 +176,10 @@ public final class SettingsCommand implements Command {
     }
   }
 
-  /** Most of the time of a fast failover is the watchdog's, so the one setting changes both. */
+  /**
+   * Adjusts the watchdog timeout to {@code fast_failover}, since it makes up most of a failover's
+   * time.
+   */
   private static ClusterSettings withFireTimeoutFor(
       boolean isFast, ClusterSettings settings, LeaseStore primary) throws ConfException, Failure {
     int fast = OutageSettings.FAST_FIRE_TIMEOUT;
@@ -203,7 +206,10 @@ public final class SettingsCommand implements Command {
     }
   }
 
-  /** The hosts that have not left, with the io timeout of their delta leases. */
+  /**
+   * The settings in effect on each host that has not left. The io timeout is that of its delta
+   * lease.
+   */
   private static Map<String, Map<Key, String>> hosts(
       LeaseStore primary, LockspaceSnapshot lockspace) throws IOException {
     Map<String, Map<Key, String>> hosts = new TreeMap<>();

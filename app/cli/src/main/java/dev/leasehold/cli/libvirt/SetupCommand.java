@@ -73,13 +73,13 @@ public final class SetupCommand implements Command {
   private static final String SERVICE = "leasehold.service";
   private static final Path TAKE_OVER = Path.of("/usr/lib/leasehold/take-over");
 
-  /** What {@link #TAKE_OVER} makes. */
+  /** The systemd drop-ins that {@link #TAKE_OVER} creates. */
   private static final List<String> DROP_INS =
       List.of(
           "/etc/systemd/system/virtlockd.socket.d/leasehold.conf",
           "/etc/systemd/system/virtlockd.service.d/leasehold.conf");
 
-  /** A join takes some io timeouts. */
+  /** How long to wait for the daemon, whose join takes several io timeouts. */
   private static final Duration PATIENCE = Duration.ofSeconds(90);
 
   /** One change of this host. */
@@ -176,7 +176,7 @@ public final class SetupCommand implements Command {
         return ExitCode.NO.number();
       }
       if (remove) {
-        requireNobody(leases); // the answer may have taken long
+        requireNobody(leases); // again, because the user may have taken long to answer
       }
       for (Step step : steps) {
         terminal.progress(step.words);
@@ -217,15 +217,15 @@ public final class SetupCommand implements Command {
     }
   }
 
-  /** The set-up is not as it must be. */
+  /** A failure with the exit code for a wrong configuration. */
   private static Failure wrong(String words) {
     return new Failure(ExitCode.BAD_CONFIGURATION, words);
   }
 
   /**
-   * Checks that leases in a store would protect disks. Else a host seems to be set up, and is not.
+   * Checks that leases in a store would protect disks, so that no host merely seems to be set up.
    *
-   * @return what has to be done to prepare the store, if anything has
+   * @return what has to be done to prepare the store, if anything
    */
   static Optional<String> plan(
       LeaseStore store, LeaseholdConfig config, Set<Topic> accepted, Terminal terminal)
@@ -278,7 +278,10 @@ public final class SetupCommand implements Command {
     }
   }
 
-  /** Without the right driver libvirt protects nothing, or starts no guest at all. */
+  /**
+   * Checks libvirt's lock driver. Without the right one libvirt protects nothing, or starts no
+   * guest.
+   */
   private static void requireDriver(Surroundings host, LeaseholdConfig config, Path directory)
       throws Failure {
     if (!MANAGER.is(SANLOCK)) {
@@ -298,7 +301,10 @@ public final class SetupCommand implements Command {
     }
   }
 
-  /** Hosts that do not see each other's leases start each other's guests. */
+  /**
+   * Fails if other hosts still use this host's former store. Hosts that do not see each other's
+   * leases could start the same guest.
+   */
   private static void requireTogether(LeaseholdConfig config, Path directory, Terminal terminal)
       throws Failure {
     terminal.progress("looking whether other hosts are left where this one had its leases");
@@ -313,7 +319,10 @@ public final class SetupCommand implements Command {
     terminal.endProgress();
   }
 
-  /** Their leases stay where they are until they end, and other hosts could start them. */
+  /**
+   * Fails if holders on this host have leases in another directory. Those leases stay there until
+   * the holders end, so hosts in the new directory could start the same guests.
+   */
   private static void requireNobodyElsewhere(LeaseDirectory directory) throws Failure {
     HolderNames holders = LocalHost.ask(directory).elsewhere();
     if (!holders.isEmpty()) {
@@ -393,7 +402,9 @@ public final class SetupCommand implements Command {
         : directory.path() + " has the leases of " + String.join(", ", names) + ".\n";
   }
 
-  /** So that a new host has the cluster's settings from the first start of its daemon on. */
+  /**
+   * Copies the cluster's settings, so that a new host has them at the first start of its daemon.
+   */
   private static void takeSettings(LeaseDirectory primary) throws Failure {
     try {
       Records records = primary.store().records();
@@ -429,7 +440,7 @@ public final class SetupCommand implements Command {
       steps.add(
           new Step("the daemon starts at boot", () -> must("systemctl", "-q", "enable", SERVICE)));
     }
-    // It may run since before the directory was set: by hand, or by a setup that did not get far.
+    // The daemon may have been started before the directory was set, by hand or by a failed setup.
     if (moved || !service("is-active") || !DaemonInquiry.uses(leases)) {
       steps.add(
           new Step(
@@ -439,7 +450,7 @@ public final class SetupCommand implements Command {
                 must("systemctl", "restart", SERVICE);
               }));
     }
-    // Only now: from here on the daemon gives running guests leases, in the directory that it has.
+    // Only after the restart: from here on the daemon gives running guests leases in its directory.
     if (!asked) {
       steps.add(
           new Step("libvirt asks for leases (" + MANAGER.file() + ")", () -> MANAGER.set(LOCKD)));
@@ -459,7 +470,10 @@ public final class SetupCommand implements Command {
         .toList();
   }
 
-  /** The daemon would go on for whoever has leases, and guests would go on without. */
+  /**
+   * Fails if guests or other holders run here. The daemon would not stop while leases are held, and
+   * guests would run on unprotected.
+   */
   private static void requireNobody(LeaseDirectory directory) throws Failure {
     HolderNames holders = LocalHost.ask(directory).everybody();
     RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS)
@@ -480,7 +494,7 @@ public final class SetupCommand implements Command {
         steps.add(new Step(line.key() + " is in " + line.file() + " as before", line::restore));
       }
     }
-    // If libvirt asked its lockd driver before, virtlockd answered.
+    // If libvirt used its lockd driver before the setup, virtlockd answered it.
     if (!MANAGER.isOurs() && MANAGER.is(LOCKD) && isServing()) {
       steps.add(new Step("virtlockd answers libvirt, as before", SetupCommand::giveBack));
     }
@@ -507,16 +521,18 @@ public final class SetupCommand implements Command {
   }
 
   /**
-   * The one that runs; else the next connection starts it. A pattern that fits none is no error.
+   * Restarts libvirtd or virtqemud if it runs; else the next connection starts it. The names are
+   * patterns, because a pattern without a match is no error.
    */
   private static void restartLibvirt() throws Failure {
     must("systemctl", "try-restart", "virtqemu[d].service", "libvirt[d].service");
   }
 
   /**
-   * The first line of {@code leasehold status}, as soon as this host has joined.
+   * Waits until this host has joined, prints the first line of {@code leasehold status}, and
+   * returns the exit code.
    *
-   * @param guests that have no leases yet
+   * @param guests the guests that have no leases yet
    */
   private static int verdict(LeaseDirectory directory, List<String> guests, Terminal terminal)
       throws Failure {
@@ -531,7 +547,7 @@ public final class SetupCommand implements Command {
         && reports(directory, ProblemKind.GUEST_WITHOUT_LEASES)
         && !reports(directory, ProblemKind.SPLIT_BRAIN)
         && System.nanoTime() < end) {
-      HostPorts.pause().sleep(Duration.ofSeconds(1)); // the daemon looks now and then
+      HostPorts.pause().sleep(Duration.ofSeconds(1)); // the daemon checks only periodically
     }
     Said status = ask("leasehold", "status");
     terminal.endProgress();
@@ -545,7 +561,10 @@ public final class SetupCommand implements Command {
     return joined || guests.isEmpty() ? status.code : ExitCode.NO.number();
   }
 
-  /** Waits for it. Before, and where something is in the way, no guest can get a lease. */
+  /**
+   * Waits until the daemon has joined, and returns false after a timeout or an obstacle. No guest
+   * can get a lease before the join.
+   */
   private static boolean isJoined(LeaseDirectory directory) {
     long end = System.nanoTime() + PATIENCE.toNanos();
     while (true) {
@@ -571,7 +590,7 @@ public final class SetupCommand implements Command {
     return !DaemonInquiry.ask(directory, System.getenv()).problems(kind).isEmpty();
   }
 
-  /** What a program of this system said. */
+  /** The exit code and the output of a system program. */
   private record Said(int code, String text) {}
 
   private static Said ask(String... command) {
@@ -588,7 +607,7 @@ public final class SetupCommand implements Command {
     }
   }
 
-  /** What systemctl answers to a question about the daemon. */
+  /** Asks systemctl about the daemon's unit, e.g. {@code is-active}. */
   private static boolean service(String question) {
     return ask("systemctl", "--quiet", question, SERVICE).code == 0;
   }

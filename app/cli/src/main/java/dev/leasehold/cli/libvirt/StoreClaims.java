@@ -49,7 +49,7 @@ final class StoreClaims implements AutoCloseable {
   /**
    * Asks the daemon, and joins nothing yet.
    *
-   * @param ioTimeout in seconds, for a join of this command's own
+   * @param ioTimeout in seconds, used if the command joins the store itself
    */
   StoreClaims(ConfigFiles files, LeaseDirectory directory, int ioTimeout, Terminal terminal) {
     this.files = files;
@@ -75,7 +75,7 @@ final class StoreClaims implements AutoCloseable {
   }
 
   /**
-   * A new claim. The first one of a command without a daemon takes two io timeouts.
+   * Opens a new claim. Without a daemon, the first call joins the store and takes two io timeouts.
    *
    * @throws LeaseException if the store cannot be joined
    */
@@ -91,7 +91,9 @@ final class StoreClaims implements AutoCloseable {
     }
   }
 
-  /** Takes the configured host id if there is one, because a free one may be another host's. */
+  /**
+   * Joins the store, with the configured host id if there is one: a free id may be another host's.
+   */
   private LeaseManager join() throws LeaseException, Failure {
     terminal.progress(
         "no daemon has joined " + directory.shown() + ": joining it, " + 2 * ioTimeout + " s");
@@ -114,9 +116,9 @@ final class StoreClaims implements AutoCloseable {
   }
 
   /**
-   * This engine ends no process, so its grace period does not matter.
+   * The configuration of the engine. It ends no process, so its grace period does not matter.
    *
-   * @param watchdogFire W of the hosts that use the store, in seconds
+   * @param watchdogFire the watchdog timeout (W) of the hosts that use the store, in seconds
    */
   static EngineConfig engine(int ioTimeout, int watchdogFire) {
     return EngineConfig.of(Name.of(OwnName.ofRun()))

@@ -31,7 +31,7 @@ import java.util.Optional;
 
 /** {@code leasehold stores}. */
 public final class StoresCommand implements Command {
-  /** How many operands there are, by the first one. */
+  /** The number of operands of each action, including the action itself. */
   private static final Map<String, Integer> OPERANDS = Map.of("", 0, "add", 2, "remove", 2);
 
   @Override

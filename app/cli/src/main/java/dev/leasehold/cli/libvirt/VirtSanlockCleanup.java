@@ -18,16 +18,16 @@ import java.util.Optional;
  * (docs/spec/libvirt-sanlock.md 7). {@code PASS} here means that the file is gone.
  */
 public final class VirtSanlockCleanup {
-  /** What it is called. */
+  /** The name of the command. */
   public static final String NAME = "virt-sanlock-cleanup";
 
   private VirtSanlockCleanup() {}
 
   /**
-   * Runs it.
+   * Runs the command.
    *
    * @param args only {@code -q} counts, as with the original
-   * @return 0, or 1 if something failed; a lease that is in use has not
+   * @return 0, or 1 if something failed; a lease that is in use is not a failure
    */
   public static int run(List<String> args, Terminal terminal) throws Failure {
     return run(Configuration.read(Optional.empty()), args, terminal);
@@ -39,7 +39,7 @@ public final class VirtSanlockCleanup {
         new CleanupRun(files, config.primary(), CleanupOptions.ALL, config.ioTimeout(), terminal)
             .run();
     if (!args.contains("-q")) {
-      // Not what is left of files that were being made: the original sees only leases.
+      // Leftovers of interrupted creations are not listed: the original sees only leases.
       report.items().stream()
           .filter(item -> LeaseName.is(item.name()))
           .forEach(item -> terminal.print(line(config, item)));

@@ -19,15 +19,15 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 
 /**
- * What one host can find out alone: names, and what direct I/O takes.
+ * The checks that one host can make alone: file names, links and direct I/O.
  *
- * @param prefix of the names in that directory that nobody else uses
+ * @param prefix a prefix for file names in the directory that nobody else uses
  */
 record Basics(OpenDirectory directory, String prefix, Results results, Storage storage) {
   private static final Duration TIMEOUT = StampFile.TIMEOUT;
   private static final int RIVALS = 8;
 
-  /** Ends early if there is no point in going on. */
+  /** Runs the checks, and throws at the first one that fails. */
   void run() throws IOException, StorageException, InterruptedException, Unsound {
     String type = directory.fileSystemType();
     Sharing sharing = Sharing.of(type);
@@ -39,7 +39,7 @@ record Basics(OpenDirectory directory, String prefix, Results results, Storage s
     link();
   }
 
-  /** Of several that make the same name at once, one succeeds. */
+  /** Checks that exactly one of several threads succeeds in creating the same name. */
   private void create() throws InterruptedException, Unsound {
     String path = pathOf(prefix + "rivals");
     CyclicBarrier start = new CyclicBarrier(RIVALS);

@@ -3,7 +3,7 @@ package dev.leasehold.cli.verify;
 
 import java.util.Locale;
 
-/** What leases rely on. */
+/** The properties of a storage that leases rely on. */
 enum Check {
   FILE_SYSTEM("the file system is one that hosts share"),
   DIRECT_IO("direct, synchronous I/O"),
@@ -29,12 +29,12 @@ enum Check {
     this.words = words;
   }
 
-  /** What is to hold. */
+  /** The property in words. */
   String words() {
     return words;
   }
 
-  /** Stable, for programs. */
+  /** The stable name of the check in JSON. */
   String id() {
     return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }

@@ -8,34 +8,34 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * How fast the clock of another host runs, by the stamps of it that are seen here. A stamp may be
- * on its way for long, when that host or the storage is busy, but never arrives before it was made:
- * so of many that were seen at about the same time, the one that says the latest time is the
- * nearest to the truth. Thread-safe.
+ * Estimates how fast another host's clock runs, from its stamps as they are seen here. A stamp may
+ * arrive late when that host or the storage is busy, but never before it was made. So among stamps
+ * that were seen at about the same time, the one with the latest time is the most accurate.
+ * Thread-safe.
  */
 final class ClockRate {
-  /** What is seen within less says nothing about a clock. */
+  /** The shortest observation from which a rate is computed. */
   private static final long LEAST_NANOS = 2_000_000_000L;
 
-  /** Of those seen within so much time only the best is kept. */
+  /** Of the stamps that are seen within this time, only the best is kept. */
   private static final long TOGETHER_NANOS = 100_000_000L;
 
-  /** Of all the time: what is seen at its begin is compared with what is seen at its end. */
+  /** The observation is split into this many parts, and the first is compared with the last. */
   private static final int PARTS = 3;
 
   /**
    * A stamp that was seen.
    *
-   * @param at by our clock
-   * @param ahead by how much it was later than that
+   * @param at when it was seen, in nanoseconds of our clock
+   * @param ahead by how many nanoseconds the stamp was ahead of that
    */
   private record Sighting(long at, long ahead) {}
 
   /**
-   * What is known.
+   * The estimate.
    *
-   * @param drift how much faster the other clock runs, as a share; below zero if it is slower
-   * @param nanos the time in which that was seen
+   * @param drift how much faster the other clock runs, as a fraction; negative if it is slower
+   * @param nanos the length of the observation
    */
   record Rate(double drift, double nanos) {}
 
@@ -51,7 +51,8 @@ final class ClockRate {
     Sighting now = new Sighting(at, stamp - at);
     if (!sightings.isEmpty() && at - sightings.getLast().at() < TOGETHER_NANOS) {
       if (now.ahead() > sightings.getLast().ahead()) {
-        // Of the first's time, or a row of better ones would have no end.
+        // Keep the first sighting's time, or a series of better ones would extend the group for
+        // ever.
         sightings.set(sightings.size() - 1, new Sighting(sightings.getLast().at(), now.ahead()));
       }
     } else {
@@ -59,7 +60,7 @@ final class ClockRate {
     }
   }
 
-  /** The rate, once that can be told. */
+  /** The rate; empty until the observation is long enough. */
   synchronized Optional<Rate> rate() {
     long first = sightings.isEmpty() ? 0 : sightings.getFirst().at();
     long span = sightings.isEmpty() ? 0 : sightings.getLast().at() - first;

@@ -6,11 +6,11 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
-/** How long transfers took, in classes that double. Thread-safe. */
+/** A histogram of I/O durations, with buckets that double in width. Thread-safe. */
 final class Latencies {
   private static final int WIDEST = 40;
 
-  /** Class i has durations below 2^i microseconds. */
+  /** Bucket i counts the durations below 2^i microseconds. */
   private final NavigableMap<Integer, Long> counts = new TreeMap<>();
 
   private long total;
@@ -42,13 +42,13 @@ final class Latencies {
     return slowest;
   }
 
-  /** Milliseconds with three digits. */
+  /** Formats nanoseconds as milliseconds, with two decimals below 10 ms. */
   static String millis(long nanos) {
     double millis = nanos / 1e6;
     return String.format(Locale.ROOT, millis < 10 ? "%.2f ms" : "%.0f ms", millis);
   }
 
-  /** One line a class. */
+  /** The histogram as text, with one line for each bucket. */
   synchronized String histogram() {
     StringBuilder text = new StringBuilder();
     long most = counts.values().stream().mapToLong(count -> count).max().orElse(1);

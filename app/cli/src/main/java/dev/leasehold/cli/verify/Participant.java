@@ -36,7 +36,8 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * One host of the verification: an engine that contends, a sector that beats, eyes on all others.
+ * One host of the verification. It contends for a lease, writes a heartbeat sector, and watches the
+ * sectors of all other hosts.
  */
 final class Participant implements AutoCloseable {
   private static final int MOST_PAUSE_MILLIS = 10;
@@ -53,10 +54,10 @@ final class Participant implements AutoCloseable {
   private volatile long sections;
   private volatile Optional<SectionLog> proof = Optional.empty();
 
-  /** The sector of a host as it was last, and how often it was another. */
+  /** The last stamp of a host, and how often its stamp was seen to change. */
   private record Seen(Stamp last, long looks, ClockRate clock) {}
 
-  /** Joins; takes two io timeouts. */
+  /** Joins the lockspace, which takes two io timeouts. */
   Participant(MeetingDirectory session, int ioTimeout, Results results) throws Failure {
     this.session = session;
     this.results = results;
@@ -87,7 +88,7 @@ final class Participant implements AutoCloseable {
     return hostId;
   }
 
-  /** How many sections this one has seen. */
+  /** How many critical sections this participant has seen. */
   long sections() {
     return sections;
   }
@@ -97,13 +98,13 @@ final class Participant implements AutoCloseable {
     return proof;
   }
 
-  /** Starts its threads. */
+  /** Starts the threads for the heartbeat and for the lease. */
   void start() {
     results.start(this::beat);
     results.start(this::contend);
   }
 
-  /** Writes its sector again and again, and reads those of all through another open file. */
+  /** Keeps writing this host's sector, and reads all sectors through a second open file. */
   private void beat() throws Unsound, InterruptedException {
     int place = (int) (hostId % MeetingDirectory.PLACES);
     try (StampFile writer = session.open(MeetingDirectory.SectorFile.BOARD, results);
@@ -124,7 +125,7 @@ final class Participant implements AutoCloseable {
     }
   }
 
-  /** Hosts whose sectors were seen to change, ours included. */
+  /** The number of hosts whose sectors were seen to change, including this one. */
   int hosts() {
     return (int) seen.values().stream().filter(host -> host.looks() > 1).count();
   }
@@ -166,7 +167,7 @@ final class Participant implements AutoCloseable {
    */
   void judgeClocks(Set<Long> ours) {
     List<String> rates = new ArrayList<>();
-    // How much later than made a stamp is seen may change with the speed of the storage.
+    // The delay until a stamp is seen varies with the speed of the storage.
     long slowest = results.writes.slowestNanos() + results.reads.slowestNanos();
     seen.forEach(
         (hostId, host) -> {
@@ -216,16 +217,16 @@ final class Participant implements AutoCloseable {
     }
   }
 
-  /** Something that nobody may do at the same time. */
+  /** A critical section, which only one host may be in at a time. */
   private interface Section {
     void run(Lease lease) throws Unsound, InterruptedException;
   }
 
   /**
-   * Does it under the lease.
+   * Runs a section under the lease.
    *
-   * @return false if somebody else has that, or a transfer took too long: this asks for a larger io
-   *     timeout, but makes no lease unsafe
+   * @return false if another host has the lease, or an I/O took too long; the latter calls for a
+   *     larger io timeout, but makes no lease unsafe
    */
   private boolean underLease(LeaseSession holder, Section section)
       throws Unsound, LeaseException, InterruptedException {
@@ -237,7 +238,7 @@ final class Participant implements AutoCloseable {
       boolean harmless =
           switch (e.code()) {
             case ACQUIRE_OWNED_RETRY, AIO_TIMEOUT -> true;
-            // Of a transfer in the ballot: it was too late, or else it has failed.
+            // An I/O of the ballot: harmless if it was too late, but not if it failed.
             case DBLOCK_READ, DBLOCK_WRITE -> System.nanoTime() - begin >= ioTimeout.toNanos();
             default -> Faults.exitCode(e.code()) == ExitCode.LEASE_BUSY;
           };
@@ -252,7 +253,10 @@ final class Participant implements AutoCloseable {
     return true;
   }
 
-  /** One that takes too long is completed by the engine, which grants the lease only after that. */
+  /**
+   * Releases the lease. The engine completes a release that times out, before it grants the lease
+   * again.
+   */
   private static void release(Lease lease) throws LeaseException {
     try {
       lease.release();

@@ -8,12 +8,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** What was found out so far. Thread-safe. */
+/** The results of the verification so far. Thread-safe. */
 final class Results {
   final Latencies reads = new Latencies();
   final Latencies writes = new Latencies();
 
-  /** As they were read once more at the end. */
+  /** The number of critical sections that the final read has found. */
   volatile long sections;
 
   volatile long handovers;
@@ -21,15 +21,15 @@ final class Results {
   private final List<Thread> threads = new ArrayList<>();
   private volatile boolean over;
 
-  /** What came out of a check. */
+  /** The outcome of a check. */
   enum Outcome {
-    /** It holds, as far as it was tried. */
+    /** The property holds, as far as it was tested. */
     OK,
-    /** It does not hold: leases here are not safe. */
+    /** The property does not hold, so leases are not safe here. */
     FAILED,
-    /** It holds, but there is something to know. */
+    /** The property holds, with a remark. */
     NOTE,
-    /** It could not be tried. */
+    /** The property could not be tested. */
     SKIPPED
   }
 
@@ -73,7 +73,7 @@ final class Results {
     void run() throws Unsound, InterruptedException;
   }
 
-  /** Starts a thread of the verification; what it throws is the end of all. */
+  /** Starts a thread of the verification. An exception in it ends the whole verification. */
   void start(Work work) {
     threads.add(Thread.ofPlatform().daemon().start(() -> finish(work)));
   }

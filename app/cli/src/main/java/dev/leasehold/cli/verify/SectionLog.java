@@ -6,10 +6,10 @@ import java.util.Random;
 import java.util.Set;
 
 /**
- * The record of critical sections: for section i a BEGIN in sector 2i and an END in sector 2i+1.
- * Who is in its section writes there, after it has read what the ones before wrote; so two that
- * were in their sections at once leave a trace that cannot be explained otherwise. It is to be used
- * under the lease only. Not thread-safe.
+ * The record of critical sections: for section i a BEGIN in sector 2i and an END in sector 2i+1. A
+ * host in a section first reads what the earlier sections wrote, and then writes its own, so two
+ * hosts that were in a section at once leave an unmistakable trace. Use it only under the lease.
+ * Not thread-safe.
  */
 final class SectionLog {
   /** Sectors in one read. */
@@ -33,7 +33,7 @@ final class SectionLog {
     return sections;
   }
 
-  /** How often another host than the one before had the lease. */
+  /** How often the lease went to a different host. */
   long handovers() {
     return handovers;
   }
@@ -48,10 +48,10 @@ final class SectionLog {
   }
 
   /**
-   * One critical section.
+   * Performs one critical section.
    *
-   * @param owner who has the lease
-   * @param lver of the lease
+   * @param owner the host id of the lease's owner
+   * @param lver the version of the lease
    */
   void section(long owner, long lver) throws Unsound, InterruptedException {
     readOn();
@@ -73,7 +73,7 @@ final class SectionLog {
     return new Stamp(Stamp.END, begin.number(), begin.owner(), begin.version(), begin.nanos());
   }
 
-  /** Reads and checks the sections that have come since: all whole, with versions that rise. */
+  /** Reads the new sections, and checks that they are complete and have rising versions. */
   void readOn() throws Unsound {
     while (!isFull()) {
       Stamp[] found =

@@ -10,10 +10,10 @@ import java.util.Arrays;
  * What a participant writes into one sector. Every word of the sector depends on the others, so
  * that a sector of which only a part arrived can be told.
  *
- * @param kind what it stands for
- * @param number rises
- * @param owner who wrote it
- * @param version a second number, by kind
+ * @param kind ALIVE, BEGIN or END
+ * @param number a rising sequence number
+ * @param owner the writer's host id
+ * @param version the lver for BEGIN and END, and the count of sections for ALIVE
  * @param nanos the writer's CLOCK_MONOTONIC
  */
 record Stamp(long kind, long number, long owner, long version, long nanos) {
@@ -24,7 +24,7 @@ record Stamp(long kind, long number, long owner, long version, long nanos) {
   /** A sector that nobody has written to. */
   static final Stamp NONE = new Stamp(0, 0, 0, 0, 0);
 
-  /** Parts of several stamps, or something else. */
+  /** A sector with parts of several stamps, or with other contents. */
   static final Stamp TORN = new Stamp(-1, 0, 0, 0, 0);
 
   private static final long MAGIC = 0x7665_7269_6679_2122L;
@@ -38,7 +38,7 @@ record Stamp(long kind, long number, long owner, long version, long nanos) {
     return words;
   }
 
-  /** Fills a sector of these bytes. */
+  /** Fills a sector with this stamp. */
   void write(MemorySegment sector) {
     long[] words = words((int) (sector.byteSize() / Long.BYTES));
     MemorySegment.copy(words, 0, sector, WORD, 0, words.length);

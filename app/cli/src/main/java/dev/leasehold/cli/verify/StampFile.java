@@ -37,7 +37,7 @@ record StampFile(BlockStore store, Results results) implements AutoCloseable {
     return read(index, 1)[0];
   }
 
-  /** Reads several in one transfer. */
+  /** Reads {@code count} sectors in one transfer. */
   Stamp[] read(long index, int count) throws Unsound {
     int sector = store.ioUnit();
     try (Block block = store.block(sector * count)) {

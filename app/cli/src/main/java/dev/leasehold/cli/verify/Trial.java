@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
 /**
  * One verification from its beginning to its verdict.
  *
- * @param hosts how many take part
+ * @param hosts how many hosts take part
  * @param seconds how long they contend
  * @param ioTimeout in seconds
  */
@@ -27,7 +27,7 @@ record Trial(
   private static final int USUAL_IO_TIMEOUT = 10;
   private static final int MOST_IO_TIMEOUT = 255;
 
-  /** A transfer may be so many times slower in a bad moment than the slowest that was seen. */
+  /** The io timeout must allow for a transfer this many times slower than the slowest one seen. */
   private static final int MARGIN = 8;
 
   private static final int MEETING_SECONDS = 120;
@@ -50,7 +50,7 @@ record Trial(
     }
   }
 
-  /** One host alone plays two. */
+  /** Contends for the lease. A single host runs two participants. */
   private void contend(MeetingDirectory session) throws Failure, InterruptedException {
     List<Participant> participants = new ArrayList<>();
     try {
@@ -117,13 +117,13 @@ record Trial(
     }
   }
 
-  // ---- what it comes to, for people and for programs ----
+  // ---- the verdict, as text and as JSON ----
 
   boolean isSafe() {
     return results.firstFailure().isEmpty() && recommended() <= MOST_IO_TIMEOUT;
   }
 
-  /** Seconds. */
+  /** The recommended io timeout, in seconds. */
   private long recommended() {
     long slowest = Math.max(results.reads.slowestNanos(), results.writes.slowestNanos());
     return Math.max(USUAL_IO_TIMEOUT, (slowest * MARGIN + 999_999_999L) / 1_000_000_000L);

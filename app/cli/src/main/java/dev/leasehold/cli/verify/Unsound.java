@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.verify;
 
-/** The storage did something that leases cannot live with. */
+/** The storage has violated a property that leases rely on. */
 final class Unsound extends Exception {
   private static final long serialVersionUID = 1L;
 
   private final Check check;
 
   /**
-   * @param check what does not hold
-   * @param message what was seen
+   * @param check the property that does not hold
+   * @param message what was observed
    */
   Unsound(Check check, String message) {
     super(message);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * {@code leasehold verify-storage}: does a directory keep what the lease algorithms rely on? Works
- * in a directory of its own below the one that is checked, and touches nothing else in it.
+ * {@code leasehold verify-storage}: tests whether a directory has the properties that the lease
+ * algorithms rely on. It works in a subdirectory of its own, and touches nothing else.
  */
 @NullMarked
 package dev.leasehold.cli.verify;

@@ -78,7 +78,7 @@ public final class EventsCommand implements Command {
     return ExitCode.OK.number();
   }
 
-  /** Where the daemon has them that is asked at the sanlock socket. */
+  /** The events file of the daemon that listens at the sanlock socket. */
   private static Path place() {
     Map<String, String> variables = new HashMap<>(System.getenv());
     Path directory = DaemonSocket.of(variables).toAbsolutePath().getParent();
@@ -107,7 +107,7 @@ public final class EventsCommand implements Command {
     return "%s  %-22s  %s%n".formatted(time, event.name().text(), Printable.line(event.words()));
   }
 
-  /** Until it is ended, or nobody reads any more. */
+  /** Prints new events until this process is ended or its output is closed. */
   private static void follow(Path path, List<DaemonEvent> seen, boolean json, Terminal terminal)
       throws Failure {
     List<DaemonEvent> before = seen;
@@ -118,7 +118,7 @@ public final class EventsCommand implements Command {
         return;
       }
       List<DaemonEvent> now = read(path);
-      // The older ones may have gone meanwhile.
+      // Older events may have been dropped from the file meanwhile.
       int known = before.isEmpty() ? 0 : now.lastIndexOf(before.getLast()) + 1;
       now.subList(known, now.size()).forEach(event -> terminal.print(line(event, json)));
       before = now.isEmpty() ? before : now;

@@ -93,8 +93,8 @@ public final class FencedCommand implements Command {
 
   private static void fence(List<View> views, String wanted, boolean yes, Terminal terminal)
       throws Failure {
-    // It may have left the primary store, or be marked there. A host id is one of the primary
-    // store.
+    // The host may have left the primary store, or be marked as fenced there, so a name is looked
+    // up in all stores. A host id always refers to the primary store.
     View view =
         views.stream()
             .filter(_ -> !wanted.matches("[0-9]+"))
@@ -115,7 +115,7 @@ public final class FencedCommand implements Command {
     all.forEach((where, those) -> show(where, name, those, terminal));
     if (!yes) {
       confirm(terminal, name);
-      requireNoPromise(all); // the answer may have taken long
+      requireNoPromise(all); // again, because the user may have taken long to answer
     }
     for (Map.Entry<View, List<SeenHost>> one : all.entrySet()) {
       String which = views.size() == 1 ? name : name + " in " + one.getKey().directory().shown();
@@ -124,8 +124,8 @@ public final class FencedCommand implements Command {
   }
 
   /**
-   * The records of the same host in another place, where it has other host ids. One that renews
-   * there has lost a storage, and is not off.
+   * Finds the same host in another store, where it has another host id. Fails if the host renews
+   * there: then it has only lost one storage, and is not off.
    */
   private static List<SeenHost> silent(View place, List<SeenHost> first) throws Failure {
     Predicate<SeenHost> isSame =
@@ -136,12 +136,12 @@ public final class FencedCommand implements Command {
     place.observe(isSame);
     List<SeenHost> found = place.hosts().stream().filter(isSame).toList();
     requireSilent(place, found);
-    return found.size() == 1 ? found : List.of(); // which of two it is nobody has said
+    return found.size() == 1 ? found : List.of(); // with two matches it is unclear which one is off
   }
 
   /**
-   * A host may have several host ids: its daemon's, and one for each run. Names may be cut in its
-   * records, and hosts may have one name: which daemon is meant must be certain.
+   * Finds the records of the named host: its daemon's, and one for each run. Fails if several
+   * daemons match, which can happen because names may be truncated or not unique.
    */
   private static List<SeenHost> named(View view, String wanted) throws Failure {
     List<SeenHost> found =
@@ -172,7 +172,10 @@ public final class FencedCommand implements Command {
         .collect(Collectors.joining());
   }
 
-  /** One that bears a mark is called after who made that: only its host id will do. */
+  /**
+   * Whether {@code wanted} names this host. A record that is marked as fenced bears the name of the
+   * fencing host, so only its host id matches.
+   */
   private static boolean isNamed(SeenHost host, String wanted) {
     boolean marked = HostNames.fencer(Name.of(host.signed())).isPresent();
     return wanted.equals(Long.toString(host.hostId()))
@@ -208,7 +211,9 @@ public final class FencedCommand implements Command {
     }
   }
 
-  /** A host that asks for promises is alive, although it cannot renew. */
+  /**
+   * Fails if a host holds a promise of ours: it asked for that, so it is alive but cannot renew.
+   */
   private static void requireNoPromise(Map<View, List<SeenHost>> all) throws Failure {
     for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {
       DaemonAnswer daemon = DaemonInquiry.ask(store.getKey().directory(), System.getenv());
@@ -301,7 +306,7 @@ public final class FencedCommand implements Command {
     }
   }
 
-  /** Nobody has said that a host is off which has written anything since. */
+  /** Fails if the host has written to its record since it was shown, because then it is not off. */
   private static LeaderRecord asShown(SeenHost host, LeaderRecord now) throws Failure {
     if (host.timestamp() != now.timestamp()
         || host.generation() != now.ownerGeneration()

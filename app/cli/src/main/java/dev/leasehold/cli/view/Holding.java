@@ -27,17 +27,17 @@ import java.util.Optional;
  */
 record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Instant now) {
 
-  /** Whether it still is a holder (docs/spec/algorithms.md 3.2, 3.7). */
+  /** Whether the holder still holds the lease (docs/spec/algorithms.md 3.2, 3.7). */
   boolean holds() {
     return !isGone() && !hasEnded;
   }
 
-  /** Whether the lease is free only when this host has joined again, or counts as dead. */
+  /** Whether the holder has ended, but its lease stays taken until this host rejoins or is dead. */
   boolean isKept() {
     return !isGone() && hasEnded;
   }
 
-  /** Whether its host has left, or has joined again since: the lease is free for everybody. */
+  /** Whether the holder's host has left or rejoined since, which frees the lease for everybody. */
   private boolean isGone() {
     return !holder.isLocal() && host.map(this::isGone).orElse(true);
   }
@@ -45,14 +45,14 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   private boolean isGone(SeenHost seen) {
     return switch (seen.state()) {
       case LEFT -> true;
-      // Nothing may be concluded from it, so nobody may have the lease (8, item 24).
+      // A damaged record proves nothing, so nobody may take the lease (8, item 24).
       case DAMAGED -> false;
       case ALIVE, SILENT, DEAD, UNKNOWN ->
           Long.compareUnsigned(seen.generation(), holder.generation()) > 0;
     };
   }
 
-  /** When the lease was taken, if the holder has noted that down. */
+  /** When the lease was acquired, according to the holder note. */
   Optional<Instant> noted() {
     return holder
         .note()
@@ -61,14 +61,17 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
         .map(Instant::ofEpochSecond);
   }
 
-  /** When the lease was taken, if that is known or can be reckoned. */
+  /** When the lease was acquired, if that is noted or can be estimated. */
   Optional<Instant> since() {
     return noted().or(() -> host.flatMap(this::reckoned));
   }
 
-  /** By the owner's clock, which its last renewal tells; off by as much as that is old. */
+  /**
+   * Estimates the acquisition from the owner's clock, which its last renewal shows. The error is
+   * that of the renewal's age.
+   */
   private Optional<Instant> reckoned(SeenHost seen) {
-    if (holder.acquired() == 0 // it is not known
+    if (holder.acquired() == 0 // the time is not known
         || seen.age().known() == Known.AT_LEAST
         || seen.timestamp() < holder.acquired()) {
       return Optional.empty();
@@ -76,7 +79,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
     return Optional.of(now.minusSeconds(seen.age().age() + seen.timestamp() - holder.acquired()));
   }
 
-  /** What it says of itself. */
+  /** The holder's label from its note. */
   Optional<HolderLabel> label() {
     return holder
         .note()
@@ -84,17 +87,17 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
         .map(note -> new HolderLabel(note.holderName(), note.guest(), Optional.empty()));
   }
 
-  /** What runs there, in the holder's own words; a command line or {@code guest NAME}. */
+  /** The holder's label as text: a command line or {@code guest NAME}. */
   Optional<String> who() {
     return label().map(HolderLabel::inWords);
   }
 
-  /** Whether it is the guest of that name. */
+  /** Whether the holder is the guest with this name. */
   boolean isGuest(String name) {
     return label().filter(label -> label.guest() && label.name().equals(name)).isPresent();
   }
 
-  /** The holder's process, if it has noted it down. */
+  /** The holder's pid, if its note has one. */
   Optional<Long> pid() {
     return holder.note().map(HolderNote::pid).filter(pid -> pid != 0);
   }
@@ -103,7 +106,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
     return holder.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE;
   }
 
-  /** For sentences; in these the guest's name says more than its UUID. */
+  /** The holder for use in messages. The UUID is left out, since the guest's name says more. */
   LeaseHolder inWords() {
     return new LeaseHolder(
         holder.hostId(),
@@ -127,18 +130,20 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
         holder.note().map(HolderNote::hostName));
   }
 
-  /** The time of day, with the date if that is not today's; "-" if it is not known. */
+  /** The time of the acquisition, with the date if that is not today's; "-" if it is not known. */
   String sinceText() {
     String about = noted().isPresent() ? "" : "about ";
     return since().map(at -> about + ClockTime.of(at, now)).orElse("-");
   }
 
-  /** Who has something, where and since when. */
+  /** A sentence that says who uses {@code subject}, where and since when. */
   private String use(String subject) {
     return inWords().sentence(subject, now, ZoneId.systemDefault());
   }
 
-  /** The same with what is known of the holder's host, unless that is this one. */
+  /**
+   * Like {@link #use(String)}, followed by the state of the holder's host unless it is a local run.
+   */
   String use(String subject, View view) {
     String ofHost = host.map(seen -> ofHost(seen, view)).orElse("its host id was never used");
     return use(subject) + (holder.isLocal() ? "" : "; " + ofHost);
@@ -160,7 +165,10 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
     return "the host " + seen.silence("its disks are free", view.hosts(), now);
   }
 
-  /** What frees the disks of a silent host sooner; nothing does if it is here, or dead. */
+  /**
+   * The advice that frees the disks of an unresponsive host sooner; empty if the host is this one,
+   * is back, or is dead already.
+   */
   private static String remedy(SeenHost seen, View view) {
     boolean isHere = view.run(seen).isPresent() || view.host().isOwn(seen.member());
     boolean isBack = seen.successor(view.hosts()).isPresent();
@@ -168,9 +176,9 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   }
 
   /**
-   * Why somebody else cannot have a disk now, and what to do.
+   * Says that this holder keeps others from a disk, and what to do.
    *
-   * @param start how to start what wants it
+   * @param start the advice on how to start the guest that wants the disk
    */
   StatusVerdict inTheWay(String disk, String start, View view) {
     if (host.isEmpty() || !host.get().isSilent()) {

@@ -26,9 +26,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiPredicate;
 
-/** How this host stands, as commands find it out: the first line of {@code status}. */
+/** Works out the verdict on this host, which is the first line of {@code status}. */
 final class HostVerdict {
-  /** Why the directory is not looked at. */
+  /** The reason for not reading a lease directory whose storage hangs. */
   static final String HANGS = "the storage does not answer, so it was not asked";
 
   private static final StatusVerdict WITHOUT_DAEMON =
@@ -42,8 +42,8 @@ final class HostVerdict {
   private HostVerdict() {}
 
   /**
-   * By what is known without asking the storage. A user who may not ask the daemon learns that of
-   * his own runs alone.
+   * The verdict from what is known without reading the storage. Users who may not query the daemon
+   * get a verdict on their own runs only.
    */
   static StatusVerdict of(LocalHost host) {
     boolean ofRuns =
@@ -53,7 +53,7 @@ final class HostVerdict {
     return ofRuns ? WITHOUT_DAEMON : ofGuests(host);
   }
 
-  /** Of this host's guests, whatever the directory is. */
+  /** The verdict on this host's guests, regardless of the lease directory. */
   static StatusVerdict ofGuests(LocalHost host) {
     if (LockSocket.isVirtlockds()) {
       return StatusVerdict.critical(
@@ -109,7 +109,9 @@ final class HostVerdict {
             "run \"leasehold setup DIRECTORY\" with a directory that all hosts share"));
   }
 
-  /** The daemon does not know of guests that are kept from asking it. */
+  /**
+   * Adds a denial by SELinux. The daemon cannot report that, because such guests never reach it.
+   */
   private static StatusVerdict withDenial(StatusVerdict verdict) {
     return LockSocket.denied()
         .map(denial -> StatusVerdict.critical(denial.words(), denial.remedy()))
@@ -117,13 +119,13 @@ final class HostVerdict {
         .orElse(verdict);
   }
 
-  /** The same together with what the directory says of runs here and of other hosts. */
+  /** Adds to a verdict what the directory says about local runs and other hosts. */
   static StatusVerdict with(StatusVerdict verdict, View view) {
     StatusVerdict own = verdict.equals(WITHOUT_DAEMON) ? ofRuns(view) : verdict;
     return own.isAlarming() ? own : own.amid(guestsDown(view));
   }
 
-  /** The same together with what additional stores say. */
+  /** Adds to a verdict what the additional stores say. */
   static StatusVerdict with(StatusVerdict verdict, List<StoreStatus> places) {
     List<StatusVerdict> matters = new ArrayList<>();
     for (StoreStatus place : places) {
@@ -135,15 +137,15 @@ final class HostVerdict {
     return verdict.isAlarming() || matters.isEmpty() ? verdict : verdict.amid(matters);
   }
 
-  /** Guests of hosts that are gone, and guests of this one that were stopped. */
+  /** Reports the guests of hosts that are gone, and the guests that this host has stopped. */
   private static List<StatusVerdict> guestsDown(View view) {
     Instant now = HostPorts.clock().wallTime();
     if (!HostStanding.hasNews(view.host().lossesHere(), now)
         && view.hosts().stream().noneMatch(SeenHost::isSilent)) {
-      return List.of(); // without a look at every lease
+      return List.of(); // this saves reading every lease
     }
-    Map<Long, HolderNames> guests = new HashMap<>(); // by the host id of those who keep their disks
-    Map<String, Long> taken = new HashMap<>(); // the second in which each guest got a lease last
+    Map<Long, HolderNames> guests = new HashMap<>(); // by the id of the host that keeps their disks
+    Map<String, Long> taken = new HashMap<>(); // when each guest last got a lease, in epoch seconds
     for (LeaseLine lease : view.leases(true)) {
       lease.guests().forEach(note -> taken.merge(note.holderName(), note.acquiredAt(), Math::max));
       for (Holding one : view.holders(lease)) {
@@ -202,12 +204,12 @@ final class HostVerdict {
             .claiming(StatusVerdict.Claim.PROTECTED);
   }
 
-  /** Also what a run has started, and left behind. */
+  /** Whether the run's supervisor or its command is alive. */
   private static boolean lives(RunRecord run) {
     return LocalHost.lives(run.supervisor()) || run.command().filter(LocalHost::lives).isPresent();
   }
 
-  /** The same where the directory cannot be read. */
+  /** The verdict when the directory cannot be read. */
   static StatusVerdict unreadable(StatusVerdict verdict, Failure why) {
     String remedy = "look at the storage of the lease directory";
     return verdict.isAlarming()

@@ -16,16 +16,16 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Follows the hosts of a lockspace by looking again and again: a live host changes its record every
- * 2N seconds and a little (docs/spec/algorithms.md 2.3). Of the runs and the daemon of this machine
- * the first look tells everything, because their timestamps are of this machine's clock; of other
- * hosts it does where that daemon has watched them. Not thread-safe.
+ * Follows the hosts of a lockspace by polling: a live host changes its record a little more than
+ * every 2N seconds (docs/spec/algorithms.md 2.3). One poll is enough for the runs and the daemon of
+ * this machine, whose timestamps are of this machine's clock, and for hosts that the daemon has
+ * watched. Not thread-safe.
  */
 final class HostWatch {
   private final Clock clock;
   private final Map<Long, Seen> seen = new HashMap<>();
 
-  /** A record, and since when it is known to be so. */
+  /** A record, and since when it is known to be unchanged. */
   private record Seen(LeaderRecord record, long sinceNanos, Known known) {}
 
   HostWatch(Clock clock) {
@@ -33,12 +33,12 @@ final class HostWatch {
   }
 
   /**
-   * Looks at one of them.
+   * Judges one host by its current record.
    *
    * @param isOwn whether a run or the daemon of this machine has written the record in this boot
-   * @param daemon what that says, if it has joined the lockspace
-   * @param fireTimeout W of this host in seconds; a host that has published a longer W is waited
-   *     for by that
+   * @param daemon the daemon's report, if it has joined the lockspace
+   * @param fireTimeout this host's watchdog timeout (W) in seconds; a longer one that the other
+   *     host has published counts instead
    */
   SeenHost look(Slot slot, boolean isOwn, Optional<DaemonReport> daemon, int fireTimeout) {
     Seen now = seen.merge(slot.hostId(), first(slot, daemon), this::follow);
@@ -52,7 +52,10 @@ final class HostWatch {
         slot, unchanged, known, Math.max(fireTimeout, published), respite(slot, isOwn, daemon));
   }
 
-  /** Only the daemon knows whether it is a witness of the host, and what it has promised. */
+  /**
+   * The extra time that a host gets for an outage. Only the daemon knows whether it is a witness of
+   * the host, and what it has promised.
+   */
   private static Duration respite(Slot slot, boolean isOwn, Optional<DaemonReport> daemon) {
     return daemon
         .filter(_ -> !isOwn)
@@ -68,7 +71,10 @@ final class HostWatch {
         : new Seen(now.record(), clock.bootNanos(), Known.EXACTLY);
   }
 
-  /** The daemon has watched for long, so that nobody needs to do it again. */
+  /**
+   * The first sighting of a record. It uses what the daemon has seen, which saves watching the
+   * host.
+   */
   private Seen first(Slot slot, Optional<DaemonReport> daemon) {
     LeaderRecord record = slot.record();
     long now = clock.bootNanos();
@@ -81,7 +87,7 @@ final class HostWatch {
       Known known = last.changing() ? Known.SEEN : Known.AT_LEAST;
       return new Seen(record, asked - last.changedAgo().toNanos(), known);
     }
-    // Renewed after the daemon's last look. If that is long ago, so may the renewal be.
+    // The host renewed after the daemon's last read. If that read is old, the renewal may be too.
     Duration since = Duration.ofNanos(now - asked).plus(last.lookedAgo());
     boolean isNew = since.compareTo(Timing.longestPause(record.ioTimeout())) <= 0;
     return new Seen(record, now, isNew ? Known.SEEN : Known.AT_LEAST);

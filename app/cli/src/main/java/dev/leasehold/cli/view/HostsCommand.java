@@ -51,7 +51,7 @@ public final class HostsCommand implements Command {
     return ExitCode.OK.number();
   }
 
-  /** A row for each, if there are any; those of this machine are marked. */
+  /** A table with a row for each host, in which this machine is marked; empty without hosts. */
   static Optional<String> table(View view, boolean all) {
     Table table = new Table("ID", "STATE", "RENEWED", "GEN", "IO", "NAME");
     for (SeenHost host : view.hosts(all)) {

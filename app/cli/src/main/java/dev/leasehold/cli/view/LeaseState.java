@@ -7,22 +7,22 @@ import java.util.List;
 import java.util.Locale;
 import java.util.function.Function;
 
-/** What a lease and its holders' hosts together make of it. */
+/** The state of a lease, judged by its file and by the hosts of its holders. */
 enum LeaseState {
-  /** Nobody holds it. */
+  /** Nobody holds the lease. */
   FREE,
-  /** One holder alone. */
+  /** One holder has the lease exclusively. */
   EXCLUSIVE,
-  /** Holders that share it. */
+  /** The holders share the lease. */
   SHARED,
-  /** Whoever held it has ended, and others may take it at a known time. */
+  /** The holder has ended without releasing the lease, which others may take at a known time. */
   KEPT,
-  /** It was taken away; its file is about to be removed. */
+  /** The lease is marked as cleared, and its file is about to be removed. */
   CLEARED,
-  /** Its file cannot be used. */
+  /** The lease file cannot be used. */
   DAMAGED;
 
-  /** In one word. */
+  /** The state as one word. */
   String text() {
     return name().toLowerCase(Locale.ROOT);
   }

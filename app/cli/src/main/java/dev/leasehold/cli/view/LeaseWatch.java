@@ -29,7 +29,7 @@ final class LeaseWatch {
   private final int filesPerLook;
   private final Runnable pause;
 
-  /** By their names, those first that were read longest ago. */
+  /** The leases by name, the least recently read first. */
   private final Map<String, Known> known = new LinkedHashMap<>();
 
   private int total;
@@ -39,8 +39,8 @@ final class LeaseWatch {
   private record Known(LeaseLine line, List<String> holds) {}
 
   /**
-   * @param filesPerLook at least 1
-   * @param pause until who has just taken a lease has noted down who he is
+   * @param filesPerLook the most files that one poll reads; at least 1
+   * @param pause waits long enough for a new holder to write its note
    */
   LeaseWatch(int filesPerLook, Runnable pause) {
     this.filesPerLook = filesPerLook;
@@ -48,13 +48,12 @@ final class LeaseWatch {
   }
 
   /**
-   * Looks at the next files, at new ones first: whoever looks waits for those.
+   * Reads the next files, new ones first, because the user is waiting to see those.
    *
-   * @param files names of all files in the directory
+   * @param files the names of all files in the directory
    * @param read reads a lease
-   * @param holdings a holder with its host as it is now
-   * @return what has changed; nothing of leases that are seen for the first time because the
-   *     watching has just begun
+   * @param holdings pairs a holder with the current state of its host
+   * @return the changes; leases that are read for the first time after the start do not count
    */
   List<Change> look(
       List<String> files,
@@ -102,14 +101,14 @@ final class LeaseWatch {
     return line.holders().stream().map(holdings).filter(Holding::holds);
   }
 
-  /** Who has it and did not have it at the last look. */
+  /** The holders of a lease that did not hold it at the last poll. */
   private Stream<Holding> taken(LeaseLine line, Function<HolderLine, Holding> holdings) {
     Known before = known.get(line.name());
     return holders(line, holdings)
         .filter(one -> before == null ? knowsAll : !before.holds().contains(hold(one)));
   }
 
-  /** The time of the acquisition too: the same host may have given it back and taken it again. */
+  /** Identifies a hold. The time counts too, since one host may release and reacquire a lease. */
   private static String hold(Holding holding) {
     HolderLine holder = holding.holder();
     return holder.hostId() + ":" + holder.generation() + ":" + holder.acquired();
@@ -119,7 +118,7 @@ final class LeaseWatch {
     return new Change(now, kind, line.name(), line.disk(), who);
   }
 
-  /** Who holds what, by disk, as far as it was looked at. */
+  /** The holders of the leases that were read so far, sorted by disk. */
   List<TopLook.ShownLease> held(Function<HolderLine, Holding> holdings) {
     return known.values().stream()
         .map(Known::line)
@@ -129,7 +128,7 @@ final class LeaseWatch {
         .toList();
   }
 
-  /** How many there are of which. */
+  /** Counts the leases by their state. */
   Counts counts(Function<HolderLine, Holding> holdings) {
     List<LeaseState> states =
         known.values().stream().map(lease -> LeaseState.of(lease.line(), holdings)).toList();

@@ -29,11 +29,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** What this host has, where no lease file tells it. */
+/** Describes the leases of this host where no lease file can be read for them. */
 final class LeasesHere {
   private LeasesHere() {}
 
-  /** What the runs of this machine use that have no lease directory, as if they had leases. */
+  /** The disks of this machine's runs without a lease directory, presented as leases. */
   static List<LeaseLine> ofRuns() throws Failure {
     Map<String, List<HolderLine>> holders = new TreeMap<>();
     for (RunRecord run : LocalRuns.HERE.all()) {
@@ -53,7 +53,7 @@ final class LeasesHere {
         new HolderNote(
             shared,
             false,
-            1, // a note has a host id
+            1, // a note must have a host id
             0,
             0,
             run.since(),
@@ -66,7 +66,7 @@ final class LeasesHere {
     return new HolderLine(0, 0, shared, 0, Optional.of(note));
   }
 
-  /** The leases of this host as its daemon tells them. */
+  /** The leases of this host as its daemon reports them. */
   static List<LeaseLine> ofDaemon(LocalHost host) {
     Map<String, List<HolderLine>> holders = new TreeMap<>();
     for (DaemonHeld held : host.daemon().joined().map(DaemonReport::held).orElse(List.of())) {
@@ -102,7 +102,7 @@ final class LeasesHere {
     return new HolderLine(here.hostId(), here.generation(), held.shared(), 0, Optional.of(note));
   }
 
-  /** The host as far as the daemon knows it: its own. */
+  /** This host as its own daemon reports it. */
   static SeenHost host(DaemonReport facts) {
     DaemonSpace here = facts.here().orElseThrow();
     int fireTimeout = facts.watchdog().fireTimeout();

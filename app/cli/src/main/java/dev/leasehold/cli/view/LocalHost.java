@@ -38,12 +38,13 @@ import java.util.function.BiPredicate;
 import java.util.stream.Stream;
 
 /**
- * What is known of this host without asking the storage: by its daemon, and by what that has noted
- * down, also if it does not run.
+ * What is known of this host without reading the storage: from its daemon, and from the daemon's
+ * journal, even if the daemon does not run.
  *
- * @param directory that it was asked about
- * @param storage how that of the directory answers the daemon: whoever asks one that hangs, hangs
- * @param losses of leases in this boot of the host, oldest first; in any lockspace
+ * @param directory the lease directory that the command is about
+ * @param storage how the directory's storage answers the daemon; a process that reads hanging
+ *     storage hangs too
+ * @param losses the losses of leases in this boot of the host, in any lockspace, oldest first
  */
 public record LocalHost(
     LeaseDirectory directory,
@@ -52,7 +53,7 @@ public record LocalHost(
     Answering storage,
     List<LossReport> losses) {
 
-  /** Asks within three seconds. */
+  /** Queries the daemon and reads its files. A daemon that hangs delays this by some seconds. */
   public static LocalHost ask(LeaseDirectory directory) {
     DaemonAnswer daemon = DaemonInquiry.ask(directory, System.getenv());
     return new LocalHost(
@@ -72,28 +73,28 @@ public record LocalHost(
     return LeaseDirectories.additional(directory, storage == Answering.SOON);
   }
 
-  /** Whether it is known that nobody is to ask the storage of the directory. */
+  /** Whether the directory's storage is known to hang, so that it must not be read. */
   boolean storageHangs() {
     return storage == Answering.NEVER;
   }
 
-  /** Whether the storage of the directory can be asked; waits for as long as a read may take. */
+  /** Whether the directory's storage can be read. This may wait for a whole io timeout. */
   boolean storageAnswers() {
     return storage == Answering.SOON
         || (storage == Answering.LATE && DaemonInquiry.answersInTheEnd(directory, daemon));
   }
 
-  /** Of the lockspace in the directory, as the daemon calls it. */
+  /** The path of the directory's lockspace, as the daemon names it. */
   private String lockspacePath() {
     return daemon.here().map(DaemonSpace::path).orElse(directory.lockspacePath());
   }
 
-  /** Losses in the directory. */
+  /** The losses of leases in the directory's lockspace. */
   List<LossReport> lossesHere() {
     return LossReport.in(lockspacePath(), losses);
   }
 
-  /** Who lives and has leases in a lockspace. */
+  /** The live holders with leases in the lockspace at {@code path}. */
   private HolderNames holders(String path) {
     if (noted.isPresent()) {
       return HolderNames.of(living(path));
@@ -110,17 +111,20 @@ public record LocalHost(
     return notedPaths().flatMap(path -> living(path).stream());
   }
 
-  /** Of the lockspaces that the daemon has noted down. */
+  /** The paths of the lockspaces in the daemon's journal. */
   private Stream<String> notedPaths() {
     return noted.stream().flatMap(known -> known.lockspacePaths().stream());
   }
 
-  /** Who lives and has leases of this host's daemon, wherever. */
+  /** Returns all live holders with leases of this host's daemon, in any lockspace. */
   public HolderNames everybody() {
     return HolderNames.of(living().toList());
   }
 
-  /** Who lives and has leases in another lease directory: hosts that use this one see none. */
+  /**
+   * Returns the live holders with leases in another lease directory, which the hosts that use this
+   * directory cannot see.
+   */
   public HolderNames elsewhere() {
     List<String> further = additional().stream().map(LeaseDirectory::lockspacePath).toList();
     return HolderNames.of(
@@ -137,13 +141,13 @@ public record LocalHost(
         .anyMatch(holder -> holder.label().guest() && holder.label().name().equals(guest));
   }
 
-  /** Whether a guest has its leases, of this host's daemon. */
+  /** Whether this host's daemon holds all leases of a guest. */
   public boolean hasLeases(RunningGuest guest) {
     return living().anyMatch(holder -> holder.process().pid() == guest.pid())
         && noted.filter(known -> guest.hasLeases(known.left().resources().leases())).isPresent();
   }
 
-  /** A lease of this host as its daemon has noted it down. */
+  /** A lease of this host, according to the daemon's journal. */
   Optional<LeaseSnapshot> lease(String name) {
     return noted.stream()
         .flatMap(known -> known.leases(lockspacePath()).stream())
@@ -151,7 +155,7 @@ public record LocalHost(
         .findFirst();
   }
 
-  /** What a process calls itself that has leases of the daemon. */
+  /** The label of a process that has leases of the daemon. */
   Optional<HolderLabel> label(int pid) {
     return noted.stream()
         .flatMap(known -> known.left().resources().holders().stream())
@@ -169,7 +173,10 @@ public record LocalHost(
         || lossesHere().stream().anyMatch(loss -> loss.member().equals(Optional.of(member)));
   }
 
-  /** Whether this host's daemon has written it since the boot: its times are of our clock then. */
+  /**
+   * Whether this host's daemon has written a record in this boot, so that its timestamps are of our
+   * clock.
+   */
   boolean hasWritten(Member member) {
     return isDaemons(member)
         || noted.stream()
@@ -178,14 +185,14 @@ public record LocalHost(
             .anyMatch(space -> space.renewed().member().equals(member));
   }
 
-  /** Whether it is the one that renews now. */
+  /** Whether {@code member} is the host id and generation that the daemon renews now. */
   boolean isDaemons(Member member) {
     return daemon.said().filter(facts -> facts.isOwn(member)).isPresent();
   }
 
   /**
-   * Whether a lease was held by a process of this host that has ended since, and could not be given
-   * back. Of what the daemon holds now, that knows more: a child may have taken a lease over.
+   * Whether the holder was a process of this host that has ended without its lease being released.
+   * This is false for the daemon's current leases, since a child may have taken one over.
    */
   boolean hasEnded(HolderLine holder, Member host) {
     return daemon.said().isPresent() && !isDaemons(host) && isOwn(host) && ended(holder);
@@ -204,34 +211,34 @@ public record LocalHost(
     return HostPorts.processes().lives(id);
   }
 
-  /** Finds out what became of those who were told to stop. */
+  /** Finds out what became of the holders that were told to stop. */
   private StopOutcomes outcomes() {
     return new StopOutcomes(
         LocalHost::lives,
         id -> noted.isEmpty() || living().anyMatch(one -> one.process().equals(id)));
   }
 
-  /** What became of somebody who was told to stop; "has ended" only if that is certain. */
+  /** What became of a holder that was told to stop; "has ended" only if that is certain. */
   StopOutcome outcome(LossReport.Stopped holder) {
     return outcomes().of(holder);
   }
 
-  /** All of it, with what the daemon said. */
+  /** The state of this host, combined with the daemon's report. */
   DaemonStanding standing(DaemonReport facts) {
     boolean slow = storage != Answering.SOON;
     return DaemonStanding.of(
         facts, slow, lockspacePath(), this::holders, losses, outcomes(), LockSocket.unasked());
   }
 
-  /** Of guests that were stopped here and not started since: what is to be done. */
+  /** The advice for guests that this host has stopped and that were not started since. */
   List<StatusVerdict> stopped(BiPredicate<String, Instant> isBack, Instant now) {
     List<LossReport> missing = HostStanding.missing(lossesHere(), outcomes(), isBack, now);
     return HostStanding.stopped(missing, outcomes(), now);
   }
 
   /**
-   * The last loss that is not over: this host has not joined again since, and the lockspace is that
-   * of the directory, or somebody who had leases in it runs still.
+   * The last loss that is not over: this host has not rejoined since, and either the lockspace is
+   * that of the directory, or one of its former holders still runs.
    */
   Optional<LossReport> openLoss() {
     return losses.stream()
@@ -241,17 +248,17 @@ public record LocalHost(
   }
 
   /**
-   * The leases that the daemon does not renew any more, if somebody still uses them.
+   * Leases that are still in use although the daemon no longer renews them.
    *
-   * @param hangs whether the daemon runs
-   * @param holders who does
-   * @param lost when they are lost, since nobody renews them
+   * @param hangs true if the daemon hangs, false if it does not run
+   * @param holders the holders that still run
+   * @param lost when the leases expire
    * @param taken when other hosts can take them
    * @param reset whether a watchdog resets this host by then
    */
   public record Abandoned(
       boolean hangs, HolderNames holders, Instant lost, Instant taken, boolean reset) {
-    /** What that means now. */
+    /** Describes the danger at the time {@code now}. */
     public String words(Instant now) {
       String first =
           hangs
@@ -270,7 +277,7 @@ public record LocalHost(
               : ": other hosts can take the disks since " + then + ", and two may write to one");
     }
 
-    /** What is to be done. */
+    /** Says what the administrator should do. */
     public String remedy(Instant now) {
       String start = hangs ? "restart" : "start";
       return start
@@ -281,7 +288,7 @@ public record LocalHost(
     }
   }
 
-  /** Whoever runs on with leases that nobody renews, first those that are lost first. */
+  /** Returns the holders whose leases nobody renews, for the lockspace that expires first. */
   public Optional<Abandoned> abandoned() {
     if (daemon.said().isPresent() || noted.isEmpty()) {
       return Optional.empty();
@@ -294,7 +301,7 @@ public record LocalHost(
   private Optional<Abandoned> abandoned(String path, NotedHolders known) {
     long boot = HostPorts.clock().bootNanos();
     HolderNames holders = holders(path);
-    // One that runs and is not heard may be slow. Then its last renewal is not long ago.
+    // A daemon that runs but does not answer may just be slow, if its last renewal is recent.
     if (holders.isEmpty() || (known.running() && !known.isOverdue(path, boot))) {
       return Optional.empty();
     }

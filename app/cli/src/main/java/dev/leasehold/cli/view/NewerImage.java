@@ -19,8 +19,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * An image that a guest writes to since a snapshot, where its definition on this host still has the
- * one below. Once nobody uses them the older one could be started, and the newer one would be lost.
+ * Detects that a guest has written to a snapshot's overlay, while its definition on this host still
+ * names the image below. Starting that definition would destroy the newer data.
  */
 final class NewerImage {
   private NewerImage() {}
@@ -28,7 +28,7 @@ final class NewerImage {
   /**
    * Compares the definition on this host with what the leases say of the guest's last run.
    *
-   * @param leases all that it ever had
+   * @param leases all leases that the guest ever had
    */
   static Optional<StatusVerdict> of(String guest, List<LeaseLine> leases, Instant now) {
     List<DomainDisk> defined = GuestDisks.ofGuest(guest).orElse(List.of());

@@ -89,14 +89,15 @@ public final class StatusCommand implements Command {
   }
 
   /**
-   * Where the answer goes.
+   * Prints the output of {@code status}.
    *
-   * @param isTold whether the first lines stand there already
+   * @param isTold whether the first lines are already printed
    */
   private record Answer(
       Arguments arguments, Terminal terminal, boolean isTold, List<StoreStatus> places) {
     /**
-     * With {@code fault}, why the directory cannot be read, the view is that of the daemon.
+     * Prints the status. If {@code fault} says why the directory cannot be read, the view is that
+     * of the daemon.
      *
      * @return the exit code
      */
@@ -118,7 +119,7 @@ public final class StatusCommand implements Command {
     }
   }
 
-  /** One line, as Nagios has it, and what is known at once. */
+  /** Prints one line in the format of Nagios, from what is known without waiting. */
   private static int monitor(LocalHost host, Terminal terminal) {
     StatusVerdict told = HostVerdict.ofGuests(host);
     if (!told.isAlarming() && host.storage() == Answering.SOON) {
@@ -144,7 +145,10 @@ public final class StatusCommand implements Command {
     return !args.isEmpty() && args.getFirst().equals("status") && args.contains("--monitor");
   }
 
-  /** A monitoring system knows no other codes than its own, whatever is wrong. */
+  /**
+   * Runs {@code body} and turns any error into the code UNKNOWN, because a monitoring system knows
+   * only its own exit codes.
+   */
   public static int monitored(Terminal terminal, Program.Body body) {
     try {
       return body.run();

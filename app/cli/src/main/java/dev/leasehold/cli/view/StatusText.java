@@ -31,7 +31,7 @@ final class StatusText {
 
   private StatusText() {}
 
-  /** The first ones: what is known without reading the lease directory. */
+  /** The first lines, which say what is known without reading the lease directory. */
   static String head(LocalHost host) {
     LeaseDirectory directory = host.directory();
     DaemonAnswer daemon = host.daemon();
@@ -59,7 +59,7 @@ final class StatusText {
     return String.format("%-17s%s%n", label, words);
   }
 
-  /** What became of everybody who had leases. */
+  /** Appends what became of each holder of a lost lockspace. */
   private static void stopped(StringBuilder text, LossReport loss, LocalHost host) {
     Instant now = HostPorts.clock().wallTime();
     for (LossReport.Stopped holder : loss.holders()) {
@@ -74,7 +74,7 @@ final class StatusText {
     }
   }
 
-  /** How the daemon stands with the directory, or why it could not be asked. */
+  /** The daemon's state in the directory, or why it could not be queried. */
   static String daemon(DaemonAnswer daemon, LeaseDirectory directory) {
     String socket = Printable.line(daemon.socket().toString());
     return switch (daemon) {
@@ -131,12 +131,17 @@ final class StatusText {
     };
   }
 
-  /** A daemon that is not heard may have joined any directory but that of the runs of a user. */
+  /**
+   * Whether the watchdog's state is known. A daemon that does not answer may have joined any lease
+   * directory.
+   */
   static boolean isWatchdogKnown(LeaseDirectory directory, DaemonAnswer daemon) {
     return !(daemon instanceof DaemonAnswer.Mute) || directory.isDefault();
   }
 
-  /** The daemon's other lockspaces: what is not well by name, the rest in one line. */
+  /**
+   * Appends the daemon's other lockspaces: one line for each unhealthy one, and one for the rest.
+   */
   private static void others(StringBuilder text, DaemonReport facts, LeaseDirectory directory) {
     List<String> well = new ArrayList<>();
     for (DaemonSpace space : facts.lockspaces()) {
@@ -159,7 +164,7 @@ final class StatusText {
     }
   }
 
-  /** The lines below: what the lease directory says. */
+  /** The remaining lines, which say what the lease directory contains. */
   static String text(View view, boolean all) {
     long free =
         view.leases(true).stream().filter(one -> view.state(one) == LeaseState.FREE).count();
@@ -168,7 +173,7 @@ final class StatusText {
     if (view.directory().isDefault()) {
       return leases;
     }
-    // The daemon's watchdog is for what the daemon holds.
+    // The daemon's watchdog does not protect runs that hold their own leases.
     boolean armed = view.daemon().joined().filter(facts -> facts.watchdog().isSound()).isPresent();
     return line("lockspace", lockspace(view))
         + (armed ? runs(view, false, "no watchdog", "") : "")
@@ -200,7 +205,9 @@ final class StatusText {
             geometry.maxHosts());
   }
 
-  /** The runs of this host that are under wdmd, or those that are not, if there are any. */
+  /**
+   * A line that counts this host's runs with wdmd, or those without it; empty if there are none.
+   */
   private static String runs(View view, boolean watchdog, String label, String words) {
     long runs =
         view.hosts(false).stream()
@@ -241,7 +248,7 @@ final class StatusText {
     return new Table("STATE", "HOST", "PID", "SINCE", "DISK", "HOLDER");
   }
 
-  /** Who had it last, and when others can have it. */
+  /** Says who held a kept lease last, and when others can take it. */
   private static Optional<String> kept(LeaseLine lease, View view) {
     return lease.holders().stream()
         .map(view::holding)
@@ -254,7 +261,7 @@ final class StatusText {
                     + holding.host().map(host -> host.free(holding.now())).orElse(""));
   }
 
-  /** For one holder. */
+  /** Adds the row of one holder. */
   private static void row(Table table, LeaseLine lease, Holding holding, View view) {
     HolderLine line = holding.holder();
     table.row(
@@ -266,7 +273,7 @@ final class StatusText {
         holding.who().or(() -> process(lease, holding, view)).orElse("-"));
   }
 
-  /** What runs there, if the lease does not say it and this host's daemon holds it. */
+  /** The holder's name from this host's daemon, for a lease whose note does not give it. */
   private static Optional<String> process(LeaseLine lease, Holding holding, View view) {
     return view.daemon().said().stream()
         .filter(facts -> holding.host().map(SeenHost::member).filter(facts::isOwn).isPresent())
@@ -277,7 +284,7 @@ final class StatusText {
         .findFirst();
   }
 
-  /** Behind a host id: whether it is this host's daemon, and how its leases stand. */
+  /** The suffix of a host id, which marks this host's daemon and leases that are in danger. */
   private static String mark(Holding holding, View view) {
     if (view.daemon().here().isEmpty() || holding.host().isEmpty()) {
       return "";

@@ -9,14 +9,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * An additional store of the cluster, open for looking.
+ * An additional store of the cluster, open for reading.
  *
- * @param view empty if it cannot be looked at
- * @param fault why not
+ * @param view empty if the store cannot be read
+ * @param fault why it cannot be read
  */
 record StoreStatus(LeaseDirectory place, Optional<View> view, Optional<String> fault) {
   /**
-   * All beside the first; to be closed.
+   * Opens all additional stores. The caller must close them.
    *
    * @param wait whether hosts are watched until it is known which are alive
    */
@@ -38,7 +38,7 @@ record StoreStatus(LeaseDirectory place, Optional<View> view, Optional<String> f
     }
   }
 
-  /** Its part of {@code status}. */
+  /** This store's part of the text of {@code status}. */
   String text(boolean all) {
     return "\n"
         + StatusText.line("additional store", place.shown())
@@ -49,7 +49,7 @@ record StoreStatus(LeaseDirectory place, Optional<View> view, Optional<String> f
             .orElseGet(() -> StatusText.line("lockspace", "NOT READ: " + fault.orElse("")));
   }
 
-  /** The same as docs/cli.md promises it. */
+  /** This store's part of the JSON of {@code status} (docs/cli.md). */
   Json json(boolean all) {
     return new Json()
         .put("lease_dir", place.path())

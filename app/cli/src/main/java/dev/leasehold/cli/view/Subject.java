@@ -43,9 +43,9 @@ import java.util.stream.Stream;
 /**
  * What {@code who} and {@code why} are asked about: a disk, a lease file, or a guest.
  *
- * @param operand as it was given
- * @param lease if it is a disk or a lease
- * @param disk if it is one
+ * @param operand the operand as it was given
+ * @param lease the name of the lease, if the operand is a disk or a lease file
+ * @param disk the absolute path, if the operand may be a disk
  */
 record Subject(LeaseDirectory directory, String operand, String lease, Optional<String> disk) {
   static final String OPERAND = "DISK|GUEST";
@@ -53,14 +53,15 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   /** At most this many subjects are taken from run records, which any user can write. */
   private static final int MOST_OF_RUNS = 4;
 
-  /** A question about one name of what was asked about. */
+  /** A query about one interpretation of the operand. */
   interface Question<T> {
     T ask(Subject subject) throws Failure;
   }
 
   /**
-   * Where to look, one after the other, until somebody holds it: a disk may have several names. A
-   * path in a lease directory that has a lease's name is the lease; any other is a disk.
+   * The interpretations of the operand, in the order in which they are tried; a disk may have
+   * several names. A path in a lease directory that has a lease's name is that lease, and any other
+   * path is a disk.
    */
   private static List<Subject> all(Arguments arguments) throws Failure {
     String operand = arguments.operands().getFirst();
@@ -94,8 +95,8 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   }
 
   /**
-   * Asks about one after the other until an answer is enough; else the last one's counts, since an
-   * earlier run had its leases elsewhere.
+   * Queries each interpretation until an answer is enough. Otherwise the last answer counts,
+   * because the earlier ones are about runs with their leases elsewhere.
    */
   static <T> T ask(Arguments arguments, Question<T> question, Predicate<T> isEnough)
       throws Failure {
@@ -107,17 +108,17 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
           return answer;
         }
       } catch (Failure | IllegalArgumentException _) {
-        // What was asked for comes last. A run record may name an invalid path.
+        // Try the next; the requested directory comes last. A run record may name an invalid path.
       }
     }
     return question.ask(subjects.getLast());
   }
 
   /**
-   * What it is in each place of the cluster that has a lease of it; else itself. Of a guest that
-   * may be several.
+   * This subject in each store of the cluster that has one of its leases, or just this subject if
+   * none has. A guest may have leases in several stores.
    *
-   * @param unread is told of each place that cannot be looked at, and may have one
+   * @param unread is told of each store that cannot be read, and so may have a lease
    */
   List<Subject> inStores(LocalHost host, Terminal terminal, Consumer<Failure> unread) {
     List<LeaseDirectory> further = host.additional();
@@ -154,14 +155,14 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         : new LeaseDirectory(path, LeaseDirectory.Origin.NAMED);
   }
 
-  /** That there is no lease. */
+  /** The words for a subject that has no lease. */
   String nobody() {
     return directory.isDefault()
         ? "no run of this machine uses it"
         : "nobody ever took a lease on it in " + directory.shown();
   }
 
-  /** Whether it is a disk that is not there. */
+  /** Whether the subject is a disk that does not exist. */
   boolean isMissing() {
     return disk.isPresent() && Files.notExists(Path.of(disk.get()));
   }
@@ -170,7 +171,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     return new LeaseDirectory(directory, false).store().hasLockspace();
   }
 
-  /** Whether it cannot be the name of a guest. */
+  /** Whether the operand has a slash, and so cannot be the name of a guest. */
   boolean isPath() {
     return operand.contains("/");
   }
@@ -190,8 +191,8 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   }
 
   /**
-   * The leases of the guest of that name, as its definition on this host has them, and those that
-   * it ever had; none if it is a disk.
+   * The leases of the guest that the operand names: those of its definition on this host, and all
+   * that it ever had. The list is empty if the operand is a disk.
    */
   List<LeaseLine> ofGuest(View view) {
     if (isPath() || view.lease(lease).isPresent()) {
@@ -203,7 +204,9 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         .toList();
   }
 
-  /** What hosts with {@code restart_guests} know of its last run; only root may read that. */
+  /**
+   * The guest's failover record, which exists with {@code restart_guests}. Only root may read it.
+   */
   private Optional<GuestRecord> lastRun() {
     if (isPath() || directory.isDefault()) {
       return Optional.empty();
@@ -219,7 +222,10 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     }
   }
 
-  /** Where it lives, behind a semicolon; nothing if that is not known. */
+  /**
+   * A clause that says on which host the guest lives, after a semicolon; empty if that is not
+   * known.
+   */
   String home(Instant now) {
     return lastRun()
         .filter(record -> !record.isForgotten())
@@ -231,7 +237,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         .orElse("");
   }
 
-  /** That its definition on this host is older than its last run, or than its data, if it is. */
+  /** A verdict if the guest's definition on this host is older than its last run or its data. */
   Optional<StatusVerdict> outdated(List<LeaseLine> leases, Instant now) {
     return lastRun()
         .flatMap(last -> GuestFiles.definitionOf(operand).flatMap(it -> last.refusal(operand, it)))
@@ -239,7 +245,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         .or(() -> NewerImage.of(operand, leases, now));
   }
 
-  /** The names of its leases, if it has a definition on this host. */
+  /** The names of the guest's leases, if it has a definition on this host. */
   private Optional<List<String>> definedLeases() {
     return GuestDisks.ofGuest(operand)
         .map(disks -> disks.stream().map(disk -> Disk.leaseName(disk.path())).toList());
@@ -253,8 +259,8 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   }
 
   /**
-   * Whether the guest cannot have its disk while somebody holds the lease. It may have had other
-   * disks before: if its definition is here, that counts.
+   * Whether this holder keeps the guest from one of its disks. The guest may have had other disks
+   * before, so its definition counts if this host has one.
    */
   boolean isKeptOut(LeaseLine wanted, HolderLine holder) {
     Optional<List<DomainDisk>> defined = GuestDisks.ofGuest(operand);

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 public final class Table {
   private final List<List<String>> rows = new ArrayList<>();
 
-  /** With these heads of its columns. */
+  /** Creates a table with these column headings. */
   public Table(String... header) {
     rows.add(List.of(header));
   }
@@ -21,12 +21,12 @@ public final class Table {
     rows.add(Stream.of(cells).map(Printable::line).toList());
   }
 
-  /** Each row a line; empty if it has none but the header. */
+  /** Returns the table with one line for each row; empty if it has only the header. */
   public Optional<String> text() {
     return rows.size() == 1 ? Optional.empty() : Optional.of(String.join("\n", lines()) + "\n");
   }
 
-  /** The same, one by one. */
+  /** The lines of the table, including the header. */
   List<String> lines() {
     int columns = rows.getFirst().size();
     int[] widths = new int[columns];

@@ -24,7 +24,7 @@ public final class TopCommand implements Command {
   private static final int MOST_SECONDS = 3600;
   private static final int MOST_LOOKS = 1_000_000;
 
-  /** Of a screen that is no terminal. */
+  /** The width in columns if the output is not a terminal. */
   private static final int WIDTH = 100;
 
   @Override
@@ -67,7 +67,7 @@ public final class TopCommand implements Command {
     long usual = json || size.isPresent() ? Long.MAX_VALUE : 1;
     long looks = arguments.number("count", 1, MOST_LOOKS, "a number").orElse(usual);
     TopSampler sampler = new TopSampler(directory, terminal);
-    TopLook first = sampler.look(); // what is wrong with the directory ends the command here
+    TopLook first = sampler.look(); // a faulty directory ends the command here
     if (size.isPresent()) {
       new TopLive(sampler, first, terminal.out(), interval, looks).show();
     } else {

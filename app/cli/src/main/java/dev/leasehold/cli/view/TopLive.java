@@ -12,20 +12,20 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The screen of {@code leasehold top}. The storage is looked at by a thread of its own, so that the
- * screen follows keys and its size also while the storage hangs.
+ * The live screen of {@code leasehold top}. A separate thread polls the storage, so that the screen
+ * reacts to keys and to resizing even while the storage hangs.
  */
 final class TopLive {
   private static final int REMEMBERED = 500;
   private static final long POLL_MILLIS = 100;
   private static final LiveTerminal.Size USUAL = new LiveTerminal.Size(24, 80);
 
-  /** The second screen of the terminal, without cursor; what was there comes back at the end. */
+  /** Switches to the terminal's alternate screen and hides the cursor. */
   private static final String ENTER = "\033[?1049h\033[?25l";
 
   private static final String LEAVE = "\033[?25h\033[?1049l";
 
-  /** Terminals that know it show a frame only when it is whole; others ignore it. */
+  /** Begins a synchronized frame, which terminals show only when it is complete, or ignore. */
   private static final String FRAME = "\033[?2026h\033[H";
 
   private static final String FRAME_END = "\033[J\033[?2026l";
@@ -41,7 +41,7 @@ final class TopLive {
   private volatile boolean ended;
 
   /**
-   * @param looks after so many it ends
+   * @param looks the number of polls after which the screen ends
    */
   TopLive(TopSampler sampler, TopLook first, PrintStream out, Duration interval, long looks) {
     this.sampler = sampler;
@@ -52,7 +52,7 @@ final class TopLive {
     this.looks = looks;
   }
 
-  /** Shows it until it is ended. */
+  /** Shows the screen until the user quits or the last poll is done. */
   void show() {
     LiveTerminal terminal = LiveTerminal.open();
     Thread restore = new Thread(() -> restore(terminal), "terminal");
@@ -65,7 +65,7 @@ final class TopLive {
       Thread.ofPlatform().daemon().start(this::look);
       draw();
     } catch (InterruptedException e) {
-      // Nobody does that.
+      // Nothing interrupts this thread.
     } finally {
       restore(terminal);
     }
@@ -79,7 +79,7 @@ final class TopLive {
     terminal.close();
   }
 
-  /** Whenever there is something new, or the screen has another size. */
+  /** Redraws after each poll and each change of the screen's size, until the end. */
   private void draw() throws InterruptedException {
     Optional<TopLook> drawn = Optional.empty();
     Optional<LiveTerminal.Size> size = Optional.empty();
@@ -123,12 +123,12 @@ final class TopLive {
         }
       }
     } catch (InterruptedException e) {
-      // Nobody does that.
+      // Nothing interrupts this thread.
     }
     ended = true;
   }
 
-  /** Without signals from keys, Ctrl-C and Ctrl-D are keys like q. */
+  /** Waits for q, Ctrl-C or Ctrl-D, which are plain keys because the terminal sends no signals. */
   private void readKeys() {
     try {
       int key = System.in.read();

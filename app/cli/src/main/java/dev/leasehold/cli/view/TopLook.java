@@ -13,17 +13,17 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What {@code leasehold top} knows after one look.
+ * What {@code leasehold top} knows after one poll.
  *
- * @param directory of the leases, safe to show
- * @param hosts those that are there
- * @param runs of this machine
+ * @param directory the lease directory, safe to show
+ * @param hosts the hosts that have not left
+ * @param runs the runs of this machine
  * @param held who holds what, by disk
- * @param counts of leases
- * @param changes of this look, oldest first
- * @param daemon that has joined the lockspace, if one of this host has
+ * @param counts the numbers of leases
+ * @param changes the changes since the last poll, oldest first
+ * @param daemon this host's daemon, if it has joined the lockspace
  * @param reads how long the last reads of the lockspace took, oldest first
- * @param fault why this look could not be finished; then the rest is that of an earlier one
+ * @param fault why this poll failed; the other values are then those of an earlier poll
  */
 record TopLook(
     Instant at,
@@ -38,11 +38,11 @@ record TopLook(
     Optional<String> fault) {
 
   /**
-   * Leases by what is known of them.
+   * The numbers of leases in each state.
    *
-   * @param total all files of leases
-   * @param damaged those that cannot be used
-   * @param unread those that were not looked at yet
+   * @param total all lease files
+   * @param damaged the leases that cannot be used
+   * @param unread the leases that were not read yet
    */
   record Counts(long total, long held, long free, long damaged, long unread) {}
 
@@ -55,11 +55,11 @@ record TopLook(
 
   /** What became of a lease. */
   enum Kind {
-    /** Somebody has it who did not have it before. */
+    /** The lease has a new holder. */
     TAKEN,
-    /** Nobody has it any more. */
+    /** The lease has no holder any more. */
     GIVEN_BACK,
-    /** Its file is gone. */
+    /** The lease file is gone. */
     REMOVED
   }
 
@@ -102,12 +102,12 @@ record TopLook(
    * One renewal of the daemon.
    *
    * @param timestamp CLOCK_MONOTONIC seconds
-   * @param readMillis of the area
-   * @param writeMillis of the host's own sector
-   * @param failures between it and the next one
+   * @param readMillis how long the read of the area took
+   * @param writeMillis how long the write of the host's own sector took
+   * @param failures the failed attempts between this renewal and the next
    */
   record Renewal(long timestamp, long readMillis, long writeMillis, long failures) {
-    /** From the words of the sanlock socket. */
+    /** Parses the fields that the sanlock socket reports for a renewal. */
     static Renewal of(Map<String, String> words) {
       long failures = number(words, "next_timeouts") + number(words, "next_errors");
       return new Renewal(
@@ -122,16 +122,16 @@ record TopLook(
     }
   }
 
-  /** The same after a look that failed. */
+  /** A copy that shows this poll's data with the fault of a later poll. */
   TopLook failed(Instant when, String words) {
     return new TopLook(
         when, directory, hosts, runs, held, counts, List.of(), daemon, reads, Optional.of(words));
   }
 
   /**
-   * As docs/cli.md promises it.
+   * The JSON of docs/cli.md.
    *
-   * @param monotonicSeconds now
+   * @param monotonicSeconds the current CLOCK_MONOTONIC
    */
   Json json(long monotonicSeconds) {
     Optional<Duration> lastRead = reads.reversed().stream().findFirst();

@@ -15,7 +15,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 
-/** Looks at a lease directory, and at this host's daemon, again and again. Not thread-safe. */
+/** Polls a lease directory and this host's daemon. Not thread-safe. */
 final class TopSampler {
   private static final int FILES_PER_LOOK = 64;
   private static final int REMEMBERED = 240;
@@ -36,14 +36,14 @@ final class TopSampler {
   }
 
   /**
-   * Looks.
+   * Polls once.
    *
    * @throws Failure if the directory or its lockspace cannot be read
    */
   TopLook look() throws Failure {
     LocalHost host = LocalHost.ask(directory);
     try (View view = View.open(host, terminal, hosts)) {
-      if (last.isPresent()) { // the first one loads classes too
+      if (last.isPresent()) { // the first read also loads classes, so it is not timed
         view.readTime().ifPresent(reads::add);
       }
       if (reads.size() > REMEMBERED) {
@@ -68,7 +68,7 @@ final class TopSampler {
     }
   }
 
-  /** As {@link #look} after the first one, but a failure is part of what is shown. */
+  /** Like {@link #look}, but a failure becomes part of the result. Requires an earlier poll. */
   TopLook lookAgain() {
     try {
       return look();

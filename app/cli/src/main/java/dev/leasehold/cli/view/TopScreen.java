@@ -16,22 +16,23 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What {@code leasehold top} shows, made from one look; pure.
+ * Renders one poll as the screen of {@code leasehold top}, without side effects.
  *
- * @param rows at most so many lines
- * @param columns at most so wide
- * @param colours with escape sequences
- * @param unicode block characters, else ASCII
+ * @param rows the most lines
+ * @param columns the greatest width
+ * @param colours whether to use escape sequences
+ * @param unicode whether to use block characters instead of ASCII
  */
 record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
-  /** On a narrower screen the names of hosts are worth more than bars. */
+  /** Below this width the bars are left out, to make room for the names of hosts. */
   private static final int NARROW = 72;
 
-  /** What a row of the hosts takes beside bar and name. */
+  /** The columns that a host's row needs apart from its bar and its name. */
   private static final int HOST_WIDTH = 50;
 
   /**
-   * From nothing to a full row of the plot, and what stands for each, and for the bars, in ASCII.
+   * The characters of the plot, from empty to full, and the dot of the bars. {@link #ASCII} has
+   * their substitutes.
    */
   private static final String BLOCKS = " ▁▂▃▄▅▆▇█·";
 
@@ -58,7 +59,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
 
   private record Line(String text, Style look) {}
 
-  /** A value of the plot; of a bad one something failed. */
+  /** A value of the plot. It is {@code bad} if a renewal failed after it. */
   private record Point(double millis, boolean bad) {
     static Point of(TopLook.Renewal renewal) {
       return new Point(renewal.readMillis() + renewal.writeMillis(), renewal.failures() > 0);
@@ -66,10 +67,10 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
   }
 
   /**
-   * The lines.
+   * Returns the lines of the screen.
    *
-   * @param recent changes since {@code since}, newest first
-   * @param hint at the end of the first line
+   * @param recent the changes since {@code since}, newest first
+   * @param hint text for the end of the first line
    */
   List<String> render(TopLook look, List<TopLook.Change> recent, Instant since, String hint) {
     List<Line> lines = new ArrayList<>();
@@ -128,7 +129,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     return look.hosts().stream().filter(host -> host.state() == state).count();
   }
 
-  /** As high as the screen allows; nothing on a very low one. */
+  /** Adds the plot, as high as the screen allows. A very low screen gets none. */
   private void plot(TopLook look, List<Line> lines) {
     int height = rows >= 24 ? 4 : rows >= 16 ? 2 : rows >= 11 ? 1 : 0;
     if (height == 0 || (look.daemon().isEmpty() && look.reads().size() < 2)) {
@@ -187,7 +188,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     int left = rows - lines.size() - 4;
     int bar = columns < NARROW ? 0 : Math.clamp((columns - HOST_WIDTH) / 2L, 8, 40);
     Table table = new Table("HOST", "STATE", "AGE", "DEADLINE", "NAME");
-    // The worst come first, so that what does not fit is what is well.
+    // The worst come first, so that only healthy hosts are cut off.
     List<SeenHost> hosts =
         look.hosts().stream()
             .sorted(Comparator.comparingInt(TopScreen::urgency).thenComparingLong(SeenHost::hostId))
@@ -200,7 +201,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     }
   }
 
-  /** Of so many rows as many as there is room for, with a line for the others. */
+  /** How many of {@code all} rows fit into {@code room} lines, keeping one for "and N more". */
   private static int fitting(int all, int room) {
     return all <= Math.max(1, room) ? all : Math.max(1, room - 1);
   }
@@ -249,7 +250,10 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     };
   }
 
-  /** From the last renewal to death; a mark where the leases are lost. */
+  /**
+   * A bar from the host's last renewal until it counts as dead, with a mark where its leases
+   * expire.
+   */
   private static String bar(HostAge age, int width) {
     if (width == 0) {
       return "";
@@ -263,7 +267,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     return bar.toString();
   }
 
-  /** Leaves some lines to what comes and goes. */
+  /** Adds the table of held leases, and leaves some lines for the list of changes. */
   private void held(TopLook look, List<Line> lines, List<TopLook.Change> recent) {
     int room = rows - lines.size() - 3 - Math.min(4, Math.max(1, recent.size()));
     if (look.held().isEmpty() || room < 1) {

@@ -36,18 +36,21 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** A lease directory, open for looking, together with what is known of this host. */
+/** A lease directory, open for reading, together with what is known of this host. */
 final class View implements AutoCloseable {
   private static final long LOOK_MILLIS = 500;
 
-  /** Who makes or removes a lease on a device has its guard for milliseconds. */
+  /**
+   * A guard that is held this long is stuck: creating or removing a lease on a device holds it for
+   * milliseconds.
+   */
   private static final Duration GUARD_STUCK = Duration.ofSeconds(2);
 
   private final LocalHost host;
   private final Terminal terminal;
   private final List<String> files;
 
-  /** Of this boot of this machine. */
+  /** The runs of this boot of this machine. */
   private final List<RunRecord> runs;
 
   private final Optional<LockspaceAreaReader> lockspace;
@@ -60,8 +63,8 @@ final class View implements AutoCloseable {
   private List<LeaseLine> all = List.of();
 
   /**
-   * @param files of the directory; none if it is not read
-   * @param locals leases that have no file
+   * @param files the names of the directory's files; none if it is not read
+   * @param locals the leases that have no file
    */
   private View(
       LocalHost host,
@@ -87,7 +90,7 @@ final class View implements AutoCloseable {
             : Optional.empty();
   }
 
-  /** What the daemon of this host tells, where the lease directory cannot be read. */
+  /** A view of what this host's daemon reports, for when the lease directory cannot be read. */
   static View ofDaemon(LocalHost host, Terminal terminal) throws Failure {
     HostWatch nobody = new HostWatch(HostPorts.clock());
     View view = new View(host, terminal, LeasesHere.ofDaemon(host), List.of(), List.of(), nobody);
@@ -96,7 +99,7 @@ final class View implements AutoCloseable {
   }
 
   /**
-   * Opens it and looks at the hosts once.
+   * Opens the lease directory and reads the hosts once.
    *
    * @param host what is known of this host without asking the storage
    * @throws Failure if the directory or its lockspace cannot be read
@@ -105,7 +108,7 @@ final class View implements AutoCloseable {
     return open(host, terminal, new HostWatch(HostPorts.clock()));
   }
 
-  /** The same, with hosts that were seen before. */
+  /** Like {@link #open(LocalHost, Terminal)}, with a watch that remembers earlier polls. */
   static View open(LocalHost host, Terminal terminal, HostWatch watch) throws Failure {
     LeaseDirectory directory = host.directory();
     if (!host.storageAnswers()) {
@@ -132,10 +135,7 @@ final class View implements AutoCloseable {
     }
   }
 
-  /**
-   * The same of an additional store, for a look at all of them: one that answers late is not waited
-   * for.
-   */
+  /** Opens an additional store, and fails instead of waiting if its storage answers late. */
   static View ofStore(LeaseDirectory place, Terminal terminal) throws Failure {
     LocalHost host = LocalHost.ask(place);
     if (host.storage() != DaemonInquiry.Answering.SOON) {
@@ -166,24 +166,24 @@ final class View implements AutoCloseable {
     return watch.look(slot, isOwn, daemon().joined(), daemon().fireTimeout());
   }
 
-  /** The run that signs with a name. */
+  /** The run whose delta lease has the name {@code signed}. */
   static Optional<RunRecord> run(String signed, List<RunRecord> runs) {
     return runs.stream().filter(run -> run.owner().equals(signed)).findFirst();
   }
 
-  /** What the journal of this machine says of a host, if that is a run of this user here. */
+  /** The record of a host that is a run of this user on this machine. */
   Optional<RunRecord> run(SeenHost seen) {
     return run(seen.signed(), runs);
   }
 
-  /** All of them. */
+  /** This user's runs in the directory, since the boot. */
   List<RunRecord> runs() {
     return runs;
   }
 
   /**
-   * Half of the time until an answer goes into loading what it needs: digests and time zones on one
-   * side, native calls on the other. Nothing depends on this thread.
+   * Loads the classes for digests and time zones in parallel with those for native calls, because
+   * class loading takes half of a command's time. Nothing depends on this thread.
    */
   private static void loadMeanwhile() {
     Thread.ofPlatform()
@@ -239,7 +239,7 @@ final class View implements AutoCloseable {
     return hosts;
   }
 
-  /** Those that have not left; with {@code all} the others, too. */
+  /** The hosts that have not left; with {@code all}, every host. */
   List<SeenHost> hosts(boolean all) {
     return hosts.stream().filter(seen -> all || seen.state() != State.LEFT).toList();
   }
@@ -309,14 +309,14 @@ final class View implements AutoCloseable {
     return new Holding(holder, seen, hasEnded, HostPorts.clock().wallTime());
   }
 
-  /** Those who have a lease now. */
+  /** The current holders of a lease. */
   List<Holding> holders(LeaseLine lease) {
     return lease.holders().stream().map(this::holding).filter(Holding::holds).toList();
   }
 
   /**
-   * Who keeps all others from making a lease, if the directory is a device: he has its guard, and
-   * does not give it back. That of a dead host is taken over.
+   * The holders that keep the guard of a device, and so block the creation of leases. A dead host
+   * does not count, because its guard can be taken over.
    */
   List<Holding> stuckGuard() {
     String guard = directory().store().creationLease().orElse("");

@@ -25,7 +25,7 @@ final class ViewJson {
   private ViewJson() {}
 
   /**
-   * All of {@code status}.
+   * The whole JSON of {@code status}.
    *
    * @param fault why the directory cannot be read; then the view is that of the daemon
    */
@@ -131,7 +131,7 @@ final class ViewJson {
     return withState(new Json().put("lease", lease.name()).put("disk", lease.disk()), lease, view);
   }
 
-  /** Adds how a lease stands. */
+  /** Adds the state, the holders and the fault of a lease. */
   static Json withState(Json into, LeaseLine lease, View view) {
     return into.put("state", view.state(lease))
         .put("holders", lease.holders(), line -> holder(view.holding(line)))

@@ -39,7 +39,7 @@ public final class WhoCommand implements Command {
         .example("leasehold who web1", "Says on which host guest web1 runs.");
   }
 
-  /** What is to be said, and the exit code. */
+  /** The output and the exit code of the command. */
   private record Answer(ExitCode code, String text, List<Json> leases) {
     Answer(ExitCode code, String text) {
       this(code, text, List.of());
@@ -99,7 +99,7 @@ public final class WhoCommand implements Command {
       boolean json = arguments.flag("json");
       Answer answer =
           guests.isEmpty() ? disk(subject, lease, view, json) : guest(subject, guests, view, json);
-      // A guest may use it without a lease, or what it wrote may still arrive.
+      // A guest on this host may use the disk without a lease, or its writes may still land.
       StatusVerdict here = HostVerdict.of(view.host());
       return !json && here.level() == StatusVerdict.Level.CRITICAL
           ? new Answer(answer.code(), answer.text() + here.lines())
@@ -107,7 +107,7 @@ public final class WhoCommand implements Command {
     }
   }
 
-  /** Each disk that it has. */
+  /** The answer for a guest, which lists each disk that it holds. */
   private static Answer guest(Subject subject, List<LeaseLine> leases, View view, boolean json) {
     String name = subject.operand();
     List<LeaseLine> held =

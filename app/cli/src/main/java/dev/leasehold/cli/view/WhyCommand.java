@@ -62,7 +62,7 @@ public final class WhyCommand implements Command {
     return (answer.isOk() ? ExitCode.OK : ExitCode.NO).number();
   }
 
-  /** The worst that any place says; that the guest runs is said before that it could start. */
+  /** The worst verdict of all stores. A store that shows the guest as running takes precedence. */
   private static StatusVerdict inAllPlaces(Subject asked, Arguments arguments, Terminal terminal)
       throws Failure {
     LocalHost first = LocalHost.ask(asked.directory());
@@ -76,7 +76,7 @@ public final class WhyCommand implements Command {
         if (unread.isEmpty()) {
           throw e;
         }
-        all.add(ofHost(subject, host)); // it may be known where nobody can look
+        all.add(ofHost(subject, host)); // the daemon may know the answer without the storage
       }
     }
     Optional<StatusVerdict> runs =
@@ -120,7 +120,7 @@ public final class WhyCommand implements Command {
     }
   }
 
-  /** The most telling reason; others stand behind it. */
+  /** The verdict in one store: the most important reason, followed by the others. */
   private static StatusVerdict of(
       Subject subject, List<LeaseLine> leases, boolean isGuest, View view) throws Failure {
     Optional<StatusVerdict> down = down(subject.operand(), view.host().daemon());
@@ -209,7 +209,7 @@ public final class WhyCommand implements Command {
         .findFirst();
   }
 
-  /** Who holds it cannot be said. */
+  /** The verdict for a lease whose file cannot be read, so that its holder is unknown. */
   private static StatusVerdict unreadable(LeaseLine lease, String disk, View view) {
     String fault = Printable.line(lease.fault().orElseThrow());
     return StatusVerdict.unknown(
@@ -232,9 +232,9 @@ public final class WhyCommand implements Command {
   }
 
   /**
-   * Whether this host has stopped it, and why, unless it has ended and run elsewhere since.
+   * Says why this host has stopped the guest, unless it has ended and run elsewhere since.
    *
-   * @param leases that it ever had, as far as they can be read
+   * @param leases all leases that the guest ever had, as far as they can be read
    */
   private static Optional<StatusVerdict> stopped(
       Subject subject, LocalHost host, List<LeaseLine> leases, Instant now) {
@@ -245,7 +245,7 @@ public final class WhyCommand implements Command {
       for (LossReport.Stopped holder : loss.holders()) {
         if (holder.label().guest() && holder.label().name().equals(subject.operand())) {
           StopOutcome fate = host.outcome(holder);
-          // One that has not ended may write here, wherever else it runs.
+          // A guest that has not ended may still write here, wherever else it runs.
           boolean isOver =
               fate == StopOutcome.ENDED
                   && leases.stream()
