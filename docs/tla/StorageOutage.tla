@@ -43,6 +43,7 @@ VARIABLES
   \* The owner's record on the storage.
   named,     \* whether it names the observer
   changed,   \* whether it has changed since the observer read it last
+  wiped,     \* whether it is a late write of another machine, and so lacks the owner's terms
   \* The observer.
   silence,   \* for how long it has seen the record unchanged
   promised,  \* steps until its last promise, and the wait after it, are over
@@ -51,13 +52,13 @@ VARIABLES
   outcome    \* "none", "taken", "fenced", or "fenced in spite of a promise"
 
 owner == <<reset, long, counted, credit, promisedTo, noted, write, question, lag>>
-record == <<named, changed>>
+record == <<named, changed, wiped>>
 observer == <<silence, promised, doubt, doubtNoted, outcome>>
 
 Init ==
   /\ reset = Short + Fire /\ long = Long /\ counted = FALSE /\ credit = 0 /\ promisedTo = FALSE
   /\ noted = FALSE /\ write = NoWrite /\ question = NoQuestion /\ lag = Drift
-  /\ named = FALSE /\ changed = FALSE
+  /\ named = FALSE /\ changed = FALSE /\ wiped = FALSE
   /\ silence = 0 /\ promised = 0 /\ doubt = 0 /\ doubtNoted = FALSE /\ outcome = "none"
 
 \* A lease that has run out stays lost: every step of the owner requires this.
@@ -82,7 +83,7 @@ Note(value) ==
 
 \* An announced outage, and a cluster of one host, are renewals that name no witness.
 BeginRenewal(names) ==
-  /\ Good /\ write = NoWrite
+  /\ Good /\ write = NoWrite /\ ~wiped
   /\ Rule("note first") /\ names => noted
   /\ write' = [at |-> "sent", names |-> names, age |-> 0, awaited |-> TRUE]
   /\ counted' = \/ counted /\ (names \/ Rule("drop when confirmed"))
@@ -95,7 +96,7 @@ BeginRenewal(names) ==
 
 Land ==
   /\ write.at = "sent"
-  /\ named' = write.names /\ changed' = TRUE
+  /\ named' = write.names /\ changed' = TRUE /\ wiped' = FALSE
   /\ write' = IF write.awaited THEN [write EXCEPT !.at = "landed"] ELSE NoWrite
   /\ UNCHANGED <<reset, long, counted, credit, promisedTo, noted, question, lag, observer>>
 
@@ -122,6 +123,11 @@ RestartOwner ==
   /\ promisedTo' = FALSE
   /\ write' = Unawaited /\ question' = NoQuestion
   /\ UNCHANGED <<reset, long, noted, lag, record, observer>>
+
+\* The claim of a machine that lost the race for the owner's host id lands late.
+Wipe ==
+  /\ wiped' = TRUE /\ named' = FALSE /\ changed' = TRUE
+  /\ UNCHANGED <<owner, observer>>
 
 \* --- the network -------------------------------------------------------------------------------
 
@@ -164,7 +170,7 @@ Look ==
   /\ doubt' = IF doubt = 3 THEN (IF Rule("two renewals") THEN 2 ELSE 1)
               ELSE IF changed THEN Down(doubt) ELSE doubt
   /\ doubtNoted' = (doubtNoted /\ doubt' > 0)
-  /\ UNCHANGED <<owner, named, promised, outcome>>
+  /\ UNCHANGED <<owner, named, wiped, promised, outcome>>
 
 \* Its daemon is restarted, or its machine is rebooted. It assumes that it has just promised.
 RestartObserver ==
@@ -179,7 +185,8 @@ Stranger ==
   /\ UNCHANGED <<owner, record, silence, outcome>>
 
 IsWitness == (named \/ ~Rule("only witnesses")) /\ doubt = 0
-WaitedEnough == promised = 0 /\ silence >= (IF IsWitness THEN Short ELSE Long) + Wait
+UsesShort == IsWitness \/ (wiped /\ ~Rule("claim counts long"))
+WaitedEnough == promised = 0 /\ silence >= (IF UsesShort THEN Short ELSE Long) + Wait
 
 \* The owner of an exclusive lease is judged by a read that begins after the wait.
 TakeExclusive ==
@@ -226,7 +233,7 @@ SlowTick ==
 Next ==
   /\ outcome = "none" /\ reset > 0
   /\ \/ Tick \/ SlowTick
-     \/ Prolong \/ Land \/ Confirm \/ GiveUp \/ RestartOwner
+     \/ Prolong \/ Wipe \/ Land \/ Confirm \/ GiveUp \/ RestartOwner
      \/ \E value \in BOOLEAN : Note(value) \/ BeginRenewal(value)
      \/ Ask \/ Promise \/ Farewell \/ Hear
      \/ Look \/ RestartObserver \/ Stranger \/ TakeExclusive \/ TakeShared \/ Fence

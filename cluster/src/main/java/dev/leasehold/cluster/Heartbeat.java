@@ -82,7 +82,8 @@ public record Heartbeat(
 
   /** The respite that a delta lease has with a watcher who is not one of its witnesses. */
   public static Duration respiteOf(LeaderRecord record) {
-    return Duration.ofNanos(Timing.DEFAULT.silentSince(record.ownerId(), record, 0));
+    return Duration.ofNanos(
+        Timing.DEFAULT.silentSince(record.ownerId(), record.ownerGeneration(), record, 0));
   }
 
   /** Judges the host. */

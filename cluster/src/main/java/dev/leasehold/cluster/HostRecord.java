@@ -24,15 +24,32 @@ import java.util.Optional;
  * @param fireTimeout the longest time, in seconds, that its watchdog takes now or will take after
  *     the next start of its daemon. Others wait for the host by this time
  * @param settings the values with which its daemon was started
+ * @param dead the hosts that it has found dead, in a store with Leasehold's format
  */
 public record HostRecord(
-    Member member, String name, HostFacts facts, int fireTimeout, ClusterSettings settings) {
+    Member member,
+    String name,
+    HostFacts facts,
+    int fireTimeout,
+    ClusterSettings settings,
+    List<ExpiredRenewal> dead) {
   private static final String PREFIX = "host-";
   private static final RecordKind KIND = new RecordKind("host", 1);
   private static final int LONGEST_FIRE_TIMEOUT = 3600;
 
   /** The longest value is the name of a host. */
   private static final int MOST_VALUE = 255;
+
+  /** Keeps only as many dead hosts as are published. */
+  public HostRecord {
+    dead = dead.stream().limit(ExpiredRenewal.MOST_PUBLISHED).toList();
+  }
+
+  /** A record that names no dead host. */
+  public HostRecord(
+      Member member, String name, HostFacts facts, int fireTimeout, ClusterSettings settings) {
+    this(member, name, facts, fireTimeout, settings, List.of());
+  }
 
   /**
    * Reads the record of a host id.
@@ -80,7 +97,8 @@ public record HostRecord(
             fields.get("room", Long::parseLong),
             fields.all("address")),
         Math.clamp(fields.get("fire_timeout", Integer::parseInt), 0, LONGEST_FIRE_TIMEOUT),
-        new ClusterSettings(settings));
+        new ClusterSettings(settings),
+        fields.all("dead", ExpiredRenewal::parse));
   }
 
   void write(Records records) throws IOException {
@@ -92,7 +110,8 @@ public record HostRecord(
             .put("watchdog", facts.hasWatchdog())
             .put("room", facts.room())
             .putAll("address", facts.addresses())
-            .put("fire_timeout", fireTimeout);
+            .put("fire_timeout", fireTimeout)
+            .putAll("dead", dead.stream().map(ExpiredRenewal::text).toList());
     settings.values().forEach((key, value) -> fields.put(key.text(), value));
     records.replace(nameOf(member.hostId()), KIND.encode(fields));
   }
@@ -108,6 +127,7 @@ public record HostRecord(
         name,
         new HostFacts(facts.version(), facts.hasWatchdog(), 0, facts.addresses()),
         fireTimeout,
-        settings);
+        settings,
+        dead);
   }
 }

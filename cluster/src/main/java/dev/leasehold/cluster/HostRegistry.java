@@ -8,14 +8,17 @@ import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.lease.FireTimeouts;
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.lease.HostPublications;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -28,10 +31,10 @@ import java.util.function.Supplier;
 
 /**
  * The {@link HostRecord}s of one store. The registry publishes this host's record, reads those of
- * the others, and tells the engine how long their watchdogs take (docs/decisions/0082).
- * Thread-safe.
+ * the others, and tells the engine how long their watchdogs take (docs/decisions/0082), and whom
+ * they have found dead. Thread-safe.
  */
-final class HostRegistry implements FireTimeouts {
+final class HostRegistry implements HostPublications {
   /** A change of the free memory alone is published no more often than this. */
   private static final Duration ROOM = Duration.ofMinutes(1);
 
@@ -39,7 +42,7 @@ final class HostRegistry implements FireTimeouts {
   private static final int USUAL = Timing.DEFAULT.watchdogFire();
 
   private static final HostFacts NO_FACTS = new HostFacts("", false, 0);
-  private static final Reading NOTHING = new Reading(Long.MIN_VALUE, Map.of(), Map.of());
+  private static final Reading NOTHING = new Reading(Long.MIN_VALUE, Map.of(), Map.of(), Set.of());
 
   /** The longest name of a Linux host, in bytes. Each report has a copy of every name. */
   private static final int MOST_SHOWN = 64;
@@ -65,9 +68,13 @@ final class HostRegistry implements FireTimeouts {
    * record could not be read is missing.
    *
    * @param members the generation of each host id that was in use; a record outlives its host
+   * @param dead the present records of members that some host has found dead
    */
   private record Reading(
-      long begun, Map<Long, Optional<HostRecord>> records, Map<Long, Long> members) {
+      long begun,
+      Map<Long, Optional<HostRecord>> records,
+      Map<Long, Long> members,
+      Set<ExpiredRenewal> dead) {
     /** Whether a record may be that of the host which has its host id now. */
     boolean isCurrent(HostRecord record) {
       Member member = record.member();
@@ -96,7 +103,7 @@ final class HostRegistry implements FireTimeouts {
   // ---- the other hosts ----
 
   @Override
-  public int lastKnown(long hostId) {
+  public int fireTimeoutOf(long hostId) {
     Reading reading = last;
     Optional<HostRecord> record = reading.records().getOrDefault(hostId, Optional.empty());
     OptionalInt cluster = clusterFireTimeout.get();
@@ -111,6 +118,11 @@ final class HostRegistry implements FireTimeouts {
     asked.add(hostId);
     Reading reading = last;
     return reading.records().containsKey(hostId) && reading.begun() >= bootNanos;
+  }
+
+  @Override
+  public boolean isFoundDead(long hostId, LeaderRecord record) {
+    return last.dead().contains(ExpiredRenewal.of(hostId, record));
   }
 
   /** The records of the hosts that have not left, as they were read last, by rising host id. */
@@ -152,22 +164,28 @@ final class HostRegistry implements FireTimeouts {
    */
   private Optional<String> read() throws LeaseFailure {
     Map<Long, Long> members = new TreeMap<>();
-    for (HostView host :
-        services.manager().lockspaces().hostsIfKnown(Name.of(store.address().lockspace()))) {
+    Set<ExpiredRenewal> present = new HashSet<>();
+    for (HostView host : services.manager().lockspaces().hostsIfKnown(lockspace())) {
       if (host.state() != HostState.FREE) {
         members.put(host.hostId(), host.generation());
+        present.add(ExpiredRenewal.of(host));
       }
     }
     Set<Long> hostIds = new TreeSet<>(asked);
     hostIds.addAll(members.keySet());
     long begun = services.clock().bootNanos();
     Map<Long, Optional<HostRecord>> records = new TreeMap<>();
+    Set<ExpiredRenewal> dead = new HashSet<>();
     Optional<String> unreadable = Optional.empty();
     for (long hostId : hostIds) {
       try {
-        records.put(
-            hostId,
-            reads.get("the records in " + store.path(), () -> read(hostId)).map(this::kept));
+        Optional<HostRecord> record =
+            reads.get("the records in " + store.path(), () -> read(hostId));
+        records.put(hostId, record.map(this::kept));
+        record.stream()
+            .flatMap(it -> it.dead().stream())
+            .filter(present::contains)
+            .forEach(dead::add);
       } catch (LeaseFailure e) {
         if (e.kind() == LeaseFailure.Kind.HANGS) {
           throw e;
@@ -175,8 +193,12 @@ final class HostRegistry implements FireTimeouts {
         unreadable = Optional.of(e.words());
       }
     }
-    last = new Reading(begun, records, members);
+    last = new Reading(begun, records, members, dead);
     return unreadable;
+  }
+
+  private Name lockspace() {
+    return Name.of(store.address().lockspace());
   }
 
   /**
@@ -258,6 +280,22 @@ final class HostRegistry implements FireTimeouts {
     writes.run("the record of this host in " + store.path(), () -> publishNow(member));
   }
 
+  /** In sanlock's format all hosts wait for the same time, so nobody needs to be told. */
+  private List<ExpiredRenewal> foundDead() {
+    return services.manager().lockspaces().hostsIfKnown(lockspace()).stream()
+        .filter(host -> host.state() == HostState.DEAD && !host.declaredDead())
+        .filter(
+            _ ->
+                services
+                    .manager()
+                    .outages()
+                    .view(lockspace())
+                    .filter(OutageView::hasLeaseholdFormat)
+                    .isPresent())
+        .map(ExpiredRenewal::of)
+        .toList();
+  }
+
   /** Compares with the storage and not with memory: a late write may have replaced the record. */
   private void publishNow(LockspaceView member) throws LeaseFailure {
     HostRecord wanted =
@@ -266,7 +304,8 @@ final class HostRegistry implements FireTimeouts {
             services.manager().config().shownHostName(),
             facts.get(),
             Math.max(services.fireTimeout(), clusterFireTimeout.get().orElse(0)),
-            services.settingsInEffect());
+            services.settingsInEffect(),
+            foundDead());
     long now = services.clock().bootNanos();
     long lastWrite = own.map(Published::at).orElse(now);
     Optional<HostRecord> stored = read(wanted.member().hostId());

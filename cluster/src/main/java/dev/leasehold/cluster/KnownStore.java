@@ -244,6 +244,18 @@ public final class KnownStore {
         .map(self -> Predecessor.unproven(self.signature(), self.member().generation()));
   }
 
+  /**
+   * Whether this machine was that member before its last boot.
+   *
+   * @param bootId of the present boot
+   */
+  public boolean wasBefore(String bootId, Member member) {
+    return self()
+        .filter(self -> self.member().equals(member) && !self.bootId().equals(bootId))
+        .filter(self -> self.networkCards().isEmpty() || isThisMachine(self))
+        .isPresent();
+  }
+
   /** Whether this host wrote a delta lease, and not a host that it was cloned from. */
   boolean isOwn(LeaderRecord record) {
     return self()

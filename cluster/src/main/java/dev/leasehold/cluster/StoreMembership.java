@@ -9,6 +9,7 @@ import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.AutoHostId;
+import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LeaseListener;
@@ -60,6 +61,10 @@ final class StoreMembership implements AutoCloseable {
 
   private static final Duration FIRST_PAUSE = Duration.ofMillis(250);
   private static final int RETIRE_TRIES = 20;
+
+  private static final String LONG_WAIT =
+      ". Its former owner may keep its guests through a storage outage; if that host is off, run"
+          + " \"leasehold fenced\" with its host id";
 
   /** Where this host stands with the store. */
   enum Phase {
@@ -482,8 +487,11 @@ final class StoreMembership implements AutoCloseable {
       } else if (!left.isPositive()) {
         throw LeaseFailure.unavailable(
             ("the lockspace %s is still being joined after %s s (a host id that was not given back"
-                    + " is waited for); try again later")
-                .formatted(lockspacePath(), limit.toSeconds()));
+                    + " is waited for); try again later%s")
+                .formatted(
+                    lockspacePath(),
+                    limit.toSeconds(),
+                    respiteOfFormerOwner().isZero() ? "" : LONG_WAIT));
       }
       changed.await(seen, Collections.min(List.of(left, MAINTENANCE)));
     }
@@ -636,7 +644,20 @@ final class StoreMembership implements AutoCloseable {
       return Optional.empty();
     }
     Instant since = now.phase() == Phase.MEMBER ? services.clock().wallTime() : now.since();
-    return Optional.of(since.plus(longestJoin(inEngine().map(LockspaceView::ioTimeout).orElse(0))));
+    Duration usual = longestJoin(inEngine().map(LockspaceView::ioTimeout).orElse(0));
+    return Optional.of(since.plus(usual).plus(respiteOfFormerOwner()));
+  }
+
+  /** How much longer than usual the join waits, because the host id's last owner stated terms. */
+  private Duration respiteOfFormerOwner() {
+    OptionalLong hostId = inEngine().stream().mapToLong(view -> view.spec().hostId()).findAny();
+    return lockspaces.hostsIfKnown(name).stream()
+        .filter(
+            host -> hostId.equals(OptionalLong.of(host.hostId())) && host.state() != HostState.FREE)
+        .map(host -> host.respite().extra())
+        .filter(Duration::isPositive)
+        .findAny()
+        .orElse(Duration.ZERO);
   }
 
   // ---- leaving ----

@@ -186,7 +186,10 @@ class StoreMembershipTest {
   /** When this host will have joined at the latest, in seconds from now. */
   private long joinedIn(LockspaceView joining) throws Exception {
     Lockspaces lockspaces =
-        proxy(Lockspaces.class, Map.of("all", () -> List.of(joining), "find", Optional::empty));
+        proxy(
+            Lockspaces.class,
+            Map.of(
+                "all", () -> List.of(joining), "find", Optional::empty, "hostsIfKnown", List::of));
     StoreMembership member =
         membership(
             proxy(

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
-import dev.leasehold.cluster.FireTimeoutSnapshot;
+import dev.leasehold.cluster.PublicationSnapshot;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Faults;
 import dev.leasehold.console.HostPorts;
@@ -23,6 +23,7 @@ import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.run.RunLeases.Needs;
 import dev.leasehold.run.local.HostRecords;
 import dev.leasehold.run.local.RunRecord;
 import dev.leasehold.run.local.RunRecord.Phase;
@@ -58,7 +59,7 @@ final class EngineLeases implements RunLeases {
 
   @Override
   public void take(ProcessId command) throws Failure, InterruptedException {
-    FireTimeoutSnapshot.apply(
+    PublicationSnapshot.apply(
         manager,
         HostPorts.system(),
         run.options().directory().store().address(),

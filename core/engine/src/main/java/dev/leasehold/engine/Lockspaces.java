@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine;
 
-import dev.leasehold.lease.FireTimeouts;
+import dev.leasehold.lease.HostPublications;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.time.Duration;
@@ -179,7 +179,7 @@ public interface Lockspaces {
    * timeouts that they have published, if those are longer than this host's. The lockspace may be
    * joined before or after this call.
    */
-  void waitBy(Name lockspace, String path, FireTimeouts published);
+  void waitBy(Name lockspace, String path, HostPublications published);
 
   /**
    * The hosts of a joined lockspace as the last look at its area found them, by rising id: those

@@ -97,12 +97,15 @@ final class DeltaAcquire {
     boolean rebooted = wroteBeforeReboot(first.record());
     // Only a daemon that runs prolongs its lease, so this machine's former one has not.
     boolean wasHere = predecessor.filter(member -> member.signed(first.record())).isPresent();
-    long since =
-        rebooted || wasHere ? seen : timing.silentSince(own.hostId(), first.record(), seen);
+    long generation = first.record().ownerGeneration();
     while (true) {
       sleep(POLL);
       observe();
       long before = clock.bootNanos();
+      long since =
+          rebooted || wasHere
+              ? seen
+              : timing.silentSince(own.hostId(), generation, first.record(), seen);
       Timing ofOwner = timing.provenOf(own.hostId(), since, recorded);
       boolean waited =
           rebooted
@@ -148,6 +151,7 @@ final class DeltaAcquire {
   private boolean wroteBeforeReboot(LeaderRecord record) {
     return predecessor.map(member -> member.holds(record)).orElse(false)
         || (policy != ReacquirePolicy.WAIT
+            && !record.isClaim() // it may have landed on the record of a rival
             && record.resourceName().sameName(own.name())
             && Long.compareUnsigned(record.timestamp(), clock.monotonicSeconds()) > 0);
   }

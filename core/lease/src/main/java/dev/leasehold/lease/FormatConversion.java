@@ -41,7 +41,7 @@ public final class FormatConversion {
           continue;
         }
         if (isInUse(record)) {
-          isReliedOn |= record.outageTerms().isPresent();
+          isReliedOn |= record.mayBeProlonged();
         } else {
           unused.add(hostId);
         }

@@ -68,7 +68,7 @@ record OwnerLiveness(
         if (watch.changed(delta) || cached.filter(HostSighting::changedAtLastLook).isPresent()) {
           return alive(leader, delta);
         }
-        if (watch.isDead(owner, before, delta)) {
+        if (watch.isDead(leader, before, delta)) {
           if (delta.hasFlag(LeaderRecord.NO_TIMEOUT)) {
             return silent(leader, delta, ErrorCode.ACQUIRE_OWNED_NO_TIMEOUT);
           }
@@ -182,10 +182,14 @@ record OwnerLiveness(
       return delta.timestamp() != timestamp;
     }
 
-    boolean isDead(long owner, long before, LeaderRecord delta) {
-      long since = env.timing().silentSince(owner, delta, firstSeen);
+    private long silentSince(LeaderRecord leader, LeaderRecord delta) {
+      return env.timing().silentSince(leader.ownerId(), leader.ownerGeneration(), delta, firstSeen);
+    }
+
+    boolean isDead(LeaderRecord leader, long before, LeaderRecord delta) {
+      long since = silentSince(leader, delta);
       return env.timing()
-          .provenOf(owner, since, ioTimeout(delta))
+          .provenOf(leader.ownerId(), since, ioTimeout(delta))
           .isDead(since, before, ioTimeout(delta));
     }
 
@@ -197,13 +201,12 @@ record OwnerLiveness(
     }
 
     OwnerWait wait(LeaderRecord leader, LeaderRecord delta) {
-      long since = env.timing().silentSince(leader.ownerId(), delta, firstSeen);
+      long since = silentSince(leader, delta);
       return new OwnerWait(
           leader,
-          delta.resourceName(),
+          delta,
           firstSeen,
-          env.timing().expectedOf(leader.ownerId()).deadFrom(since, ioTimeout(delta)),
-          delta.outageTerms().isPresent());
+          env.timing().expectedOf(leader.ownerId()).deadFrom(since, ioTimeout(delta)));
     }
   }
 

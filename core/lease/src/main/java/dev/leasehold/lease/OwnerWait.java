@@ -8,17 +8,17 @@ import dev.leasehold.ondisk.Name;
  * An acquire is waiting because the lease's owner shows no sign of life but is not provably dead.
  *
  * @param leader names the owner: host id, generation, since when (its own clock)
- * @param ownerName the owner's host name in its delta record
+ * @param delta the delta lease of the owner's host id
  * @param sinceBootNanos {@link Clock#bootNanos()} of the last sign of life, or when we first looked
  * @param untilBootNanos when the owner counts as dead at the latest, unless it shows up again
- * @param hasTerms whether the owner's delta lease states outage terms
  */
 public record OwnerWait(
-    LeaderRecord leader,
-    Name ownerName,
-    long sinceBootNanos,
-    long untilBootNanos,
-    boolean hasTerms) {
+    LeaderRecord leader, LeaderRecord delta, long sinceBootNanos, long untilBootNanos) {
+
+  /** The owner's host name in its delta lease. */
+  public Name ownerName() {
+    return delta.resourceName();
+  }
 
   /** Is told of waits. */
   @FunctionalInterface

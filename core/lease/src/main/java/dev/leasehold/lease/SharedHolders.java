@@ -70,7 +70,9 @@ record SharedHolders(DiskSet disks, LeaseEnvironment env) {
         age > 0 || (age == 0 && last.timestamp() == 0) || last.hasFlag(LeaderRecord.DECLARED_DEAD);
     // The clock is read first, so that every promise counts that was given until then.
     long before = env.clock().bootNanos();
-    long since = env.timing().silentSince(hostId, last, seen.lastLive().orElse(seen.firstCheck()));
+    long since =
+        env.timing()
+            .silentSince(hostId, generation, last, seen.lastLive().orElse(seen.firstCheck()));
     boolean ended = age == 0 || last.timestamp() == 0;
     Timing timing = env.timing().provenOf(hostId, since, last.ioTimeout());
     boolean silent =

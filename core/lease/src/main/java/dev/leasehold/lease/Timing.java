@@ -13,10 +13,11 @@ import java.time.Duration;
  * @param ioTimeout N: how long one transfer of this host may take, 1 to 255 seconds
  * @param watchdogFire W: seconds from the last ping of this host's watchdog to its reset. It is
  *     assumed for every host that has not published a longer one
- * @param published the W of other hosts, for {@link #expectedOf} and {@link #provenOf}
+ * @param published what other hosts have published, such as their W
  * @param promises what this host has promised to others, for {@link #silentSince}
  */
-public record Timing(int ioTimeout, int watchdogFire, FireTimeouts published, Promises promises) {
+public record Timing(
+    int ioTimeout, int watchdogFire, HostPublications published, Promises promises) {
   /** The W of a host while it is not known: a year. */
   private static final int UNKNOWN_FIRE = 365 * 24 * 3600;
 
@@ -41,7 +42,7 @@ public record Timing(int ioTimeout, int watchdogFire, FireTimeouts published, Pr
 
   /** The times in a lockspace whose hosts all have the same W. */
   public Timing(int ioTimeout, int watchdogFire) {
-    this(ioTimeout, watchdogFire, FireTimeouts.NONE, Promises.NONE);
+    this(ioTimeout, watchdogFire, HostPublications.NONE, Promises.NONE);
   }
 
   /**
@@ -49,22 +50,45 @@ public record Timing(int ioTimeout, int watchdogFire, FireTimeouts published, Pr
    * {@link OutageTerms} that is the moment at which it was first seen. Terms and promises move it,
    * so that 8No later the host's leases have run out (docs/outage-design.md).
    *
-   * @param record the host's delta lease, as it was read last
+   * @param generation of the member that is waited for
+   * @param record the delta lease of its host id, as it was read last
    * @param seenBootNanos our clock when it had just been read for the first time as it is
    * @return boot-time nanoseconds, for {@link #provenOf}, {@link #isDead} and {@link #deadFrom}
    */
-  public long silentSince(long hostId, LeaderRecord record, long seenBootNanos) {
+  public long silentSince(long hostId, long generation, LeaderRecord record, long seenBootNanos) {
     Duration usual = Duration.ofSeconds(8L * orOwn(record.ioTimeout()));
-    Duration good = record.outageTerms().map(terms -> goodFor(hostId, terms)).orElse(usual);
-    long lost = Math.max(seenBootNanos + good.toNanos(), promises.promisedUntil(hostId, record));
+    long lost =
+        Math.max(
+            seenBootNanos + goodFor(hostId, generation, record, usual).toNanos(),
+            promises.promisedUntil(hostId, record));
     return lost - usual.toNanos();
   }
 
+  /** For how long a member's leases may be good after this record was written, promises aside. */
+  private Duration goodFor(long hostId, long generation, LeaderRecord record, Duration usual) {
+    if (!record.hasLeaseholdFormat()) {
+      return usual;
+    }
+    // A late write may have replaced the member's record, and with it the terms that it obeys.
+    if (Long.compareUnsigned(record.ownerGeneration(), generation) < 0) {
+      return withDrift(OutageTerms.LONGEST);
+    }
+    Duration stated =
+        record.isClaim()
+            ? withDrift(OutageTerms.LONGEST)
+            : record.outageTerms().map(terms -> goodFor(hostId, terms)).orElse(usual);
+    return stated.compareTo(usual) > 0 && published.isFoundDead(hostId, record) ? usual : stated;
+  }
+
   private Duration goodFor(long hostId, OutageTerms terms) {
-    Duration longTime = Duration.ofSeconds(terms.longTime());
     return promises.isWitness(hostId, terms)
         ? Duration.ofSeconds(terms.shortTime())
-        : longTime.plus(drift(longTime));
+        : withDrift(terms.longTime());
+  }
+
+  private static Duration withDrift(int seconds) {
+    Duration time = Duration.ofSeconds(seconds);
+    return time.plus(drift(time));
   }
 
   /**
@@ -79,7 +103,7 @@ public record Timing(int ioTimeout, int watchdogFire, FireTimeouts published, Pr
    * These times with the W of another host as it was last known, to tell people when it is dead.
    */
   public Timing expectedOf(long hostId) {
-    return new Timing(ioTimeout, Math.max(watchdogFire, published.lastKnown(hostId)));
+    return new Timing(ioTimeout, Math.max(watchdogFire, published.fireTimeoutOf(hostId)));
   }
 
   /**

@@ -88,6 +88,9 @@ public record LeaderRecord(
    */
   private static final int LEASEHOLD_MAJOR = 0x4C48;
 
+  /** In Leasehold's format, the bit of {@link #numHosts} that marks a {@link #isClaim claim}. */
+  private static final long CLAIM = 1L << 48;
+
   private static final int FIRST_WITH_DEATHS = 4;
   private static final int FIRST_DELTA_WITH_SWAPS = 5;
   private static final int FIRST_PAXOS_WITH_SWAPS = 7;
@@ -232,6 +235,19 @@ public record LeaderRecord(
   }
 
   /**
+   * Whether this delta lease in Leasehold's format was written by a join, and not renewed since.
+   * The write of a join may land late, on the record of a rival that has joined meanwhile.
+   */
+  public boolean isClaim() {
+    return hasLeaseholdFormat() && (numHosts & CLAIM) != 0;
+  }
+
+  /** Whether the host with this delta lease may keep its leases for more than 8 io timeouts. */
+  public boolean mayBeProlonged() {
+    return isClaim() || outageTerms().isPresent();
+  }
+
+  /**
    * This delta lease in Leasehold's format.
    *
    * @param terms what it is to state; witnesses for which it has no room are left out
@@ -358,22 +374,26 @@ public record LeaderRecord(
 
   /**
    * A join: this delta lease taken by a host, with the next generation (5.3). The bitmap of the
-   * sector is to be written as zero. The terms of the former owner are dropped.
+   * sector is to be written as zero. In Leasehold's format the terms of the former owner are
+   * dropped, and the record is a {@link #isClaim claim}, unless compare-and-write excludes a rival.
    *
    * @param ownerName see {@link Name#ofOwner}; the whole field is replaced (11.10)
    * @param now CLOCK_MONOTONIC seconds; a clock at 0 is stored as 1, since 0 means free
    * @param ioTimeout seconds, 1 to 255 (11.7)
    */
   public LeaderRecord deltaAcquired(long hostId, Name ownerName, long now, int ioTimeout) {
-    return (hasLeaseholdFormat() ? inLeaseholdFormat(Optional.empty()) : this)
-        .toBuilder()
-            .flags(flags & ~DECLARED_DEAD)
-            .timestamp(heldSince(now))
-            .ioTimeout(checkedIoTimeout(ioTimeout))
-            .ownerId(hostId)
-            .ownerGeneration(ownerGeneration + 1)
-            .resourceName(ownerName)
-            .build();
+    LeaderBuilder joined = toBuilder();
+    if (hasLeaseholdFormat()) {
+      joined = joined.numHosts(hasFlag(COMPARE_AND_WRITE) ? 0 : CLAIM).lver(0);
+    }
+    return joined
+        .flags(flags & ~DECLARED_DEAD)
+        .timestamp(heldSince(now))
+        .ioTimeout(checkedIoTimeout(ioTimeout))
+        .ownerId(hostId)
+        .ownerGeneration(ownerGeneration + 1)
+        .resourceName(ownerName)
+        .build();
   }
 
   /**
@@ -412,6 +432,7 @@ public record LeaderRecord(
   /** A renewal of this delta lease, with the event to send (5.3); now and ioTimeout as above. */
   public LeaderRecord deltaRenewed(long now, int ioTimeout, HostEvent event) {
     return toBuilder()
+        .numHosts(isClaim() ? 0 : numHosts)
         .timestamp(heldSince(now))
         .ioTimeout(checkedIoTimeout(ioTimeout))
         .writeId(event.generation())

@@ -17,8 +17,11 @@ import java.util.TreeSet;
  * @param witnesses the host ids of the witnesses, in rising order
  */
 public record OutageTerms(int shortTime, int longTime, Set<Long> witnesses) {
-  /** No host states a longer time, in seconds, so a forged record cannot block a lease for days. */
-  public static final int LONGEST = 7200;
+  /**
+   * No host states a longer time, in seconds. This time is assumed for a host whose terms may have
+   * been overwritten.
+   */
+  public static final int LONGEST = 2100;
 
   /** A record has room for the witnesses among this many consecutive host ids. */
   public static final int WINDOW = Long.SIZE;
@@ -35,7 +38,7 @@ public record OutageTerms(int shortTime, int longTime, Set<Long> witnesses) {
 
   /** Decodes the two fields of a leader record that hold the terms; empty if they hold none. */
   static Optional<OutageTerms> decode(long times, long bitmap) {
-    if (times == 0) {
+    if ((times & FIELD) == 0) {
       return Optional.empty();
     }
     long first = (times >>> (2 * FIELD_BITS)) & FIELD;

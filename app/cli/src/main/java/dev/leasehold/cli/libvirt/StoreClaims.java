@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
-import dev.leasehold.cluster.FireTimeoutSnapshot;
+import dev.leasehold.cluster.PublicationSnapshot;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.EngineClaim;
@@ -99,7 +99,7 @@ final class StoreClaims implements AutoCloseable {
         "no daemon has joined " + directory.shown() + ": joining it, " + 2 * ioTimeout + " s");
     LeaseManager manager = HostPorts.engine(engine(ioTimeout, WatchdogFire.of(files)));
     engine = Optional.of(manager);
-    FireTimeoutSnapshot.apply(
+    PublicationSnapshot.apply(
         manager, HostPorts.system(), directory.store().address(), Duration.ofSeconds(ioTimeout));
     OptionalInt own = files.config().hostId();
     JoinOptions options = JoinOptions.DEFAULT.withIoTimeout(ioTimeout);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -61,7 +62,9 @@ public final class FencedCommand implements Command {
             "Switch the power of HOST off before, and make sure that it is off. A host that has"
                 + " only lost its network or its storage may still write: then its guests and those"
                 + " that are started elsewhere damage the same disks. A host that renews its lease"
-                + " is left alone.")
+                + " is left alone.",
+            "A host that is itself a virtual machine may name the host id that it had before it was"
+                + " reset. That says that no other copy of this machine runs anywhere.")
         .with(
             LeaseDirectories.LOOK_OPTION,
             Option.flag("yes", "The host is off: do not ask. For scripts."))
@@ -187,7 +190,8 @@ public final class FencedCommand implements Command {
       String which = described(host);
       if (view.run(host).isPresent()
           || view.host().isDaemons(host.member())
-          || HostNames.mayBeOf(host.signed(), HostName.current())) {
+          || (HostNames.mayBeOf(host.signed(), HostName.current())
+              && !isOfEarlierBoot(view, host))) {
         throw new Failure(
             ExitCode.USAGE,
             which
@@ -212,8 +216,20 @@ public final class FencedCommand implements Command {
   }
 
   /**
+<<<<<<< HEAD
    * Fails if a host holds a promise of ours: it asked for that, so it is alive but cannot renew.
    */
+=======
+   * Whether this is the delta lease that this host had before it was booted. A host that is itself
+   * a virtual machine cannot prove that no other copy of it runs, but its administrator may know.
+   */
+  private static boolean isOfEarlierBoot(View view, SeenHost host) {
+    return KnownStore.at(HostPorts.system(), view.directory().address())
+        .wasBefore(HostPorts.processes().bootId(), host.member());
+  }
+
+  /** A host that asks for promises is alive, although it cannot renew. */
+>>>>>>> 64319e61 (A late claim cannot shorten the time of a host that is cut off, and witnesses publish who is dead)
   private static void requireNoPromise(Map<View, List<SeenHost>> all) throws Failure {
     for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {
       DaemonAnswer daemon = DaemonInquiry.ask(store.getKey().directory(), System.getenv());

@@ -33,6 +33,9 @@ final class HostEntry {
   /** As last read when it passed the checks. */
   private LeaderRecord good = NEVER_USED;
 
+  /** The highest generation of all good records; a late write may bring an older one back. */
+  private long newestGeneration;
+
   private boolean everGood;
   private boolean lastWasGood;
   private OptionalLong lastLive = OptionalLong.empty();
@@ -62,6 +65,9 @@ final class HostEntry {
     lastWasGood = record.isDelta(lockspace);
     everGood |= lastWasGood;
     good = lastWasGood ? record : good;
+    if (Long.compareUnsigned(good.ownerGeneration(), newestGeneration) > 0) {
+      newestGeneration = good.ownerGeneration();
+    }
     lastLive = changed ? OptionalLong.of(now) : lastLive;
     return changed;
   }
@@ -141,6 +147,10 @@ final class HostEntry {
   /** Its last good record. */
   LeaderRecord record() {
     return good;
+  }
+
+  long newestGeneration() {
+    return newestGeneration;
   }
 
   OptionalLong lastLive() {

@@ -216,9 +216,13 @@ final class HostStatusTable {
         last + Duration.ofSeconds(8L * timing.orOwn(host.record().ioTimeout())).toNanos();
     long promisedUntil = timing.promises().promisedUntil(host.hostId(), host.record());
     return new Respite(
-        Duration.ofNanos(timing.silentSince(host.hostId(), host.record(), last) - last),
+        Duration.ofNanos(silentSince(host, last) - last),
         Duration.ofNanos(promisedUntil > Math.max(usualEnd, now) ? promisedUntil - now : 0),
         timing.promises().spares(host.hostId(), host.record(), usualEnd));
+  }
+
+  private long silentSince(HostEntry host, long lastLive) {
+    return timing.silentSince(host.hostId(), host.newestGeneration(), host.record(), lastLive);
   }
 
   static long seconds(long nanos) {
@@ -242,7 +246,7 @@ final class HostStatusTable {
     }
     long last = host.lastLive().orElse(firstCheck);
     int ioTimeout = timing.orOwn(host.record().ioTimeout());
-    long since = timing.silentSince(host.hostId(), host.record(), last);
+    long since = silentSince(host, last);
     if (now - Math.min(last, since) <= Duration.ofSeconds(8L * ioTimeout).toNanos()) {
       return last == firstCheck ? HostState.UNKNOWN : HostState.LIVE;
     }

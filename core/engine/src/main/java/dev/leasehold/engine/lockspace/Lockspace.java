@@ -55,7 +55,7 @@ final class Lockspace {
         new Timing(
             services.config().ioTimeoutOr(options.ioTimeout()),
             services.config().get(Setting.WATCHDOG_FIRE_TIMEOUT),
-            services.fireTimeouts().of(spec),
+            services.publications().of(spec),
             witness);
     this.term = new LeaseTerm(timing, services.clock());
     options.former().ifPresent(before -> term.resume(before.noted()));

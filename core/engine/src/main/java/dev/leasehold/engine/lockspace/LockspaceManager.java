@@ -28,7 +28,7 @@ import dev.leasehold.engine.spi.StopSwitch;
 import dev.leasehold.lease.AreaFormat;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.FencedHost;
-import dev.leasehold.lease.FireTimeouts;
+import dev.leasehold.lease.HostPublications;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.AreaImage;
@@ -78,7 +78,7 @@ public final class LockspaceManager implements Lockspaces {
             config,
             events,
             holders,
-            new PublishedTimeouts(config.get(EngineConfig.Setting.UNPUBLISHED_FIRE_TIMEOUT)),
+            new PublicationSources(config.get(EngineConfig.Setting.UNPUBLISHED_FIRE_TIMEOUT)),
             new OutagePorts());
     this.table = table;
   }
@@ -267,8 +267,8 @@ public final class LockspaceManager implements Lockspaces {
   }
 
   @Override
-  public void waitBy(Name lockspace, String path, FireTimeouts published) {
-    services.fireTimeouts().set(lockspace, path, published);
+  public void waitBy(Name lockspace, String path, HostPublications published) {
+    services.publications().set(lockspace, path, published);
   }
 
   @Override

@@ -91,7 +91,8 @@ final class LockspaceMonitor {
     if (success != watchedHold) {
       watchedHold = success;
       nextAlarm = success + 4 * interval + 1;
-      if (hasWarned) {
+      // A renewal counts from its begin, so one that has hung for long ends no risk.
+      if (hasWarned && now < nextAlarm) {
         hasWarned = false;
         services.tell(listener -> listener.outOfRisk(membership.name()));
       }
@@ -105,7 +106,7 @@ final class LockspaceMonitor {
         hasWarned = true;
         services.tell(listener -> listener.survivesOutage(membership.name()));
       }
-      nextAlarm += interval;
+      nextAlarm += ((now - nextAlarm) / interval + 1) * interval;
     }
     return nextAlarm;
   }

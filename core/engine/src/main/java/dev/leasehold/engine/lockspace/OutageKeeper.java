@@ -458,7 +458,7 @@ final class OutageKeeper {
     if (!policy.leaseholdFormat().orElse(hasLeaseholdFormat)) {
       // sanlock's daemon is let in only when no host relies on its absence any more.
       boolean isReliedOn =
-          term.counted().isPresent() || !membersWith(it -> it.outageTerms().isPresent()).isEmpty();
+          term.counted().isPresent() || !membersWith(LeaderRecord::mayBeProlonged).isEmpty();
       return new Offer(hasLeaseholdFormat && isReliedOn, Optional.empty());
     }
     if (!hasLeaseholdFormat || !unconverted.isEmpty() || policy.tolerance().isZero()) {

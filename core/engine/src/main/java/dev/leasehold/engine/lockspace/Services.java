@@ -24,7 +24,7 @@ record Services(
     EngineConfig config,
     EngineEvents events,
     HolderSupervision holders,
-    PublishedTimeouts fireTimeouts,
+    PublicationSources publications,
     OutagePorts outagePorts) {
 
   Clock clock() {

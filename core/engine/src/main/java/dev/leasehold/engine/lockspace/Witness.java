@@ -111,7 +111,10 @@ final class Witness implements Promises {
   public synchronized boolean spares(long hostId, LeaderRecord record, long usualEnd) {
     long now = clock.bootNanos();
     boolean isProlonged = promised.getOrDefault(hostId, Long.MIN_VALUE) > Math.max(now, usualEnd);
-    return record.outageTerms().isPresent() && (isProlonged || isAnnounced || isReconnecting(now));
+    // A claim may have landed on the record of another host, which has the leases and stays on.
+    return record.isClaim()
+        || (record.outageTerms().isPresent()
+            && (isProlonged || isAnnounced || isReconnecting(now)));
   }
 
   // ---- doubts ----

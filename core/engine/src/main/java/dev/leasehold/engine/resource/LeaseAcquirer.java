@@ -271,12 +271,19 @@ record LeaseAcquirer(
       }
     }
 
-    /** Until a renewal is missing the owner may well be alive, and the refusal would say that. */
+    /**
+     * Until a renewal is missing the owner may well be alive, and the refusal would say that. And
+     * if the owner has witnesses, they may publish after the usual time that it is dead.
+     */
     private boolean takesLong(OwnerWait owner) {
       Timing timing = resource.member().timing();
       long now = context.clock().bootNanos();
-      return owner.hasTerms()
-          && now - owner.sinceBootNanos() > timing.renewedWithin(0).toNanos()
+      boolean hasWitnesses =
+          owner.delta().outageTerms().filter(terms -> !terms.witnesses().isEmpty()).isPresent();
+      Duration certain =
+          timing.renewedWithin(0).plus(hasWitnesses ? timing.hostDead(0) : Duration.ZERO);
+      return owner.delta().hasLeaseholdFormat()
+          && now - owner.sinceBootNanos() > certain.toNanos()
           && owner.untilBootNanos() - now > timing.hostDead(0).plus(LONGEST_EXTRA_WAIT).toNanos();
     }
 

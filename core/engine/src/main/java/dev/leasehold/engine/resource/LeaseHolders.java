@@ -267,7 +267,8 @@ record LeaseHolders(EngineContext context) {
     long now = context.clock().bootNanos();
     long last = seen.lastLive().orElse(seen.firstCheck());
     int ioTimeout = seen.record().ioTimeout();
-    long since = member.timing().silentSince(owner.hostId(), seen.record(), last);
+    long since =
+        member.timing().silentSince(owner.hostId(), owner.generation(), seen.record(), last);
     if (!seen.neverExpires()
         && member
             .timing()

@@ -3,24 +3,34 @@ package dev.leasehold.engine.lockspace;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.outage.OutagePolicy;
 import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.PromiseMessage.Answer;
 import dev.leasehold.engine.outage.PromiseMessage.Question;
 import dev.leasehold.engine.outage.PromiseMessage.Verdict;
 import dev.leasehold.engine.outage.WitnessNotes;
+import dev.leasehold.engine.resource.fake.Fault;
 import dev.leasehold.lease.DeltaHold;
+import dev.leasehold.lease.HostPublications;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.OutageTerms;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 /** The rules of docs/outage-design.md that the simulator's clusters do not reach. */
 class OutageTest {
+  /** Some seconds more than 8 N + W, for an io timeout of 1. */
+  private static final double USUAL_TIME = 75;
 
   /** A host that tolerates an outage of 15 minutes, and has no network. */
   private static final class LonePort implements OutagePort {
@@ -60,6 +70,121 @@ class OutageTest {
           lab.host("kvm3").join(3, 1);
           lab.sleep(10);
           assertThat(lab.record(1).outageTerms().orElseThrow().witnesses()).containsExactly(3L);
+        });
+  }
+
+  private static TestHost loneHost(Lab lab, String name) {
+    TestHost host = lab.host(name);
+    host.lockspaces.outages().use(Lab.NAME, Lab.PATH, new LonePort());
+    return host;
+  }
+
+  /** A host that has joined under host id 1, states its terms, and then loses the storage. */
+  private static TestHost cutOffOwner(Lab lab) throws LeaseException {
+    TestHost owner = loneHost(lab, "owner");
+    owner.join(1, 1);
+    owner.holders.inUse = true;
+    lab.sleep(10);
+    lab.storage.always(op -> op.host().equals("owner"), Fault.EIO);
+    lab.sleep(3);
+    return owner;
+  }
+
+  private static HostState stateOfOwner(TestHost observer) {
+    return observer.membership().table().view(1, observer.clock.bootNanos()).state();
+  }
+
+  /** Both hosts have chosen host id 1, and the write of the loser lands on the winner's terms. */
+  @Test
+  void aLateClaimDoesNotShortenTheTimeOfAHostThatIsCutOff() {
+    Lab.run(
+        lab -> {
+          convert(lab);
+          TestHost loser = loneHost(lab, "loser");
+          lab.storage.once(Lab.writes("loser"), Fault.HANG);
+          assertThat(TestHost.codeOf(() -> loser.join(1, 1))).isEqualTo(ErrorCode.AIO_TIMEOUT);
+          TestHost owner = cutOffOwner(lab);
+          assertThat(lab.record(1).isClaim()).isFalse();
+          lab.storage.unhang();
+          lab.sleep(3);
+          assertThat(lab.record(1).isClaim()).isTrue();
+          loser.join(2, 1);
+          lab.sleep(USUAL_TIME);
+          assertThat(owner.heard("lost")).isEmpty();
+          assertThat(stateOfOwner(loser)).isNotEqualTo(HostState.DEAD);
+        });
+  }
+
+  /** A late write of the host id's former owner, or of a conversion, brings an old record back. */
+  @Test
+  void anOlderGenerationSaysNothingOfTheTermsOfItsSuccessor() {
+    Name space = Name.of("space");
+    LeaderRecord older =
+        LeaderRecord.freshDelta(space, Geometry.SECTOR_512, 10)
+            .deltaAcquired(1, Name.ofOwner("former"), 5, 10)
+            .inLeaseholdFormat(Optional.empty());
+    assertThat(Timing.DEFAULT.silentSince(1, 1, older, 0)).isZero();
+    assertThat(Duration.ofNanos(Timing.DEFAULT.silentSince(1, 2, older, 0)).plusSeconds(80))
+        .isGreaterThan(Duration.ofSeconds(OutageTerms.LONGEST));
+  }
+
+  /** So a virtual machine that was reset gets its own host id and leases back as soon as ever. */
+  @Test
+  void aHostThatAWitnessHasFoundDeadIsWaitedForByTheUsualTime() {
+    Lab.run(
+        lab -> {
+          convert(lab);
+          TestHost _ = cutOffOwner(lab);
+          LeaderRecord last = lab.record(1);
+          AtomicBoolean isPublished = new AtomicBoolean();
+          HostPublications witness =
+              new HostPublications() {
+                @Override
+                public int fireTimeoutOf(long hostId) {
+                  return 0;
+                }
+
+                @Override
+                public boolean isReadSince(long hostId, long bootNanos) {
+                  return true;
+                }
+
+                @Override
+                public boolean isFoundDead(long hostId, LeaderRecord record) {
+                  return isPublished.get() && record.equals(last);
+                }
+              };
+          TestHost stranger = loneHost(lab, "stranger");
+          stranger.lockspaces.waitBy(Lab.NAME, Lab.PATH, witness);
+          stranger.join(2, 1);
+          lab.sleep(USUAL_TIME);
+          assertThat(stateOfOwner(stranger)).isNotEqualTo(HostState.DEAD);
+          isPublished.set(true);
+          assertThat(stateOfOwner(stranger)).isEqualTo(HostState.DEAD);
+
+          TestHost successor = loneHost(lab, "successor");
+          successor.lockspaces.waitBy(Lab.NAME, Lab.PATH, witness);
+          long begun = lab.time.bootNanos();
+          successor.join(1, 1);
+          assertThat(lab.since(begun)).isBetween(68.0, USUAL_TIME);
+        });
+  }
+
+  /** The renewal that ends an outage may have begun long ago, and is followed by another one. */
+  @Test
+  void anOutageIsToldToBeOverOnlyOnce() {
+    Lab.run(
+        lab -> {
+          convert(lab);
+          TestHost host = loneHost(lab, "kvm1");
+          host.join(1, 1);
+          lab.sleep(10);
+          lab.storage.once(Lab.writes("kvm1"), Fault.HANG);
+          lab.sleep(30);
+          lab.storage.unhang();
+          lab.sleep(10);
+          assertThat(host.heard("lost")).isEmpty();
+          assertThat(host.heard("outOfRisk")).hasSize(1);
         });
   }
 

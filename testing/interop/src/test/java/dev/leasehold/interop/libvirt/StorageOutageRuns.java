@@ -154,7 +154,7 @@ class StorageOutageRuns {
     assertThat(status(lab, "a")).startsWith("STORAGE OUTAGE");
     storage(lab, "ok", "a", "b");
     awaitEvent(lab, "b", "lease_safe_again");
-    awaitStatus(lab, "a", "protected: guest mail");
+    awaitStatus(lab, "a", "that the outage is over", text -> !text.contains("STORAGE OUTAGE"));
     assertThat(processes(lab)).isEqualTo(before);
     assertThat(lab.log("b")).contains("event=storage_outage").doesNotContain("event=lease_lost");
     lab.define("b", "mail", "/var/lib/libvirt/images/mail.raw");
@@ -167,6 +167,7 @@ class StorageOutageRuns {
         .contains("Every live host has confirmed", "failover waits");
     storage(lab, "hang", "a", "b");
     assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE")).contains("an outage is announced until");
+    awaitEvent(lab, "b", "storage_outage");
     storage(lab, "ok", "b");
     awaitEvent(lab, "b", "lease_safe_again");
     assertThat(lab.start("b", "web").failed().output())

@@ -53,6 +53,7 @@ class TlaModels {
   @ValueSource(
       strings = {
         "assume promise",
+        "claim counts long",
         "confirm sharer",
         "count from the begin",
         "drop when confirmed",

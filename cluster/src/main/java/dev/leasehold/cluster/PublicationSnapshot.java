@@ -8,21 +8,27 @@ import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.LeaseManager;
-import dev.leasehold.lease.FireTimeouts;
+import dev.leasehold.lease.HostPublications;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.OptionalInt;
+import java.util.Set;
 
 /**
- * The longest fire timeout that any host of a store may obey, as it was read once. A command with
- * an engine of its own waits by it, because the files of its machine need not know the cluster's
- * settings (docs/decisions/0082). Immutable.
+ * What the hosts of a store have published, as it was read once. A command with an engine of its
+ * own waits by it, because the files of its machine need not know the cluster's settings
+ * (docs/decisions/0082). Immutable.
  *
- * @param seconds 0 if neither the cluster nor any host has published a fire timeout
+ * @param seconds the longest fire timeout that any host may obey; 0 if neither the cluster nor any
+ *     host has published one
+ * @param dead the hosts that were found dead
  */
-public record FireTimeoutSnapshot(int seconds) implements FireTimeouts {
+public record PublicationSnapshot(int seconds, Set<ExpiredRenewal> dead)
+    implements HostPublications {
   /**
    * Reads the records of a store, and makes an engine wait by them. Call it before the engine joins
    * the store. If the records cannot be read, the engine goes by its own configuration.
@@ -33,35 +39,42 @@ public record FireTimeoutSnapshot(int seconds) implements FireTimeouts {
       LeaseManager manager, HostSystem host, StoreAddress store, Duration limit) {
     Records records = LeaseStore.at(host, store).records();
     try {
-      FireTimeoutSnapshot snapshot = host.calls(limit, 1).get(store.path(), () -> read(records));
+      PublicationSnapshot snapshot = host.calls(limit, 1).get(store.path(), () -> read(records));
       manager.lockspaces().waitBy(Name.of(store.lockspace()), store.lockspacePath(), snapshot);
     } catch (LeaseFailure e) {
       // The join says what is wrong with the storage.
     }
   }
 
-  static FireTimeoutSnapshot read(Records records) throws LeaseFailure {
+  static PublicationSnapshot read(Records records) throws LeaseFailure {
     try {
       OptionalInt cluster = ClusterSettings.read(records).fireTimeout();
       // A host without a record, such as one with sanlock, does not know the cluster's settings.
       int longest =
           cluster.isEmpty() ? 0 : Math.max(cluster.getAsInt(), Timing.DEFAULT.watchdogFire());
+      Set<ExpiredRenewal> dead = new HashSet<>();
       for (HostRecord host : HostRecord.readAll(records)) {
         longest = Math.max(longest, host.fireTimeout());
+        dead.addAll(host.dead());
       }
-      return new FireTimeoutSnapshot(longest);
+      return new PublicationSnapshot(longest, Set.copyOf(dead));
     } catch (IOException e) {
       throw LeaseFailure.unavailable(String.valueOf(e.getMessage()));
     }
   }
 
   @Override
-  public int lastKnown(long hostId) {
+  public int fireTimeoutOf(long hostId) {
     return seconds;
   }
 
   @Override
   public boolean isReadSince(long hostId, long bootNanos) {
     return true;
+  }
+
+  @Override
+  public boolean isFoundDead(long hostId, LeaderRecord record) {
+    return dead.contains(ExpiredRenewal.of(hostId, record));
   }
 }

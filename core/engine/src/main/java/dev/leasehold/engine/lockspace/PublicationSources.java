@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.engine.lockspace;
+
+import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.lease.HostPublications;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.Name;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** The source of {@link HostPublications} for each lockspace that has one. Thread-safe. */
+final class PublicationSources {
+  private final Map<Where, HostPublications> sources = new ConcurrentHashMap<>();
+
+  private final int unpublished;
+
+  /**
+   * @param unpublished the fire timeout of every host in a lockspace that has no source, in seconds
+   */
+  PublicationSources(int unpublished) {
+    this.unpublished = unpublished;
+  }
+
+  private record Where(String lockspace, String path) {}
+
+  void set(Name lockspace, String path, HostPublications source) {
+    sources.put(new Where(lockspace.toString(), path), source);
+  }
+
+  /** The publications of one lockspace, from whatever source is set when they are asked for. */
+  HostPublications of(LockspaceSpec spec) {
+    Where where = new Where(spec.name().toString(), spec.path());
+    return new HostPublications() {
+      @Override
+      public int fireTimeoutOf(long hostId) {
+        HostPublications source = sources.get(where);
+        return source == null ? unpublished : source.fireTimeoutOf(hostId);
+      }
+
+      @Override
+      public boolean isReadSince(long hostId, long bootNanos) {
+        return sources.getOrDefault(where, HostPublications.NONE).isReadSince(hostId, bootNanos);
+      }
+
+      @Override
+      public boolean isFoundDead(long hostId, LeaderRecord record) {
+        return sources.getOrDefault(where, HostPublications.NONE).isFoundDead(hostId, record);
+      }
+    };
+  }
+}

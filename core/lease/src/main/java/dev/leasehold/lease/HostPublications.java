@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.lease;
+
+import dev.leasehold.ondisk.LeaderRecord;
+
+/**
+ * What other hosts have published for one lockspace, beside their delta leases: the fire timeouts W
+ * of their watchdogs, and which hosts they have found dead. A host obeys a longer W only after it
+ * has published it, so whoever waits for a host waits at least as long as that host's watchdog
+ * takes (docs/decisions/0082).
+ *
+ * <p>Thread-safe; the methods answer from memory.
+ */
+public interface HostPublications {
+  /** For a lockspace in which nothing is published, so that all hosts must have the same W. */
+  HostPublications NONE =
+      new HostPublications() {
+        @Override
+        public int fireTimeoutOf(long hostId) {
+          return 0;
+        }
+
+        @Override
+        public boolean isReadSince(long hostId, long bootNanos) {
+          return true;
+        }
+
+        @Override
+        public boolean isFoundDead(long hostId, LeaderRecord record) {
+          return false;
+        }
+      };
+
+  /** The W in seconds that a host had published at the last read; 0 if it had published none. */
+  int fireTimeoutOf(long hostId);
+
+  /** Whether {@link #fireTimeoutOf} is from a read that began at this time or later. */
+  boolean isReadSince(long hostId, long bootNanos);
+
+  /** Whether some host has found the host dead whose last renewal this record is. */
+  boolean isFoundDead(long hostId, LeaderRecord record);
+}
