@@ -216,10 +216,6 @@ public final class FencedCommand implements Command {
   }
 
   /**
-<<<<<<< HEAD
-   * Fails if a host holds a promise of ours: it asked for that, so it is alive but cannot renew.
-   */
-=======
    * Whether this is the delta lease that this host had before it was booted. A host that is itself
    * a virtual machine cannot prove that no other copy of it runs, but its administrator may know.
    */
@@ -228,8 +224,9 @@ public final class FencedCommand implements Command {
         .wasBefore(HostPorts.processes().bootId(), host.member());
   }
 
-  /** A host that asks for promises is alive, although it cannot renew. */
->>>>>>> 64319e61 (A late claim cannot shorten the time of a host that is cut off, and witnesses publish who is dead)
+  /**
+   * Fails if a host holds a promise of ours: it asked for that, so it is alive but cannot renew.
+   */
   private static void requireNoPromise(Map<View, List<SeenHost>> all) throws Failure {
     for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {
       DaemonAnswer daemon = DaemonInquiry.ask(store.getKey().directory(), System.getenv());
