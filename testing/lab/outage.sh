@@ -1,18 +1,21 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# outage.sh [SCENE...]: guests that write all the time, on two booted hosts with a watchdog, while their NFS server is away
-# (docs/outages.md). Both daemons are killed in the middle of each outage. kvm1 has NFS 4.2, and kvm2 has NFS 3 with locks. The scenes, of which "off off off cable fast" is the default:
-#   off    the server loses its power for OUTAGE seconds (300)
-#   cable  the server's cable is pulled for as long
-#   fast   with fast_failover, kvm2 loses its power, and the time until its guest runs on kvm1 is measured
+# outage.sh [SCENE...]: guests that write all the time, on two booted hosts with a watchdog, while their storage is away (docs/outages.md).
+# kvm1 has NFS 4.2, kvm2 has NFS 3 with locks, and a volume is their second store. The default is "off off off cable volume reset fast":
+#   off     the NFS server loses its power for OUTAGE seconds (300), and both daemons are killed in the middle of that.
+#           A third guest is on a soft mount, so an I/O error pauses it
+#   cable   the same, but the server's cable is pulled
+#   volume  the volume holds all I/O for 120 s, as multipath does, and both daemons are told to restart in the middle of that
+#   reset   kvm2, which is a virtual machine, is reset, and the time until its guest runs again is measured
+#   fast    with fast_failover, kvm2 loses its power, and the time until its guest runs on kvm1 is measured
 . "$(dirname "$0")/scene.sh"
 outage=${OUTAGE:-300}
 
 # With each tick of the clock the boot sector writes itself to the next sector, and so that sector's number:
 #   xor ax,ax; mov ds,ax; L: sti; hlt; inc word [0x7c88]; mov si,0x7c80; mov ax,0x4300; mov dx,0x80; int 0x13; jmp L
-writer() { # HOST GUEST NUMBER
-  local disk=/mnt/share/$2.raw
-  define "$1" "$2" "$3" "$disk" && must "$1" "truncate -s 32M $disk
+writer() { # HOST GUEST NUMBER [DIRECTORY]
+  local disk=${4:-/mnt/share}/$2.raw
+  define "$1" "$2" "$3" "$disk" "error_policy='stop'" && must "$1" "truncate -s 32M $disk
     perl -e 'print pack q(H256 H16), qw(31c08ed8fbf4ff06887cbe807cb80043ba8000cd13ebed 10000100007c0000)' | dd of=$disk conv=notrunc,fsync
     virsh start $2 && virsh autostart $2 && sync"
 }
@@ -29,11 +32,16 @@ writes_on() { # GUEST
     sleep 2
   done
 }
-processes() { on kvm1 'pgrep -f "guest=we[b]"'; on kvm2 'pgrep -f "guest=d[b]"'; }
-survivable() { both 'until leasehold status --no-wait | grep "is survived for"; do sleep 3; done'; }
+processes() { on kvm1 'pgrep -f "name gues[t]="'; on kvm2 'pgrep -f "name gues[t]="'; }
+survivable() { both 'until leasehold status --no-wait | grep -c "is survived for" | grep 2; do sleep 3; done'; }
 
 prepare() {
-  must kvm2 "echo '$(on kvm1 'leasehold key export')' | leasehold key import" && must kvm1 'leasehold stores convert --to leasehold' &&
+  must kvm2 "echo '$(on kvm1 'leasehold key export')' | leasehold key import" && 
+    both "modprobe dm_mod; echo dm_mod > /etc/modules-load.d/dm.conf
+      echo 'devices { use_devicesfile = 0 } activation { monitoring = 0 }' > /etc/lvm/lvmlocal.conf" &&
+    must kvm1 'vgcreate vg /dev/ubdb && lvcreate -L 32M -n leases vg && lvcreate -L 32M -n mail vg' && must kvm2 'vgchange -ay vg' &&
+    must kvm1 'leasehold stores add /dev/vg/leases && mkdir /mnt/soft && mount -o vers=3,nolock,soft,timeo=50,nosharecache srv:/exp /mnt/soft' &&
+    define kvm1 mail 4 /dev/vg/mail && must kvm1 'virsh start mail' && writer kvm1 soft 3 /mnt/soft &&
     both 'echo 1 > /sys/module/nfs/parameters/recover_lost_locks' &&
     writer kvm1 web 1 && writer kvm2 db 2 && writes_on web && writes_on db
 }
@@ -43,7 +51,22 @@ outlives() { # BEGIN END: the commands that take the server away, and bring it b
     both 'systemctl kill -s KILL --kill-whom=main leasehold' && sleep $((outage / 2)) && both 'leasehold status --monitor | grep "STORAGE OUTAGE"' && $2 || return
   from=$SECONDS
   writes_on web && writes_on db && echo -n ": both write again after $((SECONDS - from)) s" &&
-    [ "$(processes)" = "$before" ] && not_reset kvm1 && not_reset kvm2 && both '! leasehold events | grep lease_lost'
+    writes_on soft && says kvm1 'leasehold events' 'guest soft was paused by an I/O error' && unharmed "$before"
+}
+unharmed() { # PROCESSES
+  [ "$(processes)" = "$1" ] && not_reset kvm1 && not_reset kvm2 && both '! leasehold events | grep lease_lost'
+}
+volume() {
+  local before
+  survivable && before=$(processes) && both 'dmsetup suspend vg-leases' && sleep 60 && both 'systemctl restart --no-block leasehold' && sleep 60 &&
+    says kvm1 'leasehold status --no-wait' 'STORAGE OUTAGE.*/dev/vg/leases' && must kvm2 'virsh destroy db && virsh start db' &&
+    before=$(head -n -1 <<< "$before"; on kvm2 'pgrep -f "name gues[t]="') && both 'dmsetup resume vg-leases' &&
+    both 'until systemctl is-active leasehold; do sleep 1; done' && survivable && unharmed "$before"
+}
+reset() {
+  local from=$SECONDS
+  survivable && "$L" stop kvm2 && boot kvm2 &&
+    must kvm2 'until leasehold status --no-wait | grep "^exclusive.*guest db"; do sleep 3; done' && echo ": after $((SECONDS - from)) s"
 }
 power_off() { "$L" stop srv; }
 power_on() { "$L" start srv 1 && must srv /lab/srv.sh; }
@@ -62,14 +85,16 @@ fast() {
 
 up; "$L" start srv 1; boot kvm1; boot kvm2
 must srv /lab/srv.sh || fail "the file server did not come up"
-step "kvm1 is set up, with NFS 4.2" must kvm1 '/lab/kvm-host.sh 4.2'
+step "kvm1 is set up to survive outages, with NFS 4.2" must kvm1 '/lab/kvm-host.sh 4.2 --survive-outages'
 step "kvm2 is set up, with NFS 3 and locks" must kvm2 '/lab/kvm-host.sh 3,lock'
-step "the store is converted, and a guest writes on each host" prepare
-[ $# -gt 0 ] || set -- off off off cable fast
+step "a volume is added as a store, and guests write on each host" prepare
+[ $# -gt 0 ] || set -- off off off cable volume reset fast
 for scene; do
   case $scene in
     off) step "the server is off for $outage s; no write and no process is lost" outlives power_off power_on ;;
     cable) step "the server's cable is pulled for $outage s; no write and no process is lost" outlives pull plug ;;
+    volume) step "the volume holds its I/O for 120 s; no process is lost, and a guest on NFS can be started" volume ;;
+    reset) step "kvm2 is reset; its guest runs again" reset ;;
     fast) step "with fast_failover kvm2 loses its power; its guest runs on kvm1" fast ;;
     *) fail "there is no scene $scene" ;;
   esac

@@ -30,14 +30,14 @@ boot() { "$L" start "$1" "1${1#kvm}" 1500M ubd1c=/lab/shared.img; } # both have 
 not_reset() { [ "$("$L" boots "$1" | wc -l)" = 1 ] || ! echo "$1 was reset"; }
 refused() { says "$1" "virsh start $2" "in use by guest $2.*$3"; } # HOST GUEST HOLDER
 page() { says "$1" "exec 3<> /dev/tcp/127.0.0.1/9640; printf 'GET $2 HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3; cat <&3" "$3"; } # HOST PATH WORDS
-define() { # HOST GUEST NUMBER DISK: the guest halts at once. libvirt cannot give QEMU a file where root is squashed
+define() { # HOST GUEST NUMBER DISK [DRIVER-ATTRIBUTES]: the guest halts at once. libvirt cannot give QEMU a file where root is squashed
   local source="type='file'><source file"
   [[ $4 != /dev/* ]] || source="type='block'><source dev"
   must "$1" "[ -e $4 ] || (umask 0; truncate -s 8M $4); printf '\\372\\364' | dd of=$4 conv=notrunc; printf '\\125\\252' | dd of=$4 bs=1 seek=510 conv=notrunc,fsync
     virsh define /dev/stdin <<X
 <domain type='qemu'><name>$2</name><uuid>00000000-0000-4000-8000-00000000000$3</uuid><memory unit='MiB'>32</memory>
 <os><type arch='x86_64' machine='pc'>hvm</type></os><devices><controller type='usb' model='none'/><memballoon model='none'/>
-<disk $source='$4'/><driver type='raw' cache='none'/><target dev='vda'/></disk></devices></domain>
+<disk $source='$4'/><driver type='raw' cache='none' ${5-}/><target dev='vda'/></disk></devices></domain>
 X"
 }
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# kvm-host.sh NFS-VERSION: sets a host with libvirt up as an administrator does, for good: restart_guests, and the fast
+# kvm-host.sh NFS-VERSION [OPTION-OF-SETUP...]: sets a host with libvirt up as an administrator does, for good: restart_guests, and the fast
 # setting of docs/sizing.md with the watchdog device.
 set -e
 v=$1; [ "$v" = 3 ] && v=3,nolock
@@ -11,5 +11,5 @@ printf '%s\n' 'security_driver = "none"' 'namespaces = [ ]' 'cgroup_controllers 
 printf '%s\n' 'restart_guests = "autostart"' 'restart_reserve = 100' 'io_timeout = 5' 'watchdog_fire_timeout = 30' 'watchdog = "device"' \
   >> /etc/leasehold/leasehold.conf
 systemctl mask -q wdmd; systemctl unmask -q leasehold-sanlock.socket libvirtd; systemctl enable -q --now libvirtd
-leasehold setup --yes --accept watchdog /mnt/share/leases
+leasehold setup --yes --accept watchdog "${@:2}" /mnt/share/leases
 sync
