@@ -40,7 +40,7 @@ public record AnnouncedOutage(Instant until, Duration length) {
             Duration.ofSeconds(Math.clamp(seconds, 0, OutageSettings.LONGEST.toSeconds()))));
   }
 
-  /** Announces this outage, in the place of any other one. */
+  /** Announces this outage, which replaces any earlier announcement. */
   public void write(Records store) throws IOException {
     store.replace(
         RECORD, KIND.encode(new Fields().put("until", until).put("seconds", length.toSeconds())));
@@ -51,7 +51,10 @@ public record AnnouncedOutage(Instant until, Duration length) {
     store.remove(RECORD);
   }
 
-  /** Whether it runs. One that would end much later than its length allows is a mistake. */
+  /**
+   * Whether the announcement is in effect. An end that is much later than any outage may last
+   * counts as a mistake, and is ignored.
+   */
   public boolean runs(Instant now) {
     return now.isBefore(until) && until.isBefore(now.plus(OutageSettings.LONGEST.multipliedBy(2)));
   }

@@ -33,8 +33,8 @@ public final class Cluster implements AutoCloseable {
   private final LeaseLocator locator;
 
   /**
-   * Is asked before a free lease moves to another store. The moved lease no longer records its last
-   * holder.
+   * A callback that is asked before a free lease moves to another store. The moved lease no longer
+   * records its last holder.
    */
   @FunctionalInterface
   public interface Consent {
@@ -44,15 +44,15 @@ public final class Cluster implements AutoCloseable {
     /**
      * Whether the lease may move.
      *
-     * @throws LeaseFailure if the disk is to be refused for what its lease tells
+     * @throws LeaseFailure if the disk must be refused because of what its lease records
      */
     boolean isGiven() throws LeaseFailure;
   }
 
   /**
-   * Joins nothing before {@link #start}.
+   * Creates the cluster, which joins nothing before {@link #start}.
    *
-   * @param tasks the engine's
+   * @param tasks the same as the engine uses
    * @param facts what this host publishes; asked every few seconds
    */
   public Cluster(
@@ -75,7 +75,7 @@ public final class Cluster implements AutoCloseable {
   public void start() {
     stores.start();
     repeat("the list of stores", this::followPrimary);
-    // Storage that is gone may hang, and must not hold up the list.
+    // Separate tasks, because storage that is gone may hang and must not hold up the list.
     repeat("stores that are being removed", stores::mendAbandoned);
     repeat("stores that were removed", stores::closeReturned);
   }
@@ -100,7 +100,7 @@ public final class Cluster implements AutoCloseable {
         settings.follow(stores);
       }
     } catch (LeaseFailure e) {
-      services.log().debug(e.words()); // what was known stays the best that is known
+      services.log().debug(e.words()); // keep what was read last
     }
     stores.leaveRemoved();
   }
@@ -111,8 +111,8 @@ public final class Cluster implements AutoCloseable {
    * Returns the store in which the lease of a disk lies, or is to be created. This host has joined
    * that store by then.
    *
-   * @param lease its name
-   * @param disk its path; a new lease goes to the store on the same storage
+   * @param lease the name of the lease
+   * @param disk the path of the disk; a new lease goes to the store on the same storage
    * @throws LeaseFailure if no guest can have this lease on this host now
    */
   public StoreAddress locate(String lease, String disk, Consent toMove) throws LeaseFailure {
@@ -146,7 +146,7 @@ public final class Cluster implements AutoCloseable {
     return !stores.hasOnlyPrimary();
   }
 
-  /** The primary store. It has the leases that belong to no disk, too. */
+  /** Returns the primary store, which also has the leases that belong to no disk. */
   public StoreAddress primary() {
     return stores.primary().store().address();
   }
@@ -156,7 +156,7 @@ public final class Cluster implements AutoCloseable {
     stores.primary().await();
   }
 
-  // ---- how this host stands ----
+  // ---- the state of this host ----
 
   /** Whether the primary store is joined, and its storage has answered the last renewal. */
   public boolean isPrimaryWell() {
@@ -190,13 +190,13 @@ public final class Cluster implements AutoCloseable {
     return stores.primary().joinedBy();
   }
 
-  /** What else is wrong. May read this host's own disk. */
+  /** Returns the faults other than the {@link #obstacle}. May read this host's own disk. */
   public List<ClusterFault> faults() {
     StoreSet.Picture now = stores.picture();
     List<ClusterFault> faults = new ArrayList<>();
     for (StoreMembership member : now.additional()) {
       Optional<Obstacle> obstacle = member.obstacle().filter(_ -> !member.isLost());
-      if (obstacle.isPresent()) { // a loss is reported by itself, and says more
+      if (obstacle.isPresent()) { // a loss has its own, more detailed report
         boolean wasMember =
             member.phase() != StoreMembership.Phase.STORE_CLOSED
                 && member.known().hostId().isPresent();
@@ -224,7 +224,10 @@ public final class Cluster implements AutoCloseable {
 
   // ---- outages of the storage ----
 
-  /** How this host stands in each store in which it has a delta lease, the primary one first. */
+  /**
+   * Returns this host's outage state in each store in which it has a delta lease, the primary store
+   * first.
+   */
   public List<OutageStanding> outages() {
     return stores.all().flatMap(member -> member.outages().standing().stream()).toList();
   }
@@ -237,14 +240,14 @@ public final class Cluster implements AutoCloseable {
   /**
    * Takes a message that another host of the cluster has sent.
    *
-   * @param store the identity of the store that it is about
+   * @param store the identity of the store that the message is about
    * @return the answer to send back, if there is one
    */
   public Optional<PromiseMessage.Answer> receive(UUID store, PromiseMessage message) {
     return stores.all().flatMap(it -> it.outages().receive(store, message).stream()).findFirst();
   }
 
-  // ---- the end ----
+  // ---- shutdown ----
 
   /**
    * Leaves the stores in which no guest has leases, because the daemon is asked to end. Blocks on

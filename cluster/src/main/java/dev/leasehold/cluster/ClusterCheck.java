@@ -35,7 +35,7 @@ import java.util.function.Predicate;
  * The part of {@code leasehold check} that is about the cluster: each store, its lockspace, and
  * this host's standing in it. It joins nothing, and blocks on storage.
  *
- * @param hostName of this host
+ * @param hostName the name of this host
  * @param ownHostId the host id that this host's daemon has in the primary store now; 0 for none
  */
 public record ClusterCheck(
@@ -139,7 +139,7 @@ public record ClusterCheck(
       found.unsafe(Topic.LOCKSPACE, e.words(), NO_GUEST);
       return;
     } catch (StorageException e) {
-      // The check of the leases says what is wrong.
+      // The check of the leases reports this error.
     }
     found.warning(
         Topic.LOCKSPACE,
@@ -192,7 +192,7 @@ public record ClusterCheck(
     try {
       StoreList.read(primary).requireAgreed(host, config, lockspace.identity());
     } catch (IOException e) {
-      // The check of the additional stores says so.
+      // The check of the additional stores reports this error.
     }
   }
 

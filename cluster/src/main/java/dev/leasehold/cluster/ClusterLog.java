@@ -20,7 +20,7 @@ public interface ClusterLog {
     say(System.Logger.Level.INFO, line);
   }
 
-  /** Logs a detail for somebody who looks for a fault. */
+  /** Logs a detail for debugging. */
   default void debug(String line) {
     say(System.Logger.Level.DEBUG, line);
   }

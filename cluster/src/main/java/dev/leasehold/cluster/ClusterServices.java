@@ -22,13 +22,13 @@ record ClusterServices(
     LeaseholdConfig config,
     PromiseNetwork network,
     ClusterLog log) {
-  /** Storage that does not answer a call for so long counts as hanging. */
+  /** Storage that does not answer a call within this time counts as hanging. */
   static final Duration CALL = Duration.ofSeconds(10);
 
   /** The longest pause between two reads of a store's records. */
   static final Duration LONGEST_POLL = Duration.ofSeconds(5);
 
-  /** So many calls may hang in one storage; each of them is a thread. */
+  /** The most calls that may hang in one storage. Each of them occupies a thread. */
   static final int MOST_CALLS = 64;
 
   Clock clock() {
@@ -57,7 +57,7 @@ record ClusterServices(
             Key.FAST_FAILOVER, config.outages().failsOverFast() ? "1" : "0"));
   }
 
-  /** Changes of the stores that the daemon makes by itself, to mend an interrupted command. */
+  /** The changes of stores that the daemon makes by itself, to repair an interrupted command. */
   StoreChange storeChange() {
     return new StoreChange(host, config, () -> new DaemonsClaim(manager, host), tasks::sleep);
   }

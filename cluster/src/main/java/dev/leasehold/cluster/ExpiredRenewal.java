@@ -5,10 +5,10 @@ import dev.leasehold.engine.HostView;
 import dev.leasehold.ondisk.LeaderRecord;
 
 /**
- * The last renewal of a host that was found dead. A witness publishes it for the hosts that are no
- * witnesses, which would else wait for the long time (docs/outage-design.md).
+ * The last renewal of a host that was found dead. A witness publishes it for the hosts that are not
+ * witnesses, which would otherwise wait for the long time (docs/outage-design.md).
  *
- * @param timestamp of the renewal, in seconds of the dead host's monotonic clock
+ * @param timestamp the time of the renewal, in seconds of the dead host's monotonic clock
  */
 public record ExpiredRenewal(long hostId, long generation, long timestamp) {
   /** A host record names no more dead hosts than a delta lease names witnesses. */

@@ -26,10 +26,13 @@ import java.time.Duration;
  * store only after its forwarding record.
  */
 public sealed interface ForwardingRecord {
-  /** Nothing has that name. */
+  /** The primary store has nothing under the lease's name. */
   record Missing() implements ForwardingRecord {}
 
-  /** The lease itself is there, or something of which its acquisition will say what is wrong. */
+  /**
+   * The lease itself is in the primary store, or something invalid that its acquisition will
+   * report.
+   */
   record Here() implements ForwardingRecord {}
 
   /** The lease lies in the store that has this lockspace. */
@@ -62,7 +65,7 @@ public sealed interface ForwardingRecord {
   /**
    * Reads what the primary store has under the name of a lease, past every cache.
    *
-   * @throws LeaseFailure if the storage does not tell
+   * @throws LeaseFailure if the storage fails or does not answer
    */
   static ForwardingRecord read(LeaseStore primary, String lease, Duration timeout)
       throws LeaseFailure {

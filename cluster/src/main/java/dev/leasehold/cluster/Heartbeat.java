@@ -24,15 +24,15 @@ import java.util.Optional;
 public record Heartbeat(
     Mark mark, Duration silence, boolean wasSeen, Timing timing, Duration respite) {
 
-  /** What a delta lease says by itself. */
+  /** The state that a delta lease records, regardless of its age. */
   public enum Mark {
-    /** The host holds it, and loses it by time. */
+    /** The host holds the delta lease, which expires unless it is renewed. */
     HELD,
-    /** The host holds it, and loses it only when somebody confirms that it is off. */
+    /** The host holds the delta lease, and loses it only when it is confirmed as fenced. */
     HELD_UNTIL_FENCED,
-    /** Somebody has confirmed that the host is off. */
+    /** The host is confirmed as fenced. */
     FENCED,
-    /** The host has given it back. */
+    /** The host has released the delta lease. */
     FREE;
 
     /** The mark of a delta lease. */
@@ -86,7 +86,7 @@ public record Heartbeat(
         Timing.DEFAULT.silentSince(record.ownerId(), record.ownerGeneration(), record, 0));
   }
 
-  /** Judges the host. */
+  /** Returns what the observed renewals prove about the host. */
   public Liveness liveness() {
     if (mark == Mark.FREE || mark == Mark.FENCED) {
       return mark == Mark.FREE ? Liveness.LEFT : Liveness.FENCED;
@@ -114,7 +114,7 @@ public record Heartbeat(
   }
 
   /**
-   * The silence from which on the host is {@link Liveness#DEAD}; empty if time does not do that.
+   * The silence from which on the host is {@link Liveness#DEAD}; empty if its lease never expires.
    */
   public Optional<Duration> deadAfter() {
     return mark == Mark.HELD_UNTIL_FENCED

@@ -37,13 +37,13 @@ final class HeartbeatMonitor {
     }
   }
 
-  /** One read of the lockspace, and the hosts that may still hold leases by it. */
+  /** One read of the lockspace, and the hosts that may still hold leases according to it. */
   record Poll(LockspaceSnapshot lockspace, List<Sighting> present) {}
 
   private record Change(LeaderRecord record, long at, boolean wasSeen) {}
 
   /**
-   * @param own the times of this host, for hosts that do not tell longer ones
+   * @param own the timeouts of this host, which apply to hosts that publish no longer ones
    */
   HeartbeatMonitor(LeaseStore store, HostSystem host, Timing own) {
     this.store = store;

@@ -6,16 +6,16 @@ import java.util.List;
 /**
  * What a daemon tells the other hosts about its machine.
  *
- * @param version of Leasehold
+ * @param version the version of Leasehold
  * @param hasWatchdog whether a watchdog resets the host if its guests cannot be stopped
  * @param room the memory that it has for further guests, in MiB
  * @param addresses where it answers as a witness, each as {@code ADDRESS:PORT}
  */
 public record HostFacts(String version, boolean hasWatchdog, long room, List<String> addresses) {
-  /** No more addresses are published, or believed. */
+  /** The most addresses that a host publishes, or accepts from another host. */
   public static final int MOST_ADDRESSES = 8;
 
-  /** Keeps the first addresses. */
+  /** Keeps only the first {@link #MOST_ADDRESSES} addresses. */
   public HostFacts {
     addresses = addresses.stream().limit(MOST_ADDRESSES).toList();
   }

@@ -37,7 +37,7 @@ public record HostRecord(
   private static final RecordKind KIND = new RecordKind("host", 1);
   private static final int LONGEST_FIRE_TIMEOUT = 3600;
 
-  /** The longest value is the name of a host. */
+  /** The most characters of a value. The longest legitimate value is a host name. */
   private static final int MOST_VALUE = 255;
 
   /** Keeps only as many dead hosts as are published. */
@@ -55,7 +55,7 @@ public record HostRecord(
    * Reads the record of a host id.
    *
    * @return empty if there is none, as for a host with sanlock's daemon, or if it is damaged
-   * @throws IOException if the storage does not tell
+   * @throws IOException if the storage fails
    */
   public static Optional<HostRecord> read(Records records, long hostId) throws IOException {
     try {
@@ -66,7 +66,7 @@ public record HostRecord(
     }
   }
 
-  /** The sound records of all hosts that have ever been in a store. */
+  /** The intact records of all hosts that have ever been in a store. */
   static List<HostRecord> readAll(Records records) throws IOException {
     List<HostRecord> all = new ArrayList<>();
     for (String name : records.names(PREFIX)) {
@@ -120,7 +120,7 @@ public record HostRecord(
     return PREFIX + hostId;
   }
 
-  /** This record without the one value that changes all the time. */
+  /** This record without its free memory, which changes all the time. */
   HostRecord withoutRoom() {
     return new HostRecord(
         member,

@@ -64,9 +64,9 @@ final class HostRegistry implements HostPublications {
   private volatile Optional<String> fault = Optional.empty();
 
   /**
-   * The records by host id, from reads that began at a time of the boot-time clock. A host id whose
-   * record could not be read is missing.
+   * The records by host id. A host id whose record could not be read is missing.
    *
+   * @param begun when the reads began, by the boot-time clock
    * @param members the generation of each host id that was in use; a record outlives its host
    * @param dead the present records of members that some host has found dead
    */
@@ -202,8 +202,9 @@ final class HostRegistry implements HostPublications {
   }
 
   /**
-   * Only the records of the primary store are shown to people. Of the others only the times are
-   * kept, because each store can have 2,000 records, which strangers may have filled.
+   * The part of a record that is kept in memory. Only the primary store's records are shown to
+   * people. Of the others only the timeouts are kept, because each store can have 2,000 records,
+   * which an attacker may have filled.
    */
   private HostRecord kept(HostRecord record) {
     if (store.address().identity().isPresent()) {
@@ -224,8 +225,8 @@ final class HostRegistry implements HostPublications {
   }
 
   /**
-   * Drops the records of a store that this host has left for good. They would else stay in memory,
-   * because the engine keeps a reference to this registry.
+   * Drops the records of a store that this host has left for good. They would otherwise stay in
+   * memory, because the engine keeps a reference to this registry.
    */
   void forget() {
     last = NOTHING;
@@ -264,7 +265,7 @@ final class HostRegistry implements HostPublications {
     }
   }
 
-  /** Whether the other hosts can know that this member's watchdog may take so many seconds. */
+  /** Whether this member's published record has a fire timeout of at least this many seconds. */
   boolean hasPublished(LockspaceView member, int fireTimeout) {
     return own.map(Published::record)
         .filter(record -> record.member().equals(memberOf(member)))
@@ -280,7 +281,10 @@ final class HostRegistry implements HostPublications {
     writes.run("the record of this host in " + store.path(), () -> publishNow(member));
   }
 
-  /** In sanlock's format all hosts wait for the same time, so nobody needs to be told. */
+  /**
+   * The hosts that this host has found dead. Empty in sanlock's format, where all hosts wait for
+   * the same time, so that nobody needs to be told.
+   */
   private List<ExpiredRenewal> foundDead() {
     return services.manager().lockspaces().hostsIfKnown(lockspace()).stream()
         .filter(host -> host.state() == HostState.DEAD && !host.declaredDead())
@@ -296,7 +300,10 @@ final class HostRegistry implements HostPublications {
         .toList();
   }
 
-  /** Compares with the storage and not with memory: a late write may have replaced the record. */
+  /**
+   * Writes this host's record if it differs. It compares with the storage and not with memory,
+   * because a late write may have replaced the record.
+   */
   private void publishNow(LockspaceView member) throws LeaseFailure {
     HostRecord wanted =
         new HostRecord(

@@ -27,10 +27,10 @@ import java.util.OptionalLong;
 import java.util.UUID;
 
 /**
- * What this host remembers of a store that it has joined. It knows the store again by the identity
- * of its lockspace: if a share was not mounted at boot, the directory below the mount point is
- * there all the same, and no other host would see leases in it. And it knows its own delta lease
- * again after a power cut, by its host id and its signature.
+ * What this host remembers of a store that it has joined. It recognizes the store by the identity
+ * of its lockspace: if a share was not mounted at boot, the directory below the mount point still
+ * exists, and no other host would see leases in it. It also recognizes its own delta lease after a
+ * power cut, by its host id and its signature.
  *
  * <p>The memory is a record on this host's own disk. If that is lost, every store is new.
  * Thread-safe; the checks block while the store's storage hangs.
@@ -38,10 +38,12 @@ import java.util.UUID;
 public final class KnownStore {
   private static final RecordKind KIND = new RecordKind("known-store", 1);
 
-  /** The stores that have been this host's primary one, by a digest of their paths. */
+  /**
+   * The topic for the stores that have been this host's primary store, by a digest of their paths.
+   */
   private static final String PRIMARY_TOPIC = "lease-directories";
 
-  /** The stores that are named after their identity, by that name. */
+  /** The topic for the additional stores, by the names of their lockspaces. */
   private static final String ADDITIONAL_TOPIC = "additional-stores";
 
   private final HostSystem host;
@@ -50,7 +52,7 @@ public final class KnownStore {
   private final String name;
 
   /**
-   * The store itself.
+   * What identifies the store.
    *
    * @param cluster its hosts and its age, in words for people
    * @param storageType empty if it is not known
@@ -60,10 +62,10 @@ public final class KnownStore {
       LockspaceIdentity identity, String cluster, String storageType, String fingerprint) {}
 
   /**
-   * As whom this host has joined the store last.
+   * The identity with which this host last joined the store.
    *
    * @param signature the name in its delta lease
-   * @param bootId of the boot in which it has joined; empty if it was only about to
+   * @param bootId the id of the boot in which it joined; empty if it was only about to join
    */
   public record Self(Member member, Name signature, String bootId, List<String> networkCards) {}
 
@@ -74,7 +76,7 @@ public final class KnownStore {
    */
   private record Memory(String path, long order, Optional<Identified> store, Optional<Self> self) {}
 
-  /** Reads nothing yet. */
+  /** Creates the memory of one store, without reading it yet. */
   public KnownStore(HostSystem host, LeaseStore store) {
     this.host = host;
     this.store = store;
@@ -115,9 +117,10 @@ public final class KnownStore {
   }
 
   /**
-   * Checks that the store may rightly have no lockspace yet.
+   * Checks that it is plausible for the store to have no lockspace yet.
    *
-   * @throws LeaseFailure if this host has joined one here, or the storage is not mounted
+   * @throws LeaseFailure if this host has joined a lockspace here before, or the storage is not
+   *     mounted
    */
   public void requireNew() throws LeaseFailure {
     if (read(name).isPresent()) {
@@ -160,7 +163,9 @@ public final class KnownStore {
     return found.isPresent() && found.equals(identity());
   }
 
-  /** Whether a store is known to have another fingerprint than the one that this host has used. */
+  /**
+   * Whether a store is a copy: its fingerprint is known to differ from the one that this host used.
+   */
   boolean isCopy(LeaseStore other) {
     Optional<String> known = identified().map(Identified::fingerprint).filter(it -> !it.isEmpty());
     return known.isPresent()
@@ -182,7 +187,7 @@ public final class KnownStore {
     return identified().map(Identified::storageType).filter(type -> !type.isEmpty());
   }
 
-  /** The primary store that this host has joined last, if that is another one than this. */
+  /** The primary store that this host joined last, if that is not this store. */
   Optional<KnownStore> former() {
     return newest()
         .filter(last -> !last.path().equals(store.path()))
@@ -196,7 +201,7 @@ public final class KnownStore {
           .filter(it -> it.order() > 0)
           .max(Comparator.comparingLong(Memory::order));
     } catch (IOException e) {
-      return Optional.empty(); // the next write says what is wrong
+      return Optional.empty(); // the next write reports the error
     }
   }
 
@@ -205,7 +210,7 @@ public final class KnownStore {
     return memory.removalCommand("") + "/*";
   }
 
-  // ---- as whom this host takes part ----
+  // ---- the identity of this host in the store ----
 
   /** The host id that this host had last, if it is known. */
   public OptionalLong hostId() {
@@ -213,9 +218,9 @@ public final class KnownStore {
   }
 
   /**
-   * As whom this host has joined since its last boot; empty if it has not joined since.
+   * Returns the identity with which this host has joined since its last boot, if it has.
    *
-   * @param bootId of the present boot
+   * @param bootId the id of the present boot
    */
   public Optional<Self> self(String bootId) {
     return self().filter(self -> self.bootId().equals(bootId));
@@ -225,7 +230,7 @@ public final class KnownStore {
    * The member that this machine was before its last boot. Empty if it was not booted since, or if
    * the memory was copied from another machine.
    *
-   * @param bootId of the present boot
+   * @param bootId the id of the present boot
    */
   Optional<Predecessor> predecessor(String bootId) {
     return self()
@@ -234,9 +239,10 @@ public final class KnownStore {
   }
 
   /**
-   * The member that a daemon of this very boot was. That daemon has ended, but its guests may not.
+   * The member that an earlier daemon of this boot was. That daemon has ended, but its guests may
+   * still run.
    *
-   * @param bootId of the present boot
+   * @param bootId the id of the present boot
    */
   Optional<Predecessor> unprovenPredecessor(String bootId) {
     return self(bootId)
@@ -247,7 +253,7 @@ public final class KnownStore {
   /**
    * Whether this machine was that member before its last boot.
    *
-   * @param bootId of the present boot
+   * @param bootId the id of the present boot
    */
   public boolean wasBefore(String bootId, Member member) {
     return self()
@@ -273,11 +279,11 @@ public final class KnownStore {
   // ---- the record ----
 
   /**
-   * Remembers as whom this host has joined.
+   * Remembers the identity with which this host has joined.
    *
    * @param signature the name in its delta lease
-   * @param bootId of the present boot; empty if the host is only about to join
-   * @return why the record could not be written, if it could not
+   * @param bootId the id of the present boot; empty if the host is only about to join
+   * @return why the record could not be written; empty on success
    */
   public Optional<String> rememberMember(
       long hostId, long generation, Name signature, String bootId) {
@@ -307,7 +313,7 @@ public final class KnownStore {
     }
   }
 
-  /** The year is always named, because the words may be read much later. */
+  /** Describes a lockspace, always with the year, because the text may be read much later. */
   private String inWords(LockspaceIdentity identity, List<String> hosts) {
     return identity.inWords(hosts, Instant.EPOCH, host.zone());
   }
@@ -320,7 +326,10 @@ public final class KnownStore {
     return read(name).flatMap(Memory::self);
   }
 
-  /** A record that is damaged still proves that the store is not new to this host. */
+  /**
+   * Reads a record. A damaged one gives an empty memory, as it still proves that the store is not
+   * new.
+   */
   private Optional<Memory> read(String record) {
     try {
       Optional<Fields> fields = memory.read(record, KIND);

@@ -16,13 +16,13 @@ import java.util.Optional;
 
 /**
  * Finds the store in which a lease lies, so that no disk ever has two leases. Hosts may see the
- * storages differently, so "on the disk's own storage" is only the wish of the host that creates a
- * lease. The {@link ForwardingRecord} decides (docs/decisions/0073).
+ * storages differently, so "on the disk's own storage" is only the preference of the host that
+ * creates a lease. The {@link ForwardingRecord} decides (docs/decisions/0073).
  *
  * <p>Thread-safe; blocks on storage, and waits for stores that are being joined.
  */
 final class LeaseLocator {
-  /** Other hosts may create and remove the file of a lease at the same time. */
+  /** The most attempts, since other hosts may create and remove a lease file at the same time. */
   private static final int TRIES = 5;
 
   private final ClusterServices services;
@@ -85,7 +85,10 @@ final class LeaseLocator {
     }
   }
 
-  /** Goes by the file in the primary store, and makes that a forwarding record if it should be. */
+  /**
+   * Decides by the file in the primary store, and makes that a forwarding record if it should be
+   * one.
+   */
   private StoreMembership askPrimary(Search search) throws LeaseFailure {
     primary.await();
     if (stores.picture().list().isEmpty() || stores.picture().disagreement().isPresent()) {

@@ -7,13 +7,13 @@ public enum Liveness {
   ALIVE,
   /** The host has not been watched long enough to see a renewal. */
   UNKNOWN,
-  /** A renewal is overdue. On slow storage that happens to a host that is well, too. */
+  /** A renewal is overdue. On slow storage that also happens to a healthy host. */
   LATE,
   /** The host has had the time for a slow renewal and its repetition. It keeps its leases. */
   UNRESPONSIVE,
-  /** Its watchdog has reset the host by now, so others may take its leases. */
+  /** The host's watchdog has reset it by now, so others may take its leases. */
   DEAD,
-  /** Somebody has confirmed that the host is off, so others may take its leases. */
+  /** The host is confirmed as fenced, so others may take its leases. */
   FENCED,
   /** The host has given its host id back. */
   LEFT;

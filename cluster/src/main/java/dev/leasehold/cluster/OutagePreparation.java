@@ -25,14 +25,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What an administrator does to one store before an outage of its storage (docs/outages.md): he
- * converts it to another format, or announces the outage. Both write a record that the daemons
- * follow, and then watch the delta leases until every live host has done so. Both may be
- * interrupted and repeated.
+ * Prepares one store for an outage of its storage (docs/outages.md), by converting it to another
+ * format or by announcing the outage. Both operations write a record that the daemons follow, and
+ * then watch the delta leases until every live host has done so. Both may be interrupted and
+ * repeated.
  *
  * <p>All methods block on storage. Thread-safe.
  *
- * @param sleep waits
+ * @param sleep waits for the given time
  */
 public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Duration> sleep) {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -44,12 +44,12 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
   /**
    * The hosts that have not followed a change.
    *
-   * @param live those that renew all the same
-   * @param silent those that do not renew
+   * @param live the hosts that still renew
+   * @param silent the hosts that are unresponsive
    */
   public record Stragglers(List<LeaderRecord> live, List<LeaderRecord> silent) {}
 
-  /** Is called once a second while hosts are waited for. */
+  /** A step that runs once a second while hosts are waited for. */
   @FunctionalInterface
   private interface Round {
     void run(LockspaceSnapshot lockspace) throws LeaseException, StorageException;
@@ -87,7 +87,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
     }
   }
 
-  /** Such a host could not join again after its next boot. */
+  /** Fails if a member may run sanlock's daemon, which could not rejoin after its next boot. */
   private void requireNoSanlockHost(LockspaceSnapshot lockspace) throws IOException, LeaseFailure {
     List<LeaderRecord> others = new ArrayList<>();
     for (LeaderRecord member : members(lockspace)) {
@@ -128,7 +128,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
   }
 
   /**
-   * Announces an outage, in the place of any other one.
+   * Announces an outage, which replaces any earlier announcement.
    *
    * @param progress is told the names of the hosts that are waited for
    * @return the hosts whose guests the outage would still stop
@@ -151,14 +151,14 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
     }
   }
 
-  /** Waits until each host has followed, is silent, or has had all the time that it needs. */
+  /** Waits until each host has followed, is unresponsive, or has had all the time that it needs. */
   private Stragglers await(
       Predicate<LeaderRecord> hasFollowed, Round round, Consumer<String> progress)
       throws LeaseException, StorageException, LeaseFailure {
     List<LeaderRecord> atFirst = members(read());
     long begun = host.clock().bootNanos();
     while (true) {
-      // Before the read, which shows nothing of the time that the round takes.
+      // Measured before the read, which proves nothing about the time that the round takes.
       Duration waited = Duration.ofNanos(host.clock().bootNanos() - begun);
       LockspaceSnapshot lockspace = read();
       round.run(lockspace);

@@ -7,11 +7,11 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * How this host stands in one store with regard to an outage of its storage. It is known from
- * memory, also during an outage.
+ * The state of this host in one store with regard to an outage of its storage. It is known from
+ * memory, even during an outage.
  *
  * @param hostNames the names of the store's hosts by their host ids, as far as they are known
- * @param announced the announced outage that runs, if there is one
+ * @param announced the announced outage that is in effect, if there is one
  */
 public record OutageStanding(
     StoreAddress store,

@@ -33,8 +33,8 @@ import java.util.function.Predicate;
  * <p>All methods block on storage.
  *
  * @param next the store that this host is to use
- * @param timing of this host
- * @param sleep waits, and returns false if nobody wants the answer any more
+ * @param timing the timeouts of this host
+ * @param sleep waits, and returns false if the wait is cancelled
  */
 public record PrimaryChange(
     HostSystem host, KnownStore next, Timing timing, Predicate<Duration> sleep) {
@@ -43,8 +43,8 @@ public record PrimaryChange(
   private static final RecordKind SUCCESSOR_KIND = new RecordKind(SUCCESSOR, 1);
 
   /**
-   * Checks that the next store is not this host's alone, if the last one was shared: whoever
-   * forgets {@code disk_lease_dir} on one host gets a split brain.
+   * Checks that the next store is not local to this host if the last one was shared. Otherwise a
+   * forgotten {@code disk_lease_dir} on one host would cause a split brain.
    */
   void requireShared() throws LeaseFailure {
     Optional<String> own = next.store().storageType().filter(type -> !LeaseStore.mayBeShared(type));
@@ -126,7 +126,7 @@ public record PrimaryChange(
     }
   }
 
-  /** If the next store is another mount of the same storage, it has that host's renewal, too. */
+  /** Whether the next store has this renewal too, and so is another mount of the same storage. */
   private boolean isAlsoInNext(LeaderRecord living) {
     try {
       return next.store().lockspace().stream()
@@ -139,7 +139,10 @@ public record PrimaryChange(
     }
   }
 
-  /** The former store cannot be read. That is harmless only if it is gone, and left no copy. */
+  /**
+   * Handles a former store that cannot be read. That is harmless only if it is gone, and the next
+   * store is not a copy of it.
+   */
   private void requireGoneAndNotCopied(KnownStore former, ErrorCode why) throws LeaseFailure {
     String path = former.store().path();
     Optional<LeaseStore.Detachment> away =
@@ -182,7 +185,7 @@ public record PrimaryChange(
                     next.forgetAllCommand()));
       }
     } catch (LeaseException e) {
-      // The join says what is wrong with the next store.
+      // The join will report the next store's fault.
     }
   }
 

@@ -8,7 +8,7 @@ import java.util.UUID;
 /** The network over which this host asks its witnesses (docs/outage-design.md). Thread-safe. */
 @FunctionalInterface
 public interface PromiseNetwork {
-  /** For a host that reaches no other one. */
+  /** A network that sends nothing. */
   PromiseNetwork NONE = (_, _, _) -> {};
 
   /**

@@ -42,7 +42,7 @@ public record PublicationSnapshot(int seconds, Set<ExpiredRenewal> dead)
       PublicationSnapshot snapshot = host.calls(limit, 1).get(store.path(), () -> read(records));
       manager.lockspaces().waitBy(Name.of(store.lockspace()), store.lockspacePath(), snapshot);
     } catch (LeaseFailure e) {
-      // The join says what is wrong with the storage.
+      // The join will report the storage's fault.
     }
   }
 

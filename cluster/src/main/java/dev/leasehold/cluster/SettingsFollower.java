@@ -52,7 +52,7 @@ final class SettingsFollower {
         .max();
   }
 
-  /** Reads the settings, and replaces this host's copy if that is safe by now. */
+  /** Reads the settings, and replaces this host's copy as soon as that is safe. */
   void follow(StoreSet stores) throws LeaseFailure {
     calls.run("the cluster's settings", () -> followNow(stores));
   }
@@ -83,8 +83,8 @@ final class SettingsFollower {
   }
 
   /**
-   * A store that was made anew, or restored from an old backup, has no settings. Without this the
-   * hosts would silently go back to their files, and so switch failover off.
+   * Restores the settings of a store that was recreated, or restored from an old backup. Without
+   * this the hosts would silently go back to their files, and so switch failover off.
    */
   private void restoreIfLost(StoreSet stores, ClusterSettings copy)
       throws IOException, LeaseFailure {

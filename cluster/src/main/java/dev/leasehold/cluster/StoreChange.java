@@ -42,7 +42,7 @@ import java.util.stream.Stream;
  * <p>All methods block on storage. Thread-safe.
  *
  * @param claims where the lock is taken
- * @param sleep waits
+ * @param sleep waits for the given time
  */
 public record StoreChange(
     HostSystem host, LeaseholdConfig config, Claims claims, Consumer<Duration> sleep) {
@@ -50,7 +50,9 @@ public record StoreChange(
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final Duration POLL = Duration.ofSeconds(1);
 
-  /** A daemon holds the lock for a moment when it looks whether a command has ended. */
+  /**
+   * How often the lock is tried. A daemon holds it briefly to check whether a command has ended.
+   */
   private static final int LOCK_TRIES = 8;
 
   /** Gives claims by which leases in the primary store can be taken. */
@@ -62,7 +64,7 @@ public record StoreChange(
 
   /** One step of a change. */
   private enum Step {
-    /** Gives each lease that the store has already its forwarding record. */
+    /** Creates a forwarding record for each lease that the store already has. */
     FORWARD,
     /** Opens the store, and lists it as in use. */
     OPEN,
@@ -73,8 +75,8 @@ public record StoreChange(
     /** Waits until every host has left the store or is dead. */
     DRAIN,
     /**
-     * Closes the store for good. From here on there is no way back. The store itself tells that, so
-     * a write to the list that lands late cannot contradict a store that is in use again.
+     * Closes the store for good, which cannot be undone. This is recorded in the store itself, so a
+     * write to the list that lands late cannot contradict a store that is in use again.
      */
     SEAL,
     /** Lists the store as removed. */
@@ -86,13 +88,13 @@ public record StoreChange(
     DONE
   }
 
-  // ---- what can be asked for ----
+  // ---- the operations ----
 
   /**
-   * Makes a directory or a logical volume a store of the cluster. One that has been a store keeps
-   * its leases, because the primary store may have been made anew.
+   * Makes a directory or a logical volume a store of the cluster. A former store keeps its leases,
+   * because the primary store may have been recreated.
    *
-   * @param path absolute
+   * @param path an absolute path
    * @return false if it is a store of the cluster already
    */
   public boolean add(String path) throws LeaseFailure {
@@ -149,7 +151,7 @@ public record StoreChange(
   }
 
   /**
-   * Mends a listed store whose removal was interrupted: puts it back in use, or finishes the
+   * Repairs a listed store whose removal was interrupted: puts it back in use, or finishes the
    * removal if the store is closed for good.
    *
    * @return whether the store was put back in use
@@ -158,7 +160,7 @@ public record StoreChange(
   boolean mend(StoreAddress address) throws LeaseFailure {
     LeaseStore store = LeaseStore.at(host, address);
     if (!isThere(store)) {
-      return false; // a host that can reach the store does it
+      return false; // left to a host that can reach the store
     }
     try (Session session = new Session(1)) {
       if (session.isRemoved(store) || !session.isListed(address)) {
@@ -223,12 +225,12 @@ public record StoreChange(
     return e instanceof LeaseException fault ? fault.detail() : Reason.of(e);
   }
 
-  /** The identity with which a store is closed for a removal that may still be given up. */
+  /** The identity with which a store is closed for a removal that can still be cancelled. */
   private static UUID closingIdentity(StoreAddress store) {
     return UUID.nameUUIDFromBytes(store.lockspace().getBytes(StandardCharsets.UTF_8));
   }
 
-  /** Whether a store is closed for good, and not only for a removal that may be given up. */
+  /** Whether a store is closed for good, and not only for a removal that can be cancelled. */
   private static boolean isSealed(LockspaceSnapshot found) {
     return !found.isOpen() && !found.has(closingIdentity(found.address()));
   }
@@ -417,7 +419,10 @@ public record StoreChange(
       }
     }
 
-    /** A host that stays has guests with leases there. Then the store is put back in use. */
+    /**
+     * Waits until all hosts have left. If one stays, because its guests have leases there, this
+     * puts the store back in use and fails.
+     */
     private void requireDeserted(LeaseStore store)
         throws LeaseFailure, LeaseException, IOException {
       List<Sighting> staying = awaitDeserted(store);
@@ -458,8 +463,8 @@ public record StoreChange(
     }
 
     /**
-     * A host sees the closing at its next renewal, and leaves in its next round. The command waits
-     * twice that long before it concludes that the host stays.
+     * Whether a host is not going to leave. A host sees the closing at its next renewal, and leaves
+     * in its next round. The command waits twice that long before it concludes that the host stays.
      */
     private static boolean stays(Sighting host, long begun) {
       Heartbeat heartbeat = host.heartbeat();
@@ -471,7 +476,10 @@ public record StoreChange(
           || (heartbeat.wasSeen() && host.renewed() - begun > patience.toNanos());
     }
 
-    /** The storage may be away for this host alone. Every daemon that renews there objects. */
+    /**
+     * Checks that the storage is gone for all hosts, and not only for this one. Every daemon that
+     * still renews there vetoes the removal.
+     */
     private void requireGone(LeaseStore store) throws LeaseFailure, IOException {
       Records records = primary.records();
       String question = StoreList.questionAbout(store.address());
@@ -498,7 +506,8 @@ public record StoreChange(
     }
 
     /**
-     * Without the lock, a second remover could delete a new lease that has taken the record's name.
+     * Removes a forwarding record. This needs the lock, or a second remover could delete a new
+     * lease that has taken the record's name.
      */
     private void unlinkIfForwarded(String lease, StoreAddress to) throws LeaseException {
       try (BlockStore area = primary.open(lease, TIMEOUT)) {
@@ -593,9 +602,12 @@ public record StoreChange(
       }
     }
 
-    // ---- questions ----
+    // ---- queries ----
 
-    /** The list may be from a backup, or new. Then only the store itself tells of its removal. */
+    /**
+     * Fails if the store is closed for good. If the list is new or from a backup, only the store
+     * itself records its removal.
+     */
     private static void requireNotGivenUp(LockspaceSnapshot found) throws LeaseFailure {
       if (isSealed(found)) {
         throw LeaseFailure.unavailable(

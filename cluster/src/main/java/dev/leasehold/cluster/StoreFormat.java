@@ -25,7 +25,7 @@ public enum StoreFormat {
   /**
    * Reads which format is wanted.
    *
-   * @return empty if nobody has said that
+   * @return empty if no format was requested
    * @throws IOException also if the record is damaged
    */
   public static Optional<StoreFormat> wanted(Records store) throws IOException {

@@ -34,13 +34,13 @@ public record StoreList(List<Entry> entries) {
   /** The list of a cluster that has only its primary store. */
   public static final StoreList EMPTY = new StoreList(List.of());
 
-  /** A daemon joins each store in use, which costs it threads and memory. */
+  /** The most additional stores in use. A daemon joins each, which costs threads and memory. */
   static final int MOST_USED = 32;
 
-  /** Removed stores stay in the list. */
+  /** The most entries of the list, in which removed stores stay. */
   static final int MOST_ENTRIES = 256;
 
-  /** The engine takes no longer path of a lease, and a lease's name has 32 characters. */
+  /** The longest path in bytes. It leaves room for a lease's name within the engine's limit. */
   private static final int MOST_PATH = 990;
 
   private static final String PREFIX = "store-";
@@ -52,7 +52,10 @@ public record StoreList(List<Entry> entries) {
   public enum Stage {
     /** Hosts join the store, and create leases there. */
     IN_USE,
-    /** A command removes the store. If the command has ended, a daemon puts the store back. */
+    /**
+     * A command is removing the store. If that command has died, a daemon puts the store back in
+     * use.
+     */
     CLOSING,
     /**
      * The store is gone. It stays listed, so that a host that was off can tell a removed store from
@@ -139,7 +142,10 @@ public record StoreList(List<Entry> entries) {
         && path.chars().noneMatch(Character::isISOControl);
   }
 
-  /** The name of the record that asks whether a store is gone; a host that uses it removes it. */
+  /**
+   * The name of the record that asks whether a store is gone. A host that still uses the store
+   * removes the record as its veto.
+   */
   static String questionAbout(StoreAddress store) {
     return "gone-" + store.lockspace();
   }
@@ -160,8 +166,8 @@ public record StoreList(List<Entry> entries) {
   }
 
   /**
-   * Checks that a host may go by this list: it has each store that the host names or has used. A
-   * primary store that was made anew has no forwarding records, and would give disks second leases.
+   * Checks that a host may use this list: the list must have each store that the host names or has
+   * used. A recreated primary store has no forwarding records, and would give disks second leases.
    *
    * @param primary the identity of the lockspace that is in the primary store now
    */
@@ -213,7 +219,7 @@ public record StoreList(List<Entry> entries) {
    * The list as a host has seen it last, for the time when the primary store does not answer.
    *
    * @param primary the path of the store that had the list; empty if the host has seen none
-   * @param stores those in which leases may lie
+   * @param stores the stores in which leases may lie
    */
   public record Copy(String primary, List<StoreAddress> stores) {
 
@@ -234,7 +240,7 @@ public record StoreList(List<Entry> entries) {
         }
         return new Copy(fields.find("primary").orElse(""), stores);
       } catch (IOException e) {
-        return new Copy("", List.of()); // the daemon writes it anew, or says why it cannot
+        return new Copy("", List.of()); // the daemon rewrites the copy, or reports why it cannot
       }
     }
 

@@ -56,7 +56,7 @@ import java.util.stream.Stream;
  * <p>The life of a membership is a {@link Phase}, which {@link #advance} moves on. Thread-safe.
  */
 final class StoreMembership implements AutoCloseable {
-  /** How often a member looks after its membership. A loss is noticed at once. */
+  /** How often a member checks its membership. A loss is noticed at once. */
   private static final Duration MAINTENANCE = Duration.ofSeconds(5);
 
   private static final Duration FIRST_PAUSE = Duration.ofMillis(250);
@@ -66,7 +66,7 @@ final class StoreMembership implements AutoCloseable {
       ". Its former owner may keep its guests through a storage outage; if that host is off, run"
           + " \"leasehold fenced\" with its host id";
 
-  /** Where this host stands with the store. */
+  /** The phase of this host's membership. */
   enum Phase {
     /** The host is joining, and nothing has stood in its way yet. */
     JOINING,
@@ -83,7 +83,7 @@ final class StoreMembership implements AutoCloseable {
     MEMBER,
     /** The daemon is asked to end, and joins again only if a guest needs the store. */
     RETIRED,
-    /** The daemon ends, or the store is not the cluster's any more. */
+    /** The daemon is ending, or the store no longer belongs to the cluster. */
     ENDED
   }
 
@@ -127,7 +127,7 @@ final class StoreMembership implements AutoCloseable {
   private Optional<Remembered> remembered = Optional.empty();
 
   /**
-   * @param fault why it could not be written
+   * @param fault why the memory could not be written
    */
   private record Remembered(
       LockspaceIdentity identity, List<String> hosts, Optional<String> fault) {}
@@ -251,7 +251,7 @@ final class StoreMembership implements AutoCloseable {
     } catch (LeaseException e) {
       fail(e.code() == ErrorCode.AIO_TIMEOUT ? Phase.BLOCKED : Phase.REFUSED, unjoinable(e));
     } catch (RuntimeException e) {
-      // A fault of ours must not keep this host out until somebody restarts the daemon.
+      // A bug of ours must not keep this host out until the daemon is restarted.
       String words = "the lockspace " + lockspacePath() + " cannot be joined: internal error " + e;
       fail(Phase.BLOCKED, LeaseFailure.unavailable(words));
     }
@@ -264,7 +264,7 @@ final class StoreMembership implements AutoCloseable {
       return;
     }
     if (phase == Phase.STORE_CLOSED) {
-      services.log().info(why.words()); // somebody wants it so, and needs no alarm
+      services.log().info(why.words()); // the closing is deliberate, so no alarm
     } else if (!isLost()) { // a loss has been reported already
       services.log().cannotJoin(name, why.words());
     }
@@ -317,9 +317,9 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * The member that this machine was last. Only a boot proves that it is gone, and not in a virtual
-   * machine: that may have been started a second time, while the first copy has lost the storage
-   * and prolongs its leases.
+   * The member that this machine was last. Only a reboot proves that this member is gone. In a
+   * virtual machine not even that does: the machine may have been started a second time, while the
+   * first copy has lost the storage and prolongs its leases.
    */
   private Optional<Predecessor> predecessor() {
     String bootId = services.manager().state().bootId();
@@ -328,7 +328,7 @@ final class StoreMembership implements AutoCloseable {
     return proven.or(() -> known.unprovenPredecessor(bootId));
   }
 
-  /** The engine is still busy with the lockspace: it is joining it, leaving it, or has lost it. */
+  /** Waits briefly while the engine is joining the lockspace, is leaving it, or has lost it. */
   private void awaitEngine(LockspaceView view) throws LeaseFailure {
     try {
       lockspaces.awaitLockspace(view.spec().withHostId(0), Duration.ofSeconds(1));
@@ -347,7 +347,7 @@ final class StoreMembership implements AutoCloseable {
     }
   }
 
-  /** The daemon before this one had another {@code disk_lease_dir}. */
+  /** Leaves the lockspace that the previous daemon joined under another {@code disk_lease_dir}. */
   private void leaveOtherPath(LockspaceView other) throws LeaseFailure {
     if (other.state() == LockspaceState.REMOVING) {
       throw LeaseFailure.unavailable(
@@ -383,7 +383,7 @@ final class StoreMembership implements AutoCloseable {
     }
     try {
       if (storage.isEmpty()) {
-        findStorage(); // the daemon before this one has joined
+        findStorage(); // the previous daemon has joined
       }
       if (view.identity().isPresent()) {
         remember(view, view.identity().get());
@@ -393,7 +393,9 @@ final class StoreMembership implements AutoCloseable {
     }
   }
 
-  /** The identity is the right one, because it was read together with this host's delta lease. */
+  /**
+   * Saves the store's identity, which is right because it was read with this host's delta lease.
+   */
   private void remember(LockspaceView view, LockspaceIdentity identity)
       throws LeaseException, LeaseFailure {
     List<String> hosts =
@@ -429,7 +431,10 @@ final class StoreMembership implements AutoCloseable {
         manager.state().bootId());
   }
 
-  /** This has a task of its own, because a join may wait for a dead host by that host's record. */
+  /**
+   * Keeps reading and publishing the host records. This is a separate task, because a join may need
+   * a dead host's record to know how long to wait.
+   */
   private void keepRecords() {
     while (phase() != Phase.ENDED) {
       long seen = changed.version();
@@ -446,13 +451,14 @@ final class StoreMembership implements AutoCloseable {
     }
   }
 
-  // ---- for those who need a lease ----
+  // ---- for callers that need a lease ----
 
   /**
    * Returns when leases may be granted in the store. While it is being joined, this waits for as
-   * long as a join may rightly take.
+   * long as a join may legitimately take.
    *
-   * @throws LeaseFailure why an attempt has failed that ended after this call began
+   * @throws LeaseFailure if an attempt to join fails after this call began, or the join takes too
+   *     long
    */
   void await() throws LeaseFailure {
     LockspaceView member = awaitJoin();
@@ -467,7 +473,7 @@ final class StoreMembership implements AutoCloseable {
     if (member.isPresent()) {
       return member.get();
     }
-    // Something else may keep a daemon running that was asked to end. Then it goes on serving.
+    // A daemon that was asked to end may be kept running by something else, and then serves on.
     enterFrom(Phase.RETIRED, Phase.JOINING);
     long failures = state().failures();
     wanted.raise();
@@ -498,9 +504,9 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * The longest time that a join rightly takes: until the last user of the host id is dead.
+   * The longest time that a join legitimately takes: until the last user of the host id is dead.
    *
-   * @param before the io timeout of that user; 0 for this host's own
+   * @param before the io timeout of that user in seconds; 0 for this host's own
    */
   private Duration longestJoin(int before) {
     Timing timing = new Timing(services.config().ioTimeout(), services.fireTimeout());
@@ -564,7 +570,7 @@ final class StoreMembership implements AutoCloseable {
                         .formatted(store.path())));
   }
 
-  // ---- questions, which are answered from memory ----
+  // ---- queries, which are answered from memory ----
 
   LeaseStore store() {
     return store;
@@ -582,7 +588,7 @@ final class StoreMembership implements AutoCloseable {
     return outages;
   }
 
-  /** For calls that may hang in this store's storage. */
+  /** The runner for calls that may hang in this store's storage. */
   BoundedCalls calls() {
     return calls;
   }
@@ -746,7 +752,9 @@ final class StoreMembership implements AutoCloseable {
 
   /** Reacts at once to what the membership's task would notice only in its next round. */
   private final class Listener implements LeaseListener {
-    /** If the host fails before it has joined, it still knows its delta lease at the next boot. */
+    /**
+     * Saves the member early, so that a host that crashes while joining recognizes its delta lease.
+     */
     @Override
     public void joining(LockspaceSpec lockspace, Member member) {
       if (lockspace.path().equals(lockspacePath())) {
@@ -756,7 +764,10 @@ final class StoreMembership implements AutoCloseable {
       }
     }
 
-    /** A client of the sanlock socket may have joined, and guests may have leases at once. */
+    /**
+     * Saves the member at once: a client of the sanlock socket may have joined, and guests may get
+     * leases immediately.
+     */
     @Override
     public void joined(LockspaceView lockspace) {
       if (lockspace.spec().path().equals(lockspacePath())) {
@@ -765,7 +776,7 @@ final class StoreMembership implements AutoCloseable {
       }
     }
 
-    /** A command that only tidies up wants no disk. */
+    /** Notes that a lease of an unresponsive host is wanted, unless only a cleanup is waiting. */
     @Override
     public void ownerSilent(ResourceId lease, OwnerWait owner, HolderLabel who) {
       if (lease.lockspace().sameName(name) && !who.name().equals(Claim.HOLDER)) {

@@ -48,7 +48,7 @@ final class StoreOutagePort implements OutagePort {
   /** The addresses of a witness that answers are read again after this time. */
   private static final Duration ADDRESS_AGE = Duration.ofMinutes(1);
 
-  /** What the records of the store say. */
+  /** The format and the outage that the administrator has recorded in the store. */
   private record Wishes(Optional<StoreFormat> format, Optional<AnnouncedOutage> outage) {}
 
   private record Contact(String name, List<String> addresses) {}
@@ -80,7 +80,7 @@ final class StoreOutagePort implements OutagePort {
     this.reads = services.host().calls(ClusterServices.CALL, 1);
   }
 
-  /** Recalls the witnesses of the daemon before this one, and offers itself to the engine. */
+  /** Loads the witnesses of the previous daemon, and registers this port with the engine. */
   void start() {
     contacts = loadContacts();
     savedContacts = contacts;
@@ -129,8 +129,9 @@ final class StoreOutagePort implements OutagePort {
   }
 
   /**
-   * A clone of a machine has its notes, but not its network cards. A virtual machine that was
-   * started a second time has both, while the first copy may have gone on promising.
+   * Whether this machine wrote the notes. A clone of a machine has its notes, but not its network
+   * cards. A virtual machine that was started a second time has both, while the first copy may have
+   * kept promising.
    */
   private boolean isOfThisMachine(Fields notes) {
     List<String> cards = notes.all("network_card");
@@ -194,7 +195,7 @@ final class StoreOutagePort implements OutagePort {
     return outages().view(lockspace).filter(OutageView::hasLeaseholdFormat).isPresent();
   }
 
-  /** Empty while this host has no delta lease in the store. */
+  /** This host's outage state; empty while it has no delta lease in the store. */
   Optional<OutageStanding> standing() {
     Map<Long, String> names = new TreeMap<>();
     contacts.ifPresent(known -> known.byHostId().forEach((id, its) -> names.put(id, its.name())));
@@ -209,10 +210,10 @@ final class StoreOutagePort implements OutagePort {
   }
 
   /**
-   * Reads what the administrator wants, and where the witnesses are. While that fails, what was
-   * read last stays the best that is known.
+   * Reads the administrator's records and the witnesses' addresses. If that fails, the last values
+   * stay.
    *
-   * @param identity of the lockspace that this host has joined, if it has
+   * @param identity the identity of the lockspace, if this host has joined it
    */
   void refresh(Optional<UUID> identity) {
     try {
@@ -242,7 +243,9 @@ final class StoreOutagePort implements OutagePort {
     wishes = Optional.of(new Wishes(sound(StoreFormat::wanted), sound(AnnouncedOutage::read)));
   }
 
-  /** A damaged record wishes nothing. The command that writes it makes it anew. */
+  /**
+   * Reads a record, and treats a damaged one as missing. The command that writes it replaces it.
+   */
   private <T> Optional<T> sound(RecordReader<T> reader) throws IOException {
     try {
       return reader.read(store.records());

@@ -36,10 +36,12 @@ import java.util.stream.Stream;
  * settings and the forwarding records. Thread-safe.
  */
 final class StoreSet implements AutoCloseable {
-  /** To create a lockspace takes three steps of a minute at the most. */
+  /** The time limit for creating a lockspace, which takes three steps of at most a minute each. */
   private static final Duration CREATION = Duration.ofMinutes(4);
 
-  /** The daemon's heap has room for so many additional stores, with those that it is leaving. */
+  /**
+   * The most additional stores, including those being left, that the daemon's heap has room for.
+   */
   private static final int MOST_JOINED = StoreList.MOST_USED + 4;
 
   private final ClusterServices services;
@@ -58,8 +60,8 @@ final class StoreSet implements AutoCloseable {
   private final Set<StoreAddress> closedStores = new HashSet<>();
 
   /**
-   * The stores are kept, because each allows only one hanging read. Only {@link #closeReturned}
-   * uses them.
+   * The objects of removed stores, which are reused because each allows only one hanging read. Only
+   * {@link #closeReturned} uses them.
    */
   private final Map<StoreAddress, LeaseStore> removedStores = new HashMap<>();
 
@@ -72,8 +74,8 @@ final class StoreSet implements AutoCloseable {
   /**
    * What this host knows of the additional stores.
    *
-   * @param list the last one that this daemon has read and could go by
-   * @param disagreement why this host cannot go by the list that it has read since
+   * @param list the last list that this daemon has read and accepted
+   * @param disagreement why this host cannot accept the list that it has read since
    * @param unremembered why the list could not be written to this host's memory
    */
   record Picture(
@@ -96,9 +98,9 @@ final class StoreSet implements AutoCloseable {
   }
 
   /**
-   * All hosts join a new store in the same seconds. If each took the first free host id, the late
-   * write of one could end the guests of another. So each takes the id that it has in the primary
-   * store, unless that is higher than every lease has room for.
+   * The preferred host id in a new store: the id in the primary store, unless leases may lack room
+   * for it. All hosts join a new store in the same seconds. If each took the first free id, the
+   * late write of one could end the guests of another.
    */
   private OptionalLong hostIdForNewStore() {
     return primary.known().hostId().stream()
@@ -169,7 +171,7 @@ final class StoreSet implements AutoCloseable {
       creations.run(
           lockspace, () -> store.createLockspace(services.host().randomId(), services.config()));
     }
-    change.requireFormerDeserted(); // only now, so that a fault of the new store is told first
+    change.requireFormerDeserted(); // only now, so that a fault of the new store is reported first
     primary.calls().run(store.path(), change::requireNotLeft);
     readList();
     Optional<KnownStore> former = known.former();
@@ -195,7 +197,7 @@ final class StoreSet implements AutoCloseable {
     }
   }
 
-  /** A lockspace that sanlock has made has no identity. The next renewal reads the new one. */
+  /** Gives an identity to a lockspace that sanlock has made. The next renewal reads it. */
   private void identify(LockspaceView joined) {
     try {
       services.manager().lockspaces().identify(joined.spec().name());
@@ -227,7 +229,10 @@ final class StoreSet implements AutoCloseable {
     }
   }
 
-  /** A daemon never creates an additional store: an empty mount point would become one. */
+  /**
+   * Checks an additional store. A daemon never creates one, or an empty mount point would become
+   * one.
+   */
   private Consumer<LockspaceView> admitToAdditional(StoreMembership member) throws LeaseFailure {
     member.requireOpen();
     member
@@ -246,7 +251,7 @@ final class StoreSet implements AutoCloseable {
   /**
    * Reads the list, and joins and leaves stores accordingly.
    *
-   * @throws LeaseFailure if it cannot be read, or this host cannot go by it
+   * @throws LeaseFailure if it cannot be read, or this host cannot accept it
    */
   void readList() throws LeaseFailure {
     String what = "the list of stores in " + primary.store().path();
@@ -263,7 +268,7 @@ final class StoreSet implements AutoCloseable {
         });
   }
 
-  /** Vetoes the removal of a store that is said to be gone, if this host still renews there. */
+  /** Vetoes a {@code remove --gone} of a store in which this host still renews its lease. */
   private void contradictRumours() {
     Records records = primary.store().records();
     for (StoreMembership member : picture.additional()) {
@@ -309,7 +314,7 @@ final class StoreSet implements AutoCloseable {
     }
   }
 
-  /** Ends the memberships of all other stores, and returns one for each of these. */
+  /** Returns a membership for each of these stores, and ends the memberships of all others. */
   private List<StoreMembership> keep(List<StoreAddress> stores) {
     List<StoreMembership> kept = new ArrayList<>();
     for (StoreMembership member : picture.additional()) {
@@ -357,7 +362,7 @@ final class StoreSet implements AutoCloseable {
     }
   }
 
-  /** Mends the stores whose removal was interrupted, so that their guests can start. */
+  /** Repairs the stores whose removal was interrupted, so that their guests can start. */
   void mendAbandoned() {
     for (StoreMembership member : picture.additional()) {
       StoreAddress store = member.store().address();
@@ -372,14 +377,14 @@ final class StoreSet implements AutoCloseable {
           }
         }
       } catch (LeaseFailure e) {
-        services.log().debug(e.words()); // as a rule the command is still at work
+        services.log().debug(e.words()); // usually the command is still running
       }
     }
   }
 
   /**
-   * Closes the stores that were said to be gone and have come back. A host that was off, and cannot
-   * reach the primary store, would else use the old leases there.
+   * Closes the stores that were removed as gone and have come back. Otherwise a host that was off,
+   * and cannot reach the primary store, would use the old leases there.
    */
   void closeReturned() {
     List<StoreAddress> removed = listed(Stage.REMOVED);

@@ -26,7 +26,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 
-/** Looks through one lease store, and removes what nobody uses. For one cleanup. */
+/** Scans one lease store, and removes what nobody uses. An instance serves one cleanup. */
 public final class Cleaner {
   /** How many entries are inspected or removed at once, at the most. */
   public static final int WIDTH = 32;
@@ -42,7 +42,7 @@ public final class Cleaner {
   /**
    * An entry of the store.
    *
-   * @param disk whose lease it is, if that is known
+   * @param disk the disk that the lease is for, if that is known
    */
   private record Surveyed(StoreEntry entry, Optional<String> disk, DiskState state) {
     String name() {
@@ -51,9 +51,9 @@ public final class Cleaner {
   }
 
   /**
-   * Looks at nothing yet.
+   * Creates the cleaner, without reading the store yet.
    *
-   * @param ioTimeout of each transfer
+   * @param ioTimeout the limit for each transfer
    * @param clock the wall clock, for the age of entries
    */
   public Cleaner(
@@ -89,7 +89,7 @@ public final class Cleaner {
     Optional<String> disk = disks.of(entry.name(), entry.notedDisk());
     Surveyed found = new Surveyed(entry, disk, KnownDisks.state(disk));
     switch (entry.content()) {
-      case FORWARDING -> {} // it stays for as long as the store that it names
+      case FORWARDING -> {} // stays for as long as the store that it names
       case LEASE, HALF_REMOVED -> surveyLease(found);
       case TEMPORARY -> removeLeftover(found, "left of a file that was being made");
       case UNFINISHED -> removeLeftover(found, "empty: its making was interrupted");
@@ -161,7 +161,7 @@ public final class Cleaner {
   /**
    * Removes the leases that {@link #survey()} has found, unless somebody holds them.
    *
-   * @param hostId with which the leases are taken
+   * @param hostId the host id with which the leases are taken
    * @param claims one for each lease that may be removed at the same time; closed at the end
    * @param done is told after each lease how many have been dealt with
    */
@@ -212,7 +212,7 @@ public final class Cleaner {
     }
   }
 
-  /** What has become of every entry; to be asked at the end. */
+  /** Returns what has become of every entry. Call this at the end. */
   public CleanupReport report() {
     List<Item> sorted = new ArrayList<>(items);
     sorted.sort(Comparator.comparing(Item::name));

@@ -11,12 +11,12 @@ import java.time.Duration;
  * @param dryRun only say what would be done
  */
 public record CleanupOptions(Duration olderThan, boolean onlyGone, boolean dryRun) {
-  /** Every lease that nobody holds. */
+  /** The options that remove every lease that nobody holds. */
   public static final CleanupOptions ALL = new CleanupOptions(Duration.ZERO, false, false);
 
   /**
-   * Leftovers of files that were being made are kept at least so long. Whoever makes a file takes
-   * seconds; one whose storage has hung for that long finds the file gone, and fails.
+   * The least age at which the leftover of an interrupted creation is removed. A creation takes
+   * seconds; a creator whose storage hangs for this long finds its file gone, and fails.
    */
   public static final Duration LEFTOVER_AGE = Duration.ofHours(1);
 }

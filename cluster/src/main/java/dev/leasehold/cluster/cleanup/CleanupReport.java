@@ -6,7 +6,7 @@ import java.util.List;
 /**
  * What a cleanup did.
  *
- * @param items every lease and leftover of the directory, by name; other files are none of ours
+ * @param items every lease and leftover of the directory, by name; other files are not listed
  */
 public record CleanupReport(List<Item> items) {
   /** Copies the list. */
@@ -14,12 +14,12 @@ public record CleanupReport(List<Item> items) {
     items = List.copyOf(items);
   }
 
-  /** How many there are of a kind. */
+  /** Returns how many items have this outcome. */
   public long count(Item.Outcome outcome) {
     return items.stream().filter(item -> item.outcome() == outcome).count();
   }
 
-  /** Bytes that were given back, as far as files were allocated in full. */
+  /** Returns the bytes that were freed, assuming that the files were fully allocated. */
   public long bytesFreed() {
     return items.stream()
         .filter(
@@ -30,7 +30,7 @@ public record CleanupReport(List<Item> items) {
         .sum();
   }
 
-  /** Of those removed, how many had a disk that does not exist any more. */
+  /** Returns how many of the removed leases had a disk that no longer exists. */
   public long removedWithoutDisk() {
     return items.stream()
         .filter(

@@ -6,12 +6,12 @@ import java.util.Optional;
 /**
  * One file of the lease directory and what was done with it.
  *
- * @param name of the file
+ * @param name the name of the file
  * @param outcome what was done
  * @param disk the disk that the lease is for, if that is known
- * @param diskState whether that disk is still there
- * @param bytes size of the file
- * @param words what there is to say about it, else empty
+ * @param diskState whether that disk still exists
+ * @param bytes the size of the file
+ * @param words a remark for people; may be empty
  */
 public record Item(
     String name,
@@ -23,27 +23,27 @@ public record Item(
 
   /** What was done with a file. */
   public enum Outcome {
-    /** Removed; with a dry run: it would be, unless somebody takes it. */
+    /** The lease was removed or, in a dry run, would be unless somebody takes it. */
     REMOVED,
-    /** Left of a file that was being made; removed, or it would be. */
+    /** The leftover of an interrupted creation was removed or, in a dry run, would be. */
     LEFTOVER_REMOVED,
-    /** Somebody holds it. */
+    /** The lease is held. */
     IN_USE,
-    /** It was written a short time ago. */
+    /** The file was written too recently to be removed. */
     RECENT,
-    /** Nobody uses it, but its disk exists or is not known, and only others were to be removed. */
+    /** The lease is unused, but only leases of deleted disks were to be removed. */
     KEPT,
-    /** Something went wrong; it is still there, perhaps cleared. */
+    /** The removal failed. The file is still there, and may be marked as cleared. */
     FAILED
   }
 
   /** Whether a disk is still there. */
   public enum DiskState {
-    /** It exists. */
+    /** The disk exists. */
     EXISTS,
-    /** It does not: the guest was deleted, or its storage is not mounted here. */
+    /** The disk does not exist: the guest was deleted, or its storage is not mounted here. */
     GONE,
-    /** It is not known which disk it is, or it cannot be looked at. */
+    /** The lease's disk is not known, or cannot be examined. */
     UNKNOWN
   }
 }

@@ -17,8 +17,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Which disk a lease is for. Its name is a digest, which cannot be turned round; but whoever says a
- * path can be checked by it.
+ * Finds the disk that a lease is for. A lease's name is a digest and cannot be reversed, but a
+ * candidate path can be checked against it.
  */
 public final class KnownDisks {
   private final Map<String, String> byLease = new HashMap<>();
@@ -28,7 +28,7 @@ public final class KnownDisks {
 
   private KnownDisks() {}
 
-  /** The disks that have these paths, and those that leases name themselves. */
+  /** Creates the lookup for these paths, and for the paths that holder notes name. */
   public static KnownDisks of(Collection<String> paths) {
     KnownDisks known = new KnownDisks();
     for (String path : paths) {
@@ -52,8 +52,8 @@ public final class KnownDisks {
   }
 
   /**
-   * Whether a directory is that of the disks, as far as can be seen. A disk on storage that is not
-   * mounted looks like a deleted one, and a mount point with nothing mounted on it is empty.
+   * Whether a directory seems to be mounted, because it is not empty. Without this check a disk on
+   * unmounted storage would look like a deleted one.
    */
   private static boolean isMounted(Path directory) {
     try (Stream<Path> files = Files.list(directory)) {

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  * store, and override a host's own files (docs/configuration.md). Each host keeps a copy, from
  * which its daemon starts: a daemon must be able to start while the storage hangs.
  *
- * @param values by their keys, as a person writes them, without quotes
+ * @param values the values by their keys, as a person writes them, without quotes
  */
 public record ClusterSettings(Map<Key, String> values) {
   /** The keys that a cluster can set. */
@@ -42,7 +42,7 @@ public record ClusterSettings(Map<Key, String> values) {
   /** The topic of a host's memory under which it keeps what it knows of its cluster. */
   public static final String MEMORY = "cluster";
 
-  /** Where a value comes from, in messages that would else name a file and a line. */
+  /** Where a value comes from, in messages that would otherwise name a file and a line. */
   static final String SOURCE = "the cluster's settings";
 
   private static final RecordKind KIND = new RecordKind("settings", 1);
@@ -93,7 +93,7 @@ public record ClusterSettings(Map<Key, String> values) {
           memory.read(RECORD, KIND).filter(it -> it.all(PRIMARY).contains(primary));
       return copy.isEmpty() ? NONE : of(copy.get());
     } catch (IOException e) {
-      return NONE; // the daemon writes the copy anew, or says why it cannot
+      return NONE; // the daemon rewrites the copy, or reports why it cannot
     }
   }
 
@@ -107,7 +107,7 @@ public record ClusterSettings(Map<Key, String> values) {
   /**
    * These settings with one value changed.
    *
-   * @param value empty: the cluster does not set the key
+   * @param value empty to unset the key
    * @throws ConfException if the key does not take that value
    */
   public ClusterSettings with(Key key, Optional<String> value) throws ConfException {

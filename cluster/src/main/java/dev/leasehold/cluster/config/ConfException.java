@@ -16,7 +16,7 @@ public final class ConfException extends Exception {
     super(place + ": " + message);
   }
 
-  /** The message. */
+  /** Returns the message, which is never null. */
   public String words() {
     return String.valueOf(getMessage());
   }

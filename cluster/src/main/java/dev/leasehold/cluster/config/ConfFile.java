@@ -17,13 +17,13 @@ import java.util.Optional;
  * @param settings in the order of the file
  */
 public record ConfFile(String name, List<Setting> settings) {
-  /** What libvirt reads at most, bytes. */
+  /** The size of the largest file that libvirt reads, in bytes. */
   private static final long LONGEST = 10L << 20;
 
   /**
    * One assignment.
    *
-   * @param line where its name stands, from 1
+   * @param line the number of the line with the key, counted from 1
    */
   public record Setting(String key, ConfValue value, int line) {}
 
@@ -32,12 +32,12 @@ public record ConfFile(String name, List<Setting> settings) {
     settings = List.copyOf(settings);
   }
 
-  /** The text that a key is set to first, which is what libvirt takes. */
+  /** Returns the text of a key's first assignment, which is the one that libvirt uses. */
   public Optional<String> text(String key) {
     return first(key, ConfValue.Text.class).map(ConfValue.Text::value);
   }
 
-  /** The number that a key is set to first. */
+  /** Returns the number of a key's first assignment. */
   public Optional<Long> number(String key) {
     return first(key, ConfValue.Whole.class).map(ConfValue.Whole::value);
   }
@@ -87,7 +87,7 @@ public record ConfFile(String name, List<Setting> settings) {
     }
   }
 
-  /** The same; a file that is not there sets nothing. */
+  /** Like {@link #read}, but a missing file counts as an empty one. */
   public static ConfFile readOrEmpty(Path file) throws ConfException {
     return read(file).orElseGet(() -> empty(file.toString()));
   }

@@ -10,9 +10,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Accepts and refuses what libvirt does, in its words (docs/spec/libvirt-sanlock.md 2.2, and the
- * real parser asked, see {@code RealParserTest}). Stricter where libvirt goes wrong silently: a
- * number that does not fit 64 bits and text that is not UTF-8 are errors.
+ * Parses a {@code .conf} file. It accepts and refuses what libvirt does, with libvirt's messages
+ * (docs/spec/libvirt-sanlock.md 2.2; {@code RealParserTest} compares it with the real parser). It
+ * is stricter where libvirt goes wrong silently: a number that does not fit 64 bits and text that
+ * is not UTF-8 are errors.
  */
 final class ConfParser {
   /** Deeper lists are refused: no key takes one, and each level costs stack. */
@@ -33,7 +34,7 @@ final class ConfParser {
 
   private final String file;
 
-  /** A character for each byte. */
+  /** The content of the file, with one character for each byte. */
   private final String content;
 
   private final Matcher matcher;
@@ -87,7 +88,7 @@ final class ConfParser {
 
   private String text() throws ConfException {
     String text;
-    // libvirt takes """ for an opening only with four more bytes behind it.
+    // libvirt treats """ as an opening only if at least four more bytes follow.
     if (isNext(TRIPLE) && content.length() - at > 2 * TRIPLE.length()) {
       int start = at + TRIPLE.length();
       int end = content.indexOf(TRIPLE, start);
@@ -121,7 +122,7 @@ final class ConfParser {
       take(LINES);
       more = at < content.length() && !isNext("]");
       if (more) {
-        // One may stand before the closing bracket.
+        // A comma may also precede the closing bracket.
         required(COMMA, "expecting a separator in list", "a comma; no comment may stand in a list");
       }
     }
@@ -145,7 +146,7 @@ final class ConfParser {
     return found;
   }
 
-  /** What follows and is of this pattern; empty if nothing is. */
+  /** Consumes and returns the text that matches here; empty if none does. */
   private String take(Pattern pattern) {
     int start = at;
     if (matcher.usePattern(pattern).region(at, content.length()).lookingAt()) {
@@ -154,7 +155,9 @@ final class ConfParser {
     return content.substring(start, at);
   }
 
-  /** A carriage return ends a line, but only a line feed counts as one. */
+  /**
+   * Advances and counts lines. A carriage return ends a line too, but only line feeds are counted.
+   */
   private void moveTo(int next) {
     line += (int) content.substring(at, next).chars().filter(c -> c == '\n').count();
     at = next;

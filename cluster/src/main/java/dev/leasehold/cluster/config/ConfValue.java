@@ -5,7 +5,7 @@ import java.util.List;
 
 /** A value of a {@code .conf} file. */
 public sealed interface ConfValue {
-  /** For messages. */
+  /** Returns the value as messages show it. */
   default String shown() {
     return switch (this) {
       case Whole(long value, boolean _) -> Long.toString(value);

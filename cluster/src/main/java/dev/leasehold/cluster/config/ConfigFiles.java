@@ -13,11 +13,12 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The two files: a key that the first does not set is looked up in the second. Read once; what was
- * read is kept here with where it stood.
+ * The merged contents of {@code leasehold.conf} and {@code qemu-sanlock.conf}: a key that the first
+ * does not set is looked up in the second. The files are read once, and each value keeps its file
+ * and line.
  */
 public final class ConfigFiles {
-  /** Ours. */
+  /** The path of {@code leasehold.conf}. */
   public static final Path LEASEHOLD =
       Path.of(System.getenv().getOrDefault("LEASEHOLD_CONF", "/etc/leasehold/leasehold.conf"));
 
@@ -31,7 +32,7 @@ public final class ConfigFiles {
           ? LIBVIRT.resolve("running")
           : Path.of("/run/libvirt/qemu");
 
-  /** That of libvirt's plugin. */
+  /** The path of {@code qemu-sanlock.conf}, the file of libvirt's sanlock plugin. */
   public static final Path QEMU_SANLOCK = LIBVIRT.resolve("qemu-sanlock.conf");
 
   /**
@@ -45,7 +46,7 @@ public final class ConfigFiles {
   private final List<String> remarks = new ArrayList<>();
   private final LeaseholdConfig config;
 
-  /** The files with the cluster's settings in the place of their own. */
+  /** Copies {@code files}, and lets the cluster's settings override their values. */
   private ConfigFiles(ConfigFiles files, ClusterSettings cluster) {
     found.putAll(files.found);
     remarks.addAll(files.remarks);
@@ -78,15 +79,15 @@ public final class ConfigFiles {
   }
 
   /**
-   * Reads both; either may be missing.
+   * Reads Leasehold's file and the plugin's file; either may be missing.
    *
-   * @throws ConfException with file, line, key and what is accepted
+   * @throws ConfException with the file, the line, the key and the accepted values
    */
   public static ConfigFiles read(Path ours, Path original) throws ConfException {
     return of(ConfFile.readOrEmpty(ours), ConfFile.readOrEmpty(original));
   }
 
-  /** Reads a file that was named, which must exist, and the original. */
+  /** Like {@link #read}, but Leasehold's file must exist, because the user has named it. */
   public static ConfigFiles readNamed(Path ours, Path original) throws ConfException {
     if (ConfFile.read(ours).isEmpty()) {
       throw new ConfException(ours.toString(), "there is no such file");
@@ -129,7 +130,7 @@ public final class ConfigFiles {
     return !found.isEmpty();
   }
 
-  /** What is odd but no error, a sentence each. */
+  /** Returns a sentence for each thing in the files that is odd but not an error. */
   public List<String> remarks() {
     return List.copyOf(remarks);
   }
@@ -139,14 +140,15 @@ public final class ConfigFiles {
     return place(key).equals(Optional.of(ClusterSettings.SOURCE));
   }
 
-  /** {@code FILE:LINE} where a key was set; empty: nowhere, the default holds. */
+  /** Returns the {@code FILE:LINE} where a key was set; empty if it has its default. */
   public Optional<String> place(Key key) {
     return Optional.ofNullable(found.get(key)).map(Found::place);
   }
 
   /**
-   * Our file is to be right. What libvirt lives with in its own is remarked: it takes the first of
-   * several, and a later version may know keys that we do not.
+   * Takes the settings of one file. Mistakes in Leasehold's file are errors. In libvirt's file,
+   * what libvirt tolerates is only remarked on: it uses the first of several assignments, and a
+   * later version may know keys that we do not.
    */
   private void take(ConfFile file, boolean original) throws ConfException {
     Map<String, Integer> lines = new HashMap<>();
@@ -182,7 +184,7 @@ public final class ConfigFiles {
     }
   }
 
-  /** Words for a key that does not exist there: the nearest one, else all of them. */
+  /** The message for an unknown key, which suggests the nearest key or lists all of them. */
   private static String unknown(String text, boolean original) {
     if (Key.of(text).isPresent()) {
       return "the key " + text + " belongs in leasehold.conf: libvirt's plugin has no such key";

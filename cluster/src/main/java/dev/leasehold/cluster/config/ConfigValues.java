@@ -22,15 +22,18 @@ final class ConfigValues {
   private static final int USUAL_MIN_HOSTS = 14;
 
   /**
-   * What a text must be like. Empty is as good as not set.
+   * The form that a text value must have. An empty text always passes.
    *
-   * @param longest bytes
-   * @param pattern of it
-   * @param expected for messages
+   * @param longest the most bytes
+   * @param pattern the regular expression that the text must match
+   * @param expected the form in words, for messages
    */
   private record Form(int longest, String pattern, String expected) {}
 
-  /** A socket's path has 107 bytes and a NUL; one on disk 1023, with the name of a lockspace. */
+  /**
+   * The forms by key. A socket's path has at most 107 bytes. A path on disk has at most 1023,
+   * including the name of the lease or lockspace.
+   */
   private static final Map<Key, Form> FORMS =
       Map.of(
           Key.DISK_LEASE_DIR,
@@ -189,7 +192,7 @@ final class ConfigValues {
     return stores.isEmpty() ? List.of(LeaseholdConfig.USUAL_DIRECTORY) : stores;
   }
 
-  /** The one that it is set to, or those of its list. */
+  /** The key's single text, or the texts of its list. */
   private List<String> texts(Key key) {
     return Stream.concat(
             value(key, ConfValue.Text.class),
@@ -200,7 +203,7 @@ final class ConfigValues {
         .toList();
   }
 
-  /** Where something is served; "" for nowhere. */
+  /** The address at which something is served; empty if the key is set to "". */
   private Optional<String> served(Key key, String usual) {
     return Optional.of(text(key).orElse(usual)).filter(place -> !place.isEmpty());
   }
@@ -219,7 +222,10 @@ final class ConfigValues {
         .toList();
   }
 
-  /** A name, then digits as a number, as libvirt has it; "+" says that it is a number. */
+  /**
+   * Resolves a user or group as libvirt does: first as a name, then as a number. A leading "+"
+   * forces a number.
+   */
   private OptionalInt account(Key key, Function<String, Optional<Integer>> lookUp)
       throws ConfException {
     Optional<String> name = text(key);
@@ -233,7 +239,7 @@ final class ConfigValues {
         return OptionalInt.of(id);
       }
     } catch (NumberFormatException e) {
-      // Said below.
+      // Reported below.
     }
     throw fault(
         key,
@@ -245,7 +251,7 @@ final class ConfigValues {
     return number(key).orElse(usual ? 1 : 0) == 1;
   }
 
-  /** Where 0 stands for what is usual. */
+  /** The number of a key for which 0 means the default; empty if it is 0 or not set. */
   private OptionalInt set(Key key) {
     return number(key).orElse(0) == 0 ? OptionalInt.empty() : number(key);
   }

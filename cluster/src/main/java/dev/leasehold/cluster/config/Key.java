@@ -8,8 +8,8 @@ import java.util.Set;
 
 /**
  * Every key, in the order of the default file ({@code cluster/src/main/conf/leasehold.conf}), which
- * says what they mean. That file, the Augeas lens and docs/configuration.md are held against this
- * list by tests.
+ * says what they mean. That file, the Augeas lens and docs/configuration.md are checked against
+ * this list by tests.
  */
 public enum Key {
   AUTO_DISK_LEASES(true, KeyType.BOOL),
@@ -45,15 +45,15 @@ public enum Key {
   METRICS_LISTEN(false, KeyType.TEXT),
   METRICS_NAMES(false, KeyType.TEXT);
 
-  /** In its place sanlock's lens has this, which its plugin ignores. */
+  /** An obsolete key that the Augeas lens for sanlock still has, and that the plugin ignores. */
   static final String OBSOLETE = "ignore_readonly_and_shared_disks";
 
-  /** What libvirt's plugin does by itself, whichever daemon it asks: libvirt 12.8 and later. */
+  /** The keys that libvirt's plugin handles itself, with any daemon, from libvirt 12.8 on. */
   static final Set<String> OF_THE_PLUGIN = Set.of("check_disk_lease_owner");
 
   private final boolean ofTheOriginal;
 
-  // A text, and a test without state.
+  // A KeyType has only a text and a stateless predicate.
   @SuppressWarnings("ImmutableEnumChecker")
   private final KeyType type;
 
@@ -62,17 +62,17 @@ public enum Key {
     this.type = type;
   }
 
-  /** As it is written in files. */
+  /** Returns the key as it is written in files. */
   public String text() {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /** Whether {@code qemu-sanlock.conf} has it too. */
+  /** Whether {@code qemu-sanlock.conf} has this key too. */
   public boolean ofTheOriginal() {
     return ofTheOriginal;
   }
 
-  /** What it takes. */
+  /** The values that the key accepts. */
   KeyType type() {
     return type;
   }

@@ -6,9 +6,9 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * What a key takes.
+ * The values that a key accepts.
  *
- * @param accepted that in words, for messages and tables
+ * @param accepted those values in words, for messages and tables
  */
 record KeyType(String accepted, Predicate<ConfValue> accepts) {
 
@@ -54,7 +54,7 @@ record KeyType(String accepted, Predicate<ConfValue> accepts) {
                 && accepts.test(text));
   }
 
-  /** The same, or a word in quotes. */
+  /** A type that accepts this word in quotes, too. */
   KeyType or(String word) {
     return or("\"" + word + "\"", new ConfValue.Text(word)::equals);
   }

@@ -12,19 +12,22 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Copies of the configuration files with which this host's daemon was started last. It goes on with
- * them while guests need it and there is a mistake in the files.
+ * Copies of the configuration files with which this host's daemon was last started. If the real
+ * files have a mistake while guests need the daemon, it uses these copies.
  */
 public final class LastStart {
   private LastStart() {}
 
-  /** Only the daemon may write there. Its place is known without a configuration. */
+  /**
+   * Returns the directory of the copies, which only the daemon may write. Its path does not depend
+   * on the configuration.
+   */
   public static Path directory() {
     return Path.of(System.getenv().getOrDefault("LEASEHOLD_RUNTIME_DIR", "/run/leasehold"))
         .resolve("daemon");
   }
 
-  /** Where the copy of a file is, if there is one. */
+  /** Returns the path of a file's copy, whether that exists or not. */
   public static Path copyOf(Path file) {
     return directory().resolve(URLEncoder.encode(file.toString(), StandardCharsets.UTF_8));
   }
@@ -42,7 +45,8 @@ public final class LastStart {
   }
 
   /**
-   * Leaves libvirt's file out, which has no key for local disks and may be readable by root only.
+   * Reads only leasehold.conf. libvirt's file has no key for local disks, and may be readable by
+   * root only.
    */
   private static Optional<ConfigFiles> readCurrentFile() {
     try {
@@ -55,7 +59,9 @@ public final class LastStart {
     }
   }
 
-  /** What the files at their usual places said then; empty if that is not known. */
+  /**
+   * Reads the copies of the files at the usual paths; empty if there are none, or they are invalid.
+   */
   public static Optional<ConfigFiles> readUsual() {
     Path ours = copyOf(ConfigFiles.LEASEHOLD);
     Path original = copyOf(ConfigFiles.QEMU_SANLOCK);

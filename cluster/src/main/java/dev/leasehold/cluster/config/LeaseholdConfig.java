@@ -22,7 +22,7 @@ import java.util.stream.Collectors;
  *
  * @param autoDiskLeases every disk has a lease by itself
  * @param diskLeaseDir absolute path of the lease directory, the first if several are named
- * @param hostId 1 to 2000; empty: find one
+ * @param hostId 1 to 2000; empty to choose one automatically
  * @param requireLeaseForDisks refuse guests with exclusively written disks and no lease
  * @param ioTimeout seconds, 1 to 255
  * @param uid owner of new files, if set
@@ -30,22 +30,23 @@ import java.util.stream.Collectors;
  * @param leaseIdentity what makes two paths one disk
  * @param protectBackingFiles shared leases on backing files
  * @param lostLeaseAction how a guest is ended when its leases are lost
- * @param gracePeriod seconds from that to SIGKILL, at most {@code watchdogFireTimeout}
+ * @param gracePeriod seconds from the loss of the leases to SIGKILL, at most {@code
+ *     watchdogFireTimeout}
  * @param watchdog which watchdog
  * @param watchdogDevice path of its device
  * @param watchdogFireTimeout seconds
- * @param hostName if set
+ * @param hostName the name of this host, if it is set
  * @param minHosts fewest host ids that a new lease has room for
  * @param maxHosts most host ids that a new lease has room for
  * @param sanlockSocket path, empty: not served
  * @param virtlockdSocket path, empty: not served
  * @param libvirtUri the libvirt that is asked to power off guests
- * @param fenceCommand switches a silent host off whose disks are wanted
- * @param fenceHosts the hosts that it may switch off, if they are named
+ * @param fenceCommand fences an unresponsive host whose disks are wanted
+ * @param fenceHosts the hosts that it may fence, if they are named
  * @param notifyCommand tells people of events
  * @param metricsListen {@code HOST:PORT} or {@code unix:PATH}, empty: not served
- * @param metricsNames by which this host is called there, beside those it has by itself
- * @param restarts which lost guests are started again
+ * @param metricsNames further host names under which the status page may be requested
+ * @param restarts which lost guests are restarted
  * @param additionalStores what {@code disk_lease_dir} names behind the primary store
  * @param localDirectories absolute paths of the directories whose disks belong to this host alone
  * @param outages how guests outlive an outage of the storage
@@ -96,7 +97,7 @@ public record LeaseholdConfig(
   private static final int OWNER_ONLY = 0600;
   private static final int OWNER_AND_GROUP = 0660;
 
-  /** The two times that this configuration sets. */
+  /** Returns the io timeout and the watchdog timeout of this configuration. */
   public Timing timing() {
     return new Timing(ioTimeout, watchdogFireTimeout);
   }
@@ -122,11 +123,12 @@ public record LeaseholdConfig(
   }
 
   /**
-   * Which of these hosts {@code fence_command} may not switch off, and what is to be done. What a
-   * record is signed with is only what somebody wrote there, so this site must have named the host.
+   * Says which of these hosts {@code fence_command} may not fence, and what to do; empty if it may
+   * fence all. Anybody with access to the store can write a name into a record, so the
+   * configuration must name the host too.
    *
-   * @param signed the names in their records
-   * @param here how this host calls itself
+   * @param signed the names in the hosts' records
+   * @param here the name of this host
    */
   public Optional<String> unfenced(List<Name> signed, String here) {
     List<String> cut = HostNames.ofHosts(signed.stream().filter(HostNames::isCut));
@@ -162,9 +164,9 @@ public record LeaseholdConfig(
   }
 
   /**
-   * Permission bits of new files: with a group set, it may use them. The original makes leases 0600
-   * even then, and a daemon that has only the group cannot open them (libvirt-sanlock.md 8, row
-   * 13).
+   * Returns the permission bits of new files, which let a configured group use them. The original
+   * makes leases 0600 even then, so a daemon that has only the group cannot open them
+   * (libvirt-sanlock.md 8, row 13).
    */
   public int fileMode() {
     return gid.isPresent() ? OWNER_AND_GROUP : OWNER_ONLY;

@@ -6,13 +6,13 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
- * Which lost guests are started again (docs/restarts.md).
+ * Which lost guests failover restarts (docs/restarts.md).
  *
  * @param first names of the guests that are started before others; * stands for any text
  * @param reserve MiB of free memory that guests of other hosts do not get
  */
 public record RestartPolicy(Which guests, List<String> first, int reserve) {
-  /** If nothing is set. */
+  /** The policy if no key is set. */
   public static final RestartPolicy USUAL = new RestartPolicy(Which.NONE, List.of(), 1024);
 
   /** The values of {@code restart_guests}. */
@@ -22,17 +22,17 @@ public record RestartPolicy(Which guests, List<String> first, int reserve) {
     ALL
   }
 
-  /** Whether this host takes part. */
+  /** Whether failover is enabled on this host. */
   public boolean isOn() {
     return guests != Which.NONE;
   }
 
-  /** Whether a guest of this host is to be started again. */
+  /** Whether failover is to restart a guest of this host. */
   public boolean wants(boolean autostart) {
     return guests == Which.ALL || (guests == Which.AUTOSTART && autostart);
   }
 
-  /** The place of a guest: the lowest is started first. */
+  /** Returns a guest's position in the order of restarts; the lowest is started first. */
   public int rank(String guest) {
     return IntStream.range(0, first.size())
         .filter(i -> guest.matches(Pattern.quote(first.get(i)).replace("*", "\\E.*\\Q")))

@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 /**
  * Where a lease store is, and which lockspace it has (docs/stores.md).
  *
- * @param path of a directory or a device; absolute
+ * @param path the absolute path of a directory or a device
  * @param lockspace the name of its lockspace. The primary store has the name that libvirt's sanlock
  *     plugin uses. An additional store is named after its identity, so that nothing else can be
  *     taken for it

@@ -3,12 +3,12 @@ package dev.leasehold.cluster.config;
 
 /** Which watchdog is to reset this host. */
 public enum WatchdogChoice {
-  /** The wdmd daemon if it runs, else the device if it exists, else none, loudly. */
+  /** Use wdmd if it runs, else the device if it exists, else no watchdog, with a warning. */
   AUTO,
-  /** The wdmd daemon or refuse to start. */
+  /** Use wdmd, and refuse to start without it. */
   WDMD,
-  /** The device or refuse to start. */
+  /** Use the watchdog device, and refuse to start without it. */
   DEVICE,
-  /** None. */
+  /** Use no watchdog. */
   NONE
 }

@@ -2,7 +2,7 @@
 package dev.leasehold.cluster.fault;
 
 /**
- * One thing that was looked at.
+ * The result of one check.
  *
  * @param level how bad it is
  * @param topic what it is about
@@ -11,17 +11,17 @@ package dev.leasehold.cluster.fault;
  */
 public record Finding(Level level, Topic topic, String words, String remedy) {
 
-  /** How bad. */
+  /** The severity of a finding. */
   public enum Level {
-    /** As it should be. */
+    /** Nothing is wrong. */
     OK,
-    /** Not as it should be: something will not work, or can be better. No disk is in danger. */
+    /** Something will not work, or could be better, but no disk is in danger. */
     WARNING,
     /** Two hosts could come to write to one disk. */
     UNSAFE
   }
 
-  /** What it is about; the words are those of {@code --accept}. */
+  /** The subject of a finding. The option {@code --accept} takes these names. */
   public enum Topic {
     CONFIGURATION,
     DIRECTORY,
@@ -39,22 +39,24 @@ public record Finding(Level level, Topic topic, String words, String remedy) {
     OUTAGE
   }
 
-  /** As it should be. */
+  /** Returns a finding that nothing is wrong. */
   public static Finding ok(Topic topic, String words) {
     return new Finding(Level.OK, topic, words, "");
   }
 
-  /** Something that does not work, or could be better. */
+  /** Returns a finding that something does not work, or could be better. */
   public static Finding warning(Topic topic, String words, String remedy) {
     return new Finding(Level.WARNING, topic, words, remedy);
   }
 
-  /** Something that may cost a disk. */
+  /** Returns a finding that two hosts could come to write to one disk. */
   public static Finding unsafe(Topic topic, String words, String remedy) {
     return new Finding(Level.UNSAFE, topic, words, remedy);
   }
 
-  /** The same as a warning: the administrator has said that it is meant. */
+  /**
+   * Returns this finding with UNSAFE lowered to a warning, because the administrator accepts it.
+   */
   public Finding accepted() {
     return level == Level.UNSAFE
         ? new Finding(Level.WARNING, topic, words + " (accepted)", remedy)

@@ -5,7 +5,7 @@ import dev.leasehold.cluster.fault.Finding.Topic;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What was found so far, in the order in which it is best put right. */
+/** Collects findings, in the order in which they are best fixed. Not thread-safe. */
 public final class Findings {
   private final List<Finding> all = new ArrayList<>();
 
@@ -19,7 +19,7 @@ public final class Findings {
     all.add(Finding.warning(topic, words, remedy));
   }
 
-  /** Adds something that may cost a disk. */
+  /** Adds something that could let two hosts write to one disk. */
   public void unsafe(Topic topic, String words, String remedy) {
     all.add(Finding.unsafe(topic, words, remedy));
   }

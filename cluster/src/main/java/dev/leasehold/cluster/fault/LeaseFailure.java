@@ -10,14 +10,14 @@ import java.util.regex.Pattern;
 public final class LeaseFailure extends Exception {
   @Serial private static final long serialVersionUID = 1L;
 
-  /** How the storage's own messages look. They have their remedy in them. */
+  /** Matches the storage layer's messages, which already contain a remedy. */
   private static final Pattern OF_STORAGE = Pattern.compile("\\(E[A-Z0-9]+, [^)]*\\): \\w");
 
-  /** What a caller can make of a failure. */
+  /** The kinds of failure that callers tell apart. */
   public enum Kind {
     /** Somebody else holds the lease. */
     BUSY,
-    /** It cannot be done as things are set up, or not at the moment. */
+    /** The operation is not possible with this set-up, or not at the moment. */
     UNAVAILABLE,
     /** The storage does not answer. */
     HANGS,
@@ -53,7 +53,7 @@ public final class LeaseFailure extends Exception {
         withRemedy(inWords(subject, e), e.code()));
   }
 
-  /** A subject, a colon, and what a fault says. */
+  /** Returns the subject, a colon, and the description of the error. */
   public static String inWords(String subject, LeaseException e) {
     return subject + ": " + (e.detail().isEmpty() ? e.code().sentence() : e.detail());
   }
@@ -71,12 +71,12 @@ public final class LeaseFailure extends Exception {
     return isPlainWord ? Character.toLowerCase(text.charAt(0)) + text.substring(1) : text;
   }
 
-  /** What a caller can make of this failure. */
+  /** Returns the kind of this failure. */
   public Kind kind() {
     return kind;
   }
 
-  /** The message. */
+  /** Returns the message, which is never null. */
   public String words() {
     return String.valueOf(getMessage());
   }

@@ -22,7 +22,7 @@ import java.util.UUID;
  */
 public interface HostSystem {
 
-  /** Files and devices, with deadlines. */
+  /** Returns the access to files and devices, whose I/O has deadlines. */
   Storage storage();
 
   /** The clocks. */
@@ -53,7 +53,7 @@ public interface HostSystem {
 
   /** What a path leads to. */
   enum FileType {
-    /** Nothing, or nothing that this user may see. */
+    /** The path does not exist, or this user may not see it. */
     MISSING,
     DIRECTORY,
     BLOCK_DEVICE,
@@ -61,7 +61,7 @@ public interface HostSystem {
     FILE
   }
 
-  /** Looks at a path, and follows symbolic links. */
+  /** Returns the type of the file at a path, following symbolic links. */
   FileType typeOf(String path);
 
   /** Removes a directory if it is empty, and else does nothing. */

@@ -41,14 +41,16 @@ import java.util.stream.Stream;
  *     tests
  */
 public record LinuxHost(Storage storage, Clock clock, Path state, Path root) implements HostSystem {
-  /** How the names of files begin that only find out what a file system can do. */
+  /** The name prefix of the temporary files that test what a file system can do. */
   public static final String PROBE = ".leasehold-probe-";
 
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final int GROUP_READS_AND_WRITES = 0060;
   private static final int UNCHANGED = -1;
 
-  /** As on a device. The daemon keeps the records of up to 2,000 hosts in its memory. */
+  /**
+   * The largest record, the same as on a device. The daemon keeps up to 2,000 of them in memory.
+   */
   private static final int MOST_RECORD_BYTES = 4096;
 
   /** The host that this program runs on. */
@@ -183,7 +185,7 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
     }
   }
 
-  /** Follows no link: whoever may write to the directory could have any file given away by one. */
+  /** Follows no link, by which a user who may write to the directory could get any file. */
   @Override
   public void giveAway(String file, OptionalInt uid, OptionalInt gid)
       throws IOException, StorageException {

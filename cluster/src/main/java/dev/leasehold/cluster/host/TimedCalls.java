@@ -15,21 +15,23 @@ import java.util.concurrent.TimeoutException;
 /**
  * Makes file calls on platform threads, and waits for them only for a time. The JDK's file calls
  * hold the carrier of a virtual thread, and there are only as many carriers as processors. So the
- * starts of a few guests on storage that hangs would else stop the renewal of every lease.
+ * starts of a few guests on storage that hangs would otherwise stop the renewal of every lease.
  * Thread-safe.
  */
 public final class TimedCalls implements BoundedCalls {
-  /** So many calls may be under way. Each is a thread for as long as its storage hangs. */
+  /** The most concurrent calls. Each occupies a thread for as long as its storage hangs. */
   static final int MOST = 64;
 
-  /** The daemon's memory is locked, stacks too. */
+  /**
+   * The stack size in bytes. It is small, because the daemon's memory is locked, including stacks.
+   */
   private static final long STACK = 256 << 10;
 
   private final Duration limit;
   private final int most;
   private final Semaphore free;
 
-  /** A thread serves the next call, too, if that comes within a second: a guest has many disks. */
+  /** A thread is reused for a call that comes within a second, because a guest has many disks. */
   private final Executor threads =
       new ThreadPoolExecutor(
           0,
@@ -39,7 +41,7 @@ public final class TimedCalls implements BoundedCalls {
           new SynchronousQueue<>(),
           Thread.ofPlatform().daemon().name("look at files").stackSize(STACK).factory());
 
-  /** Calls with a time limit for each, of which many may be under way. */
+  /** Creates a runner for up to 64 concurrent calls, each with this time limit. */
   public TimedCalls(Duration limit) {
     this(limit, MOST);
   }

@@ -46,7 +46,7 @@ public final class ClusterKey {
   /** The command that brings the key from another host to this one. */
   public static final String FETCH = "ssh HOST leasehold key export | leasehold key import";
 
-  /** The text of two keys is shorter than this. */
+  /** An upper bound on the length of {@link #text}, even with two keys. */
   public static final int MOST_TEXT = 1024;
 
   private static final String LABEL = "leasehold-key-1";
@@ -105,7 +105,7 @@ public final class ClusterKey {
         .collect(Collectors.joining());
   }
 
-  /** Parses a {@link #text}; empty if it is none, or if a character of it is wrong or missing. */
+  /** Parses a {@link #text}; empty if it is not one, or has a wrong or missing character. */
   public static Optional<ClusterKey> parse(String text) {
     List<SecretKeySpec> keys = new ArrayList<>();
     for (String line : text.strip().lines().toList()) {

@@ -10,8 +10,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What identifies a device or file on every host alike. Where hosts may come to different answers
- * there is none: two names for one disk would be two leases.
+ * Finds a key that identifies a device or file alike on every host. If hosts could come to
+ * different answers there is no key, because two names for one disk would mean two leases.
  */
 record DeviceKey(DiskFacts facts) {
   private static final Pattern LVM = Pattern.compile("LVM-([0-9A-Za-z]{32})([0-9A-Za-z]{32})");
@@ -19,14 +19,14 @@ record DeviceKey(DiskFacts facts) {
       Pattern.compile("(?:part([0-9]+)-)?mpath-([23])(\\p{XDigit}+)");
   private static final Pattern WORLD_WIDE = Pattern.compile("(naa|eui|uuid)\\.([0-9A-Fa-f-]+)");
 
-  /** One UUID wherever they are mounted. */
+  /** The types of file system that have the same UUID wherever they are mounted. */
   private static final Set<String> WITH_UUID =
       Set.of("ext2", "ext3", "ext4", "xfs", "gfs2", "ocfs2");
 
   /**
-   * The key.
+   * Returns the key of a device or file.
    *
-   * @throws UnsafeIdentityException if there is none, with the reason alone
+   * @throws UnsafeIdentityException if there is none; the message is only the reason
    */
   String of(Target target) throws UnsafeIdentityException {
     return switch (target) {
@@ -72,7 +72,8 @@ record DeviceKey(DiskFacts facts) {
   }
 
   /**
-   * A path of a multipath device has the same name as the whole (scsi_id puts a type before it).
+   * The key of an LVM volume or a multipath device. The latter gets the same key as each of its
+   * paths, once the type digit that scsi_id prepends is removed.
    */
   private static String deviceMapper(String uuid) throws UnsafeIdentityException {
     Matcher lvm = LVM.matcher(uuid);
@@ -105,8 +106,8 @@ record DeviceKey(DiskFacts facts) {
 
   private Optional<String> fileSystem(String type, Device device) {
     if (type.equals("nfs") || type.equals("nfs4")) {
-      // Of the server's making; its address is left out, a server may have several. It may differ
-      // between NFS versions (docs/configuration.md).
+      // The server makes this id. Its address is left out, because a server may have several. The
+      // id may differ between NFS versions (docs/configuration.md).
       return facts.nfsExport(device).map(id -> "nfs:" + id);
     }
     return WITH_UUID.contains(type)

@@ -19,10 +19,12 @@ import java.util.Optional;
  * @param root what {@code /sys} and {@code /proc} are below, {@code /} outside of tests
  */
 public record DiskFacts(Path root) {
-  /** In the device mapper's uuid of such a disk; that of a partition has its number before it. */
+  /**
+   * The prefix in the device mapper's uuid of a multipath disk. A partition's number precedes it.
+   */
   private static final String MULTIPATH = "mpath-";
 
-  /** Of this host. */
+  /** Reads the facts of the real host. */
   public DiskFacts() {
     this(Path.of("/"));
   }
@@ -42,7 +44,10 @@ public record DiskFacts(Path root) {
     }
   }
 
-  /** What every host calls a device or file, and no copy of it; empty if it has no such name. */
+  /**
+   * Returns a key that every host has for a device or file, and that no copy of it has; empty if
+   * there is no such key.
+   */
   public Optional<String> key(String path) {
     try {
       return Optional.of(new DeviceKey(this).of(Target.of(Path.of(path))));
@@ -80,7 +85,9 @@ public record DiskFacts(Path root) {
     }
   }
 
-  /** What a disk is called by all hosts that reach it by several paths; empty for other disks. */
+  /**
+   * Returns the WWID of a multipath disk, which is the same on all hosts; empty for other disks.
+   */
   public Optional<String> multipathId(Device device) {
     return ofBlock(device, "dm/uuid")
         .filter(uuid -> uuid.contains(MULTIPATH))

@@ -11,12 +11,15 @@ import java.util.UUID;
 public record GuestLease(UUID guest) {
   private static final String PREFIX = "network:";
 
-  /** Whether that is the name of such a disk. No file has it: paths of disks are absolute. */
+  /**
+   * Whether {@code disk} has the form {@code network:UUID}. No file has, as disk paths are
+   * absolute.
+   */
   public static boolean is(String disk) {
     return disk.startsWith(PREFIX);
   }
 
-  /** The name of the disk. */
+  /** Returns the name {@code network:UUID}, which stands for the guest's network disks. */
   public String disk() {
     return PREFIX + guest;
   }

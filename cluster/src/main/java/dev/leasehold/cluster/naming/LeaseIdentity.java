@@ -5,8 +5,8 @@ package dev.leasehold.cluster.naming;
 public enum LeaseIdentity {
   /** The path as it is written, which is what libvirt's plugin and C hosts go by. */
   PATH,
-  /** Also the path with every symbolic link resolved. */
+  /** The path, and also the path with every symbolic link resolved. */
   CANONICAL,
-  /** Also the device's world-wide name or LVM UUID, or the file's file system and inode. */
+  /** The path, and also the device's WWN or LVM UUID, or the file's file system and inode. */
   DEVICE
 }

@@ -12,17 +12,16 @@ import java.util.Optional;
 /**
  * Which leases a disk has. The first is always the one of its path as written: that is what hosts
  * with libvirt's C plugin take, so they are kept off whatever {@code lease_identity} is. The other
- * identities add a second one, by which paths that lead to one disk meet (libvirt-sanlock.md 8, row
- * 10).
+ * identities add a second one, which all paths of one disk share (libvirt-sanlock.md 8, row 10).
  *
  * <p>A disk in {@code local_directories} is the exception: its keys begin with the name of this
  * host ({@link LocalDisks}). Thread-safe.
  */
 public record LeaseNaming(LeaseIdentity identity, LocalDisks localDisks) {
   /**
-   * What the disk is known by, one or two texts, its path first; the names of its leases are made
-   * of them. Looks at the disk if it is below a local directory, or if the identity is not {@link
-   * LeaseIdentity#PATH}; that can block as long as its storage does not answer.
+   * Returns the one or two keys of a disk, its path first. The names of its leases are derived from
+   * them. This accesses the disk if it is below a local directory, or if the identity is not {@link
+   * LeaseIdentity#PATH}, and can then block for as long as its storage does not answer.
    *
    * @param path as libvirt gives it: absolute, not normalised
    * @throws UnsafeIdentityException if hosts could come to different answers

@@ -28,7 +28,7 @@ public final class Fields {
     return this;
   }
 
-  /** Adds each of several values under one key; else like {@link #put}. */
+  /** Like {@link #put}, but adds several values under one key. */
   public Fields putAll(String key, Collection<?> all) {
     all.forEach(value -> put(key, value));
     return this;

@@ -25,11 +25,16 @@ public final class RecordDirectory implements Records {
 
   /** Where the directory is. */
   private enum Location {
-    /** It exists, and its records need not survive a power cut, so writes are not flushed. */
+    /**
+     * The directory exists, and its records need not survive a power cut, so writes are not
+     * flushed.
+     */
     RUNTIME,
-    /** It is on this host's own disk, and is created with its parents at the first write. */
+    /**
+     * The directory is on this host's own disk, and is created with its parents at the first write.
+     */
     LOCAL,
-    /** It is in a lease directory, and is created there at the first write. */
+    /** The directory is in a lease directory, and is created there at the first write. */
     SHARED
   }
 

@@ -20,7 +20,7 @@ public interface Records {
   /**
    * The bytes of a record; empty if there is no such record.
    *
-   * @throws IOException if the storage does not tell
+   * @throws IOException if the storage fails
    */
   Optional<byte[]> read(String name) throws IOException;
 
@@ -28,7 +28,7 @@ public interface Records {
    * The fields of a record; empty if there is no such record.
    *
    * @throws DamagedRecordException if the record is not a sound one of this kind
-   * @throws IOException if the storage does not tell
+   * @throws IOException if the storage fails
    */
   default Optional<Fields> read(String name, RecordKind kind) throws IOException {
     Optional<byte[]> bytes = read(name);

@@ -6,24 +6,25 @@ import dev.leasehold.ondisk.LeaseException;
 
 /** Takes leases exclusively for their removal: one after the other, by one thread. */
 public interface Claim extends AutoCloseable {
-  /** What a cleanup calls itself, as the holder of a lease that it is about to remove. */
+  /** The holder name with which a cleanup takes a lease that it is about to remove. */
   String HOLDER = "leasehold cleanup";
 
   /**
-   * Takes one, without waiting for a holder that may be dead.
+   * Takes a lease, without waiting for a holder that may be dead.
    *
-   * @throws LeaseException among others a code that {@code isInUse}; ENOENT if it is not there
+   * @throws LeaseException with a code that {@code isInUse} if the lease is held, with ENOENT if it
+   *     does not exist, or with another error
    */
   void take(ResourceLocation lease) throws LeaseException;
 
   /**
-   * Checks that it is still held.
+   * Checks that the lease is still held.
    *
    * @throws LeaseException if it was lost
    */
   void ensureValid() throws LeaseException;
 
-  /** Gives it up. If the lease was cleared, nothing is written and nobody can have it. */
+  /** Releases the lease. If it was cleared, nothing is written and nobody can acquire it. */
   void drop();
 
   @Override

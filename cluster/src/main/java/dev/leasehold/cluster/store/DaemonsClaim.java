@@ -34,9 +34,9 @@ public final class DaemonsClaim implements Claim {
   private final List<ResourceId> held = new ArrayList<>();
 
   /**
-   * Starts the process, and registers it.
+   * Starts the placeholder process, and registers it.
    *
-   * @throws LeaseException if there is no process, or the engine does not take it
+   * @throws LeaseException if the process cannot be started, or the engine refuses it
    */
   public DaemonsClaim(LeaseManager manager, HostSystem host) throws LeaseException {
     this.manager = manager;

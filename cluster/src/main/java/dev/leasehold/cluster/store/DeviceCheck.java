@@ -62,7 +62,7 @@ record DeviceCheck(DeviceStore device) {
     }
   }
 
-  /** The first lease that cannot be used, or that all are sound. */
+  /** A warning about the first lease that cannot be used, or a finding that all are intact. */
   Finding leases() {
     try {
       List<String> leases = device.leases();

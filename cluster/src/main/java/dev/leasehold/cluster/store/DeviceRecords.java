@@ -59,7 +59,10 @@ record DeviceRecords(Storage storage, String device) implements Records {
   /** A copy that is blank or damaged has the sequence number 0. A removal leaves no content. */
   private record Copy(long offset, long sequence, ByteBuffer content) {}
 
-  /** Two hosts may give one number to different content, and all readers must pick the same. */
+  /**
+   * The order of copies. Content breaks ties, because two hosts may give one number to different
+   * content, and all readers must pick the same.
+   */
   private static final Comparator<Copy> OLDEST_FIRST =
       Comparator.comparingLong(Copy::sequence).thenComparing(Copy::content);
 

@@ -19,7 +19,10 @@ import java.util.concurrent.locks.LockSupport;
 final class DeviceRemoval implements LeaseRemover {
   private static final Duration PAUSE = Duration.ofMillis(50);
 
-  /** Who makes a lease has the guard for milliseconds, unless his host is silent. */
+  /**
+   * How often the guard is tried. A creator of a lease holds it for milliseconds, unless its host
+   * is unresponsive.
+   */
   private static final int TRIES = 200;
 
   private final Storage storage;
@@ -29,7 +32,7 @@ final class DeviceRemoval implements LeaseRemover {
   private boolean failed;
 
   /**
-   * @param timeout of each transfer
+   * @param timeout the limit for each transfer
    */
   DeviceRemoval(Storage storage, String device, Duration timeout) {
     this.storage = storage;
@@ -84,7 +87,7 @@ final class DeviceRemoval implements LeaseRemover {
         if (!e.code().isInUse()) {
           throw e;
         }
-        // Once it was waited for in vain, it is not for the other leases.
+        // After one wait in vain, the other leases do not wait for the guard again.
         if (--tries <= 0) {
           throw ErrorCode.EBUSY.fault(
               "somebody else is making or removing a lease on " + device + "; try again later", e);

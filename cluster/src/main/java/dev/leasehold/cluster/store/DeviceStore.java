@@ -45,10 +45,12 @@ import java.util.function.LongConsumer;
  * records behind the last slot (docs/devices.md, docs/decisions/0080).
  */
 final class DeviceStore extends LeaseStore {
-  /** Stands where a directory has the type of its file system. */
+  /** The storage type of a device. A directory has the type of its file system instead. */
   static final String TYPE = "a block device";
 
-  /** So much is read before a person is asked: a device with data has some there, as a rule. */
+  /**
+   * The bytes that are checked before the user is asked. A device with data usually has some there.
+   */
   private static final long FIRST_BYTES = 64L << 20;
 
   DeviceStore(HostSystem host, StoreAddress address) {
@@ -56,8 +58,8 @@ final class DeviceStore extends LeaseStore {
   }
 
   /**
-   * The index of a device can be changed only by a daemon with a watchdog, and has no forwarding
-   * records. The plugin and the failover need files.
+   * A device supports no {@link Use}: its index can be changed only by a daemon with a watchdog, it
+   * has no forwarding records, and the plugin and failover need files.
    */
   @Override
   public boolean supports(Use use) {
@@ -82,7 +84,9 @@ final class DeviceStore extends LeaseStore {
                 .formatted(path()));
   }
 
-  /** A volume that is not active cannot be told from one that was deleted. */
+  /**
+   * Any unreadable device counts as detached, since an inactive volume looks like a deleted one.
+   */
   @Override
   public Optional<Detachment> detachment() {
     try {
@@ -90,7 +94,7 @@ final class DeviceStore extends LeaseStore {
         return Optional.empty();
       }
     } catch (LeaseFailure e) {
-      // The next line says it.
+      // Reported by the next line.
     }
     return Optional.of(
         new Detachment("the device " + path() + " cannot be read", "activate it, or look at it"));
@@ -198,7 +202,9 @@ final class DeviceStore extends LeaseStore {
     }
   }
 
-  /** Returns the layout that the device would get, if so many of its bytes hold no data. */
+  /**
+   * Returns the layout that the device would get, and fails if its first {@code bytes} hold data.
+   */
   private DeviceLayout requireEmpty(long bytes, LeaseholdConfig config, LongConsumer progress)
       throws LeaseFailure {
     return reading(
@@ -224,7 +230,10 @@ final class DeviceStore extends LeaseStore {
         });
   }
 
-  /** A format that was interrupted can be finished only under the name that it has begun with. */
+  /**
+   * Derives a repeatable identity, because an interrupted formatting can be finished only under the
+   * name that it began with.
+   */
   @Override
   public UUID newIdentity(String occasion) {
     String seed = occasion + " " + fingerprint().orElse(path());
@@ -245,13 +254,13 @@ final class DeviceStore extends LeaseStore {
     return true;
   }
 
-  /** The format has created the lockspace. */
+  /** Only checks the device, since formatting it has created the lockspace. */
   @Override
   public void createLockspace(UUID identity, LeaseholdConfig config) throws LeaseFailure {
     boolean _ = isReady(config);
   }
 
-  /** A device is wiped only by its administrator. */
+  /** Does nothing, because only an administrator wipes a device. */
   @Override
   public void erase() {}
 
@@ -264,7 +273,7 @@ final class DeviceStore extends LeaseStore {
         path() + " is a device, and the primary store of a cluster with several is a directory");
   }
 
-  /** A device keeps no times, so a lease is as old as the note of whoever took it last. */
+  /** A device has no modification times, so a lease's age is taken from its last holder's note. */
   @Override
   public Optional<StoreEntry> inspect(String name) throws IOException {
     if (!LeaseName.is(name)) {
@@ -326,7 +335,7 @@ final class DeviceStore extends LeaseStore {
     try {
       return full(path(), room() == 0);
     } catch (LeaseFailure e) {
-      return Optional.empty(); // whoever reads the device says what is wrong with it
+      return Optional.empty(); // the next reader of the device reports the error
     }
   }
 

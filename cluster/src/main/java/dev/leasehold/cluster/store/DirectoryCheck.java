@@ -34,7 +34,7 @@ import java.util.stream.Stream;
 
 /** Checks a lease directory: its file system, its permissions, direct I/O, and its clock. */
 record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory, Findings found) {
-  /** What a lease takes at least. */
+  /** The least space that a lease needs, in bytes. */
   private static final long ONE_LEASE = 1 << 20;
 
   private static final int PROBE_SIZE = 4096;
@@ -84,7 +84,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
     try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
       return LeaseStore.full(directory, leases.usableSpace() < ONE_LEASE);
     } catch (IOException e) {
-      return Optional.empty(); // whoever reads the directory says what is wrong with it
+      return Optional.empty(); // the next reader of the directory reports the error
     }
   }
 
@@ -121,7 +121,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
       replaceableFromAbove(leases.path(), self).forEach(found::add);
       int group = self.gid();
       boolean groupWrites = (self.mode() & GROUP_WRITE) != 0;
-      // Whoever has root's group is root, and needs no rights of a group.
+      // Group 0 is skipped: root needs no rights of a group.
       if (config.gid().orElse(0) != 0 && (group != config.gid().getAsInt() || !groupWrites)) {
         found.warning(
             Topic.PERMISSIONS,
@@ -138,8 +138,8 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
   }
 
   /**
-   * Warns of each directory above the leases in which somebody can rename things who may not write
-   * the lease directory itself. That user can put another directory in its place.
+   * Warns of each directory above the leases in which a user who may not write the lease directory
+   * itself can rename entries. That user can put another directory in its place.
    */
   static List<Finding> replaceableFromAbove(Path leases, DirectoryEntry self) throws IOException {
     Set<Path> above = new TreeSet<>();
@@ -249,7 +249,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
   }
 
   /**
-   * The storage's clock against ours: of no account for safety, but ages of files are told by it.
+   * Compares the storage's clock with ours. It does not matter for safety, but it dates the files.
    */
   private void clock(OpenDirectory leases, String probe) {
     try {
@@ -264,7 +264,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
         found.ok(Topic.CLOCK, "this host's clock agrees with the storage's");
       }
     } catch (IOException e) {
-      // The probe itself has told what is wrong.
+      // The probe has already reported the fault.
     }
   }
 

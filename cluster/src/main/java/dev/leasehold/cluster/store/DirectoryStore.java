@@ -71,7 +71,7 @@ final class DirectoryStore extends LeaseStore {
   public Optional<String> absence() {
     return switch (host.typeOf(path())) {
       case DIRECTORY -> Optional.empty();
-      // While such a link is away, nobody could tell that it has been a device.
+      // A link to a device is refused: while the link is missing, nothing would show its kind.
       case BLOCK_DEVICE ->
           Optional.of(path() + " leads to a block device; name that by its path below /dev");
       case MISSING, FILE ->
@@ -199,7 +199,7 @@ final class DirectoryStore extends LeaseStore {
     return NewFile.of(image, config.fileMode(), config.uid(), config.gid());
   }
 
-  /** The JDK tells these errors apart only by the system's text for them. */
+  /** Appends a remedy to an error. The JDK tells these errors apart only by their text. */
   private static String withRemedy(String reason) {
     return switch (reason) {
       case "Read-only file system" -> reason + "; mount it read-write";
@@ -223,7 +223,7 @@ final class DirectoryStore extends LeaseStore {
     }
     Records records = records();
     for (String record : records.names("")) {
-      // Whoever may write the store can move any directory to the name of ours.
+      // Check the content: a writer of the store can rename any directory to the name of ours.
       if (isOwnRecord(records, record)) {
         records.remove(record);
       }
@@ -317,7 +317,7 @@ final class DirectoryStore extends LeaseStore {
         : peek.content();
   }
 
-  /** Whoever was making the file has long given up, so no lease protects its removal. */
+  /** Takes no lease for the removal, because the file's creator has long given up. */
   @Override
   public boolean removeLeftover(StoreEntry entry) throws IOException, StorageException {
     String path = address.leasePath(entry.name());
@@ -406,7 +406,10 @@ final class DirectoryStore extends LeaseStore {
     return DirectoryCheck.fileSystem(path());
   }
 
-  /** Each daemon that may do so sets the bit when it opens the lockspace. */
+  /**
+   * Warns of a lockspace on NFS without the set-group-ID bit. Each daemon that is allowed to sets
+   * that bit when it opens the lockspace.
+   */
   @Override
   public Optional<Finding> lockspaceFinding() {
     return storageType().flatMap(this::withoutSharingBit);
@@ -425,7 +428,7 @@ final class DirectoryStore extends LeaseStore {
         return Optional.empty();
       }
     } catch (IOException e) {
-      return Optional.empty(); // whoever uses the lockspace says what is wrong with it
+      return Optional.empty(); // the next user of the lockspace reports the error
     }
     return Optional.of(
         Finding.warning(

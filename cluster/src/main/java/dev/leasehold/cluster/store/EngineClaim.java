@@ -12,12 +12,14 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.LeaseException;
 import java.util.List;
 
-/** By an engine in this process, which has joined the lockspace. */
+/** A claim that takes leases with an engine in this process, which has joined the lockspace. */
 public final class EngineClaim implements Claim {
   private final LeaseSession session;
   private List<Lease> held = List.of();
 
   /**
+   * Opens a session of the engine for this process.
+   *
    * @throws LeaseException if this process cannot be registered
    */
   public EngineClaim(LeaseManager manager) throws LeaseException {
@@ -40,7 +42,7 @@ public final class EngineClaim implements Claim {
     try {
       session.releaseAll();
     } catch (LeaseException e) {
-      // Cleared: there is nothing to release. Anything else goes on in the background.
+      // A cleared lease needs no release. Any other release continues in the background.
     }
   }
 

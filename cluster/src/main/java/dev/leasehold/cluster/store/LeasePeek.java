@@ -15,12 +15,12 @@ import java.util.Arrays;
 import java.util.Set;
 
 /**
- * A look at a lease file through the page cache, which may be stale: for words, and for telling
- * what is worth a closer look. Nothing is removed on its account alone.
+ * A read of a lease file through the page cache, which may be stale. It serves messages and the
+ * choice of candidates; nothing is removed on its account alone.
  *
- * @param content what it seems to be
+ * @param content what the file seems to be
  * @param owned whether the leader names an owner
- * @param lockspace that its leader names, empty if it has none
+ * @param lockspace the lockspace that the leader names, empty if there is none
  * @param disk the path in the last exclusive holder's note, empty if there is none
  */
 record LeasePeek(Content content, boolean owned, String lockspace, String disk) {
@@ -30,7 +30,7 @@ record LeasePeek(Content content, boolean owned, String lockspace, String disk) 
   /** 1, 2, 4 and 8 MiB (docs/spec/ondisk.md 2). */
   private static final Set<Long> LEASE_SIZES = Set.of(1L << 20, 2L << 20, 4L << 20, 8L << 20);
 
-  /** Looks at a file. */
+  /** Reads and classifies a file. */
   static LeasePeek at(OpenDirectory directory, String name) throws IOException {
     try (FileChannel channel = directory.read(name)) {
       byte[] head = read(channel, 0, SECTOR);

@@ -23,7 +23,7 @@ public interface LeaseRemover {
   /**
    * Removes a lease that the claim holds. The caller drops the claim afterwards.
    *
-   * @param hostId with which the lease was taken
+   * @param hostId the host id with which the lease was taken
    */
   void remove(String name, long hostId, Claim claim) throws LeaseException, StorageException;
 }

@@ -43,17 +43,17 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
 
   private static final int SECTOR = 4096;
 
-  /** For a read that is waited for by {@link #probes}. */
+  /** The timeout of a read whose wait is limited by {@link #probes} instead. */
   private static final Duration UNLIMITED = Duration.ofDays(365);
 
   final HostSystem host;
   final Storage storage;
   final StoreAddress address;
 
-  /** A read that hangs cannot be ended, so no second one is begun meanwhile. */
+  /** Runs one probe at a time, because a read that hangs cannot be cancelled. */
   private final BoundedCalls probes;
 
-  /** What a store may be wanted for, and not every kind of store can do. */
+  /** The uses that not every kind of store supports. */
   public enum Use {
     /** To be the primary store of a cluster that has additional ones. */
     FORWARDING,
@@ -69,7 +69,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
    * What {@link #prepare} would do.
    *
    * @param findings whether the storage is fit for leases
-   * @param work in words; empty if nothing has to be done
+   * @param work what has to be done, in words; empty if nothing
    */
   public record Plan(List<Finding> findings, Optional<String> work) {}
 
@@ -81,8 +81,8 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   }
 
   /**
-   * The store at an address. Its path alone says which kind it is, so this looks at nothing: a path
-   * below {@code /dev} is a device, and so is a file {@code NAME.img} with the image of one.
+   * The store at an address. Its path alone says which kind it is, so this accesses no storage: a
+   * path below {@code /dev} is a device, and so is a file {@code NAME.img} with the image of one.
    */
   public static LeaseStore at(HostSystem host, StoreAddress address) {
     return LinuxHost.isBelowDev(address.path()) || address.path().endsWith(".img")
@@ -100,7 +100,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
     return address.path();
   }
 
-  /** Whether this kind of store can be used so. Does not block. */
+  /** Whether this kind of store supports a use. Does not block. */
   public abstract boolean supports(Use use);
 
   /** {@code directory} or {@code device}, for messages. Does not block. */
@@ -118,8 +118,8 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   public abstract Optional<String> absence();
 
   /**
-   * What to do about storage that should be there and is not, so that a store which cannot be read
-   * may be in use all the same. Empty if nothing speaks against the store being gone.
+   * Returns why the storage is missing although it should be there. A store that cannot be read may
+   * then still be in use. The result is empty if the store may really be gone.
    */
   public abstract Optional<Detachment> detachment();
 
@@ -152,7 +152,8 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
    * Reads a sector directly, and waits at most ten seconds. The kernel answers other questions
    * about a file from its caches, also while the storage hangs.
    *
-   * @throws LeaseFailure of the kind {@code HANGS}. Other faults are left to the next user
+   * @throws LeaseFailure of the kind {@code HANGS}. if no answer comes; other faults are not
+   *     reported
    */
   public final void requireAnswer() throws LeaseFailure {
     try {
@@ -298,8 +299,9 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
    * Creates a lease that was never taken, unless its name is in use. A store does this only if it
    * {@link #supports} forwarding; the leases of disks are created by their first acquisition.
    *
-   * @param lockspace that the lease names: this store's, or another's for a forwarding record
-   * @param geometry of this store's lockspace
+   * @param lockspace the lockspace that the lease names: this store's, or another's for a
+   *     forwarding record
+   * @param geometry the geometry of this store's lockspace
    * @throws LeaseFailure also if the lease may still appear later
    */
   public abstract void create(
@@ -318,7 +320,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
         boolean _ = storage.unlink(address.leasePath(lease), open, TIMEOUT);
         return;
       } catch (StorageException e) {
-        // A directory changes once at a time, so a call that ends proves that earlier ones have.
+        // Changes of a directory are serialized, so a call that ends proves that earlier ones have.
         if (e.errno() != StorageException.TIMED_OUT) {
           throw e.toLeaseException();
         }
@@ -326,7 +328,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
     }
   }
 
-  /** Looks at what is under a name; empty if it is gone, or of no concern to a cleanup. */
+  /** Examines the entry with this name; empty if it is gone, or of no concern to a cleanup. */
   public abstract Optional<StoreEntry> inspect(String name) throws IOException;
 
   /**
@@ -339,7 +341,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   /**
    * A remover for one cleanup. Does not block.
    *
-   * @param timeout of each transfer
+   * @param timeout the limit for each transfer
    */
   public abstract LeaseRemover remover(Duration timeout);
 

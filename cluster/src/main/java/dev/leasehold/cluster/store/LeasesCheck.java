@@ -12,7 +12,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The leases: how many there are, and whether some block their disks. */
+/** Counts the leases of a directory, and finds the damaged ones that block their disks. */
 final class LeasesCheck {
   private static final int MOST_NAMES = 5;
   private static final int MOST_FILES = 200_000;

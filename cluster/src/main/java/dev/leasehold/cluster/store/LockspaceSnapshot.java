@@ -17,7 +17,7 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * The lockspace of a store at one moment, as somebody reads it who need not have joined it.
+ * The lockspace of a store at one moment, as read by a program that need not have joined it.
  *
  * @param address the path of the store, with the name that its lockspace has
  * @param first the delta lease of host id 1, which has not been checked

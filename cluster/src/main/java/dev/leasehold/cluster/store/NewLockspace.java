@@ -21,11 +21,11 @@ import java.util.UUID;
 import java.util.function.Function;
 
 /**
- * Makes the lockspace of a lease directory that has none, complete or not at all.
+ * Atomically creates the lockspace of a lease directory that has none.
  *
- * <p>Never beside lease files: a lease is made by a host that has joined the lockspace, so there
- * was one, and hosts may be using it still. A new one would show none of them, and their leases
- * would be free for all.
+ * <p>It refuses a directory with lease files. Only a host that has joined creates a lease, so there
+ * was a lockspace, and hosts may still be using it. A new one would show none of those hosts, and
+ * their leases would be free for all.
  *
  * @param store a directory
  */
@@ -79,7 +79,7 @@ public record NewLockspace(HostSystem host, StoreAddress store) {
     }
   }
 
-  /** What is wrong with leases that have no lockspace, and the way out. */
+  /** The message for leases that have no lockspace, with the remedy. */
   private static String withoutLockspace(String directory, long leases) {
     return ("the lease directory %s has %s%s but no lockspace (%s): it was removed, or only a part"
             + " of the directory was put back. Hosts may still use it, and with a new one their"
