@@ -34,7 +34,7 @@ final class AccountChange {
   private AccountChange() {}
 
   /**
-   * Requires that this account can read and write the files of the leases that are in use.
+   * Checks that this account can read and write the files of the leases that are in use.
    *
    * @throws BadOption if it cannot, or if that cannot be found out in time
    */

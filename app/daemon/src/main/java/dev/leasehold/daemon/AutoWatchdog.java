@@ -8,9 +8,9 @@ import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 
 /**
- * {@code watchdog = "auto"}: wdmd if it answers, else the device if there is one, else nothing.
- * That is decided with each lockspace that is joined, and as long as there is nothing with each
- * renewal: wdmd may be started, and a driver loaded, while the daemon runs. Thread-safe.
+ * The watchdog of {@code watchdog = "auto"}: wdmd if it answers, else the device if there is one,
+ * else none. The choice is made at each join, and at each renewal while there is none, because wdmd
+ * may be started or a driver loaded while the daemon runs. Thread-safe.
  */
 final class AutoWatchdog implements Watchdog {
   private final Watchdog wdmd;
@@ -22,9 +22,9 @@ final class AutoWatchdog implements Watchdog {
   private volatile Watchdog chosen;
 
   /**
-   * @param wdmdAnswers whether somebody listens at its socket; the file alone is left behind by one
-   *     that has ended
-   * @param told whether it protects, and that in words: at first, and when it changes
+   * @param wdmdAnswers whether a process listens at wdmd's socket; the file alone may be left from
+   *     a wdmd that has exited
+   * @param told receives whether the watchdog protects, and a message, at first and at each change
    */
   AutoWatchdog(
       Watchdog wdmd,
@@ -55,7 +55,7 @@ final class AutoWatchdog implements Watchdog {
     return wdmdAnswers.getAsBoolean() ? wdmd : deviceExists.getAsBoolean() ? device : none;
   }
 
-  /** The one that was there when it was looked last. */
+  /** The watchdog that was chosen last. */
   Watchdog current() {
     return chosen;
   }
@@ -95,7 +95,7 @@ final class AutoWatchdog implements Watchdog {
     return now.equals(none) ? new LateTest(() -> openIfAny(name)) : now.open(name);
   }
 
-  /** Of a lockspace that was joined when there was nothing. */
+  /** Opens the test of a lockspace that was joined without a watchdog, if there is one now. */
   private Optional<Test> openIfAny(String name) throws WatchdogException {
     Watchdog now = choose();
     return now.equals(none) ? Optional.empty() : Optional.of(now.open(name));

@@ -12,11 +12,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Running without a terminal. A JVM cannot fork, so the same command is started once more, told to
- * be the daemon, and waited for until it serves: so a script may use it in its next line.
+ * Puts the daemon into the background. A JVM cannot fork, so the same command is started again as
+ * the daemon. The starter waits until the daemon serves, so that a script may use it in its next
+ * line.
  *
- * <p>As with the original (docs/spec/wire.md 7.6) the exit code of who starts it is 0 even if the
- * daemon then fails, e.g. because another one runs; but here its reason is shown.
+ * <p>As with the original (docs/spec/wire.md 7.6), the starter's exit code is 0 even if the daemon
+ * then fails, e.g. because another daemon runs. Here the reason is shown, however.
  */
 public final class Background {
   private static final String MARK = "LEASEHOLD_IN_BACKGROUND";
@@ -28,7 +29,7 @@ public final class Background {
     return environment.variables().containsKey(MARK);
   }
 
-  @SuppressWarnings("SystemOut") // whoever started it reads this
+  @SuppressWarnings("SystemOut") // the user who started the daemon reads this
   static int launch() {
     ProcessBuilder builder =
         new ProcessBuilder(commandLine())
@@ -50,10 +51,10 @@ public final class Background {
     }
   }
 
-  /** How this process was started. */
+  /** Returns the command line with which this process was started. */
   public static List<String> commandLine() {
     try {
-      // ProcessHandle gives it up to a page only, and a class path may be longer.
+      // ProcessHandle returns at most one page of it, and a class path may be longer.
       String all = Files.readString(Path.of("/proc/self/cmdline"), StandardCharsets.UTF_8);
       List<String> words = new ArrayList<>(List.of(all.split("\0", -1)));
       words.removeLast();
@@ -64,13 +65,13 @@ public final class Background {
     }
   }
 
-  /** Lets whoever started it go on. */
+  /** Tells the starter that the daemon serves, so that the starter exits. */
   static void ready() {
     tell(READY);
   }
 
-  /** The same with why the daemon does not start. */
-  @SuppressWarnings("SystemOut") // a pipe to whoever started it
+  /** Sends the starter its one message: that the daemon is ready, or why it does not start. */
+  @SuppressWarnings("SystemOut") // standard output is a pipe to the starter
   static void tell(String words) {
     System.out.println(words);
     System.out.close();

@@ -19,10 +19,10 @@ import java.util.Optional;
 import java.util.function.UnaryOperator;
 
 /**
- * The configuration files of a daemon, and copies of them as they were when one started last. While
- * guests of an earlier daemon need another one, a mistake in a file does not keep that from
- * starting: it goes on with the copies. A change with which the leases of these guests could not be
- * kept counts as a mistake. Not thread-safe.
+ * The configuration files of a daemon, and copies of them from the last start. While guests of an
+ * earlier daemon need a new one, a mistake in a file does not keep the daemon from starting: it
+ * uses the copies. A change with which those guests would lose their leases counts as a mistake.
+ * Not thread-safe.
  */
 final class ConfigurationFiles {
   private final Settings.Source source;
@@ -41,9 +41,9 @@ final class ConfigurationFiles {
   }
 
   /**
-   * Reads them.
+   * Reads the files, or their copies if necessary.
    *
-   * @param files that the source reads; some may be missing
+   * @param files the files that the source reads; some may be missing
    * @throws BadOption if there is a mistake in them, and no guest needs the daemon
    */
   static ConfigurationFiles read(Settings.Source source, List<Path> files) throws BadOption {
@@ -61,7 +61,7 @@ final class ConfigurationFiles {
     if (last.isPresent()) {
       return new ConfigurationFiles(source, files, last.get(), Optional.of(mistake.words()));
     }
-    // What can be read fails at the start, in its own words.
+    // Settings that could be parsed are returned, so that the start fails with its own message.
     return new ConfigurationFiles(source, files, now.orElseThrow(() -> mistake), Optional.empty());
   }
 
@@ -71,8 +71,8 @@ final class ConfigurationFiles {
     if (last.isEmpty()) {
       return;
     }
-    // In another run directory nobody finds the journal, and the guard of the last daemon starts a
-    // second daemon with the same host lease.
+    // In another run directory the journal would not be found, and the guard of the last daemon
+    // would start a second daemon with the same host lease.
     Path directory = last.get().environment().runDirectory();
     if (!directory.equals(now.environment().runDirectory())) {
       throw new BadOption(
@@ -86,7 +86,7 @@ final class ConfigurationFiles {
     }
   }
 
-  /** What can be known before a start to be in its way. */
+  /** Checks what can be checked before the start: that the configured user and group exist. */
   private static Settings checked(Settings settings) throws BadOption {
     Account _ = account(settings);
     return settings;
@@ -102,14 +102,14 @@ final class ConfigurationFiles {
 
   private static Optional<Settings> copied(Settings.Source source) {
     try {
-      OwnDirectory.check(LastStart.directory()); // else anybody could have written them
+      OwnDirectory.check(LastStart.directory()); // else anybody could have written the copies
       return Optional.of(checked(source.read(LastStart::copyOf)));
     } catch (IOException | Failure | BadOption e) {
       return Optional.empty();
     }
   }
 
-  /** Whether guests have leases of its last daemon. */
+  /** Whether live guests have leases of the last daemon in this run directory. */
   static boolean isNeeded(Environment environment) {
     Processes processes = HostPorts.processes();
     return NotedHolders.read(environment.runDirectory().resolve("sanlock.sock"), processes)
@@ -117,17 +117,17 @@ final class ConfigurationFiles {
         .isPresent();
   }
 
-  /** What they say, or said before there was a mistake in them. */
+  /** The settings of the files, or of their copies if the files have a mistake. */
   Settings settings() {
     return settings;
   }
 
-  /** The mistake for which they are ignored, with file and line. */
+  /** The mistake for which the files are ignored, with file and line. */
   Optional<String> mistake() {
     return mistake;
   }
 
-  /** Copies them for the next daemon, unless they are ignored. */
+  /** Copies the files for the next daemon, unless they are ignored. */
   void keep() throws IOException {
     if (mistake.isPresent()) {
       return;
@@ -140,7 +140,7 @@ final class ConfigurationFiles {
         } catch (Failure e) {
           throw new IOException(e.getMessage(), e);
         }
-        // The copy is no record, because the same parsers read it as read the file.
+        // The copy is a plain file and not a record, because the same parsers read it.
         AtomicFile.replaceWithoutFlush(copy, Files.readAllBytes(file), 0600).close();
       } else {
         Files.deleteIfExists(copy);
@@ -148,7 +148,7 @@ final class ConfigurationFiles {
     }
   }
 
-  /** Whether they were changed since the last look, and there is no mistake in them any more. */
+  /** Whether the files were changed since the last call, and no longer have a mistake. */
   boolean areMended() {
     int now = content(files);
     if (now == seen) {
@@ -163,7 +163,7 @@ final class ConfigurationFiles {
     }
   }
 
-  /** A number that changes with them. */
+  /** A hash of the files' contents. */
   static int content(List<Path> files) {
     int all = 0;
     for (Path file : files) {

@@ -58,9 +58,9 @@ import java.util.concurrent.TimeoutException;
  * One daemon, from its start to its end, in the original's order (docs/spec/algorithms.md 7.4): run
  * directory and lock, own name, user, memory, engine, services.
  *
- * <p>It ends by SIGTERM, SIGINT or SIGHUP, but not while anybody has leases ({@link OrderlyEnd}),
- * or by a command of a service, which is refused while lockspaces are joined (7.5). However it
- * ends, the next one goes on with the leases that are in use ({@link Restart}).
+ * <p>The daemon ends by SIGTERM, SIGINT or SIGHUP, but not while anybody has leases ({@link
+ * OrderlyEnd}), or by a command of a service, which is refused while lockspaces are joined (7.5).
+ * However it ends, the next daemon resumes the leases that are in use ({@link Restart}).
  */
 final class Daemon {
   private static final int REALTIME_PRIORITY = 1;
@@ -70,10 +70,10 @@ final class Daemon {
 
   private static final Duration OWN_DISK = Duration.ofSeconds(2);
 
-  /** Renewals go on meanwhile. */
+  /** How long the ending daemon waits for its last events to be delivered. Renewals continue. */
   private static final Duration LAST_EVENTS = Duration.ofSeconds(5);
 
-  /** That wait for a disk, or for people to be told. */
+  /** The most events that may wait for the disk, or for {@code notify_command}. */
   private static final int MOST_EVENTS = 1000;
 
   private static final String CONFIGURATION = "files";
@@ -92,8 +92,8 @@ final class Daemon {
   private final Deque<Service> open = new ConcurrentLinkedDeque<>();
 
   /**
-   * @param configuration with its services, in the order in which they are opened
-   * @param handedOver by systemd
+   * @param configuration the settings, with the services in the order in which they are opened
+   * @param handedOver the descriptors that systemd has handed over
    * @param whenReady called once when clients can connect
    */
   Daemon(
@@ -109,9 +109,9 @@ final class Daemon {
   }
 
   /**
-   * Runs until it is ended.
+   * Runs the daemon until it is ended.
    *
-   * @throws IOException if it cannot start, with words for an administrator
+   * @throws IOException if it cannot start, with a message for an administrator
    */
   void run() throws IOException {
     Account account = DaemonAccount.of(options);
@@ -120,7 +120,7 @@ final class Daemon {
     }
     try (RunDirectory directory = RunDirectory.lock(environment.runDirectory())) {
       if (environment.isSubstitute()) {
-        var _ = directory.offer(); // whoever starts the real one meanwhile is not refused
+        var _ = directory.offer(); // so that a regular daemon can take over from the substitute
       }
       soon(Threads.supply("leasehold-own-disk", this::provideForEvents))
           .filter(why -> !why.isEmpty())
@@ -140,7 +140,10 @@ final class Daemon {
     }
   }
 
-  /** VDSM looks whether the groups of the user sanlock count for this process, whoever it is. */
+  /**
+   * Switches to the daemon's account. Root also joins the groups of the user sanlock, because VDSM
+   * checks that this process has them.
+   */
   private void act(Account account) throws IOException {
     if (isRoot(account)) {
       try {
@@ -157,7 +160,7 @@ final class Daemon {
     return account.uid() == Account.ROOT.uid();
   }
 
-  /** Says why events are not kept; told they are all the same. */
+  /** Creates the directory of the events file. Returns a warning for the log, or an empty text. */
   private String provideForEvents() {
     Path directory = environment.events().getParent();
     if (directory != null && !directory.equals(environment.runDirectory())) {
@@ -283,7 +286,7 @@ final class Daemon {
     return kept;
   }
 
-  /** What was wrong with the journal of the daemon before this one, if it had one. */
+  /** Restores the previous daemon's journal if it is lost, and returns what was wrong with it. */
   private Optional<String> restore(Path journal, LinuxPorts ports) throws IOException {
     Optional<String> directory =
         options.text(DaemonOption.LEASE_DIRECTORY).filter(_ -> environment.ownsState());
@@ -295,7 +298,8 @@ final class Daemon {
   }
 
   /**
-   * What comes from the host's own disk, unless that hangs: until this daemon renews, nobody does.
+   * Waits briefly for a result from the host's own disk. A disk that hangs must not delay the
+   * start, because nobody renews the leases until this daemon does.
    */
   private <T> Optional<T> soon(CompletableFuture<T> result) {
     try {
@@ -331,8 +335,8 @@ final class Daemon {
   }
 
   /**
-   * @param former the name of the daemon before this one, if there is something to go on with: its
-   *     records are signed with it
+   * @param former the name of the previous daemon, if there are leases to resume; their records are
+   *     signed with it
    */
   private EngineConfig engineConfig(Optional<Name> former) {
     return EngineConfig.of(
@@ -357,7 +361,7 @@ final class Daemon {
 
   private void startServices(DaemonContext context, Troubles troubles) throws IOException {
     boolean needed =
-        !context.restart().isDecided() // the storage hangs: nobody knows yet
+        !context.restart().isDecided() // the storage hangs, so the holders are not known yet
             || !context.manager().leases().snapshot().holdersOf(_ -> true).isEmpty();
     for (Service.Maker maker : configuration.settings().makers()) {
       Service made = maker.make(context);
@@ -367,7 +371,7 @@ final class Daemon {
         if (!needed && made.isNeeded()) {
           throw e;
         }
-        // Whoever has leases needs renewals, and not this service.
+        // The holders need their renewals more than this service, so the daemon starts without it.
         String name = made.name();
         troubles.begin(
             name,
@@ -401,12 +405,12 @@ final class Daemon {
         troubles.over(made.name(), "the daemon serves " + made.name() + " again");
         return;
       } catch (IOException e) {
-        // That is known.
+        // The problem is already reported.
       }
     }
   }
 
-  /** Until the mistake for which the files are ignored is mended. */
+  /** Reports that the configuration is ignored, and watches for its repair. */
   private void watchConfiguration(
       DaemonContext context, Troubles troubles, String mistake, OrderlyEnd end) {
     Instant now = context.clock().wallTime();
@@ -422,13 +426,13 @@ final class Daemon {
     }
     if (service.exists() && !end.hasBegun()) {
       troubles.over(CONFIGURATION, "the configuration is right again, and is used");
-      ended.complete(null); // systemd starts the next one
+      ended.complete(null); // systemd starts the next daemon
     } else {
       troubles.begin(CONFIGURATION, ProblemKind.CONFIGURATION_PENDING.problem());
     }
   }
 
-  /** What nobody tells. */
+  /** Polls for problems that no event announces: unprotected guests and an unwritable journal. */
   private void watch(Restart restart, Troubles known, UnprotectedGuests guests, Tasks tasks) {
     Optional<String> told = Optional.empty();
     while (!ended.isDone()) {
@@ -462,7 +466,7 @@ final class Daemon {
         String.join(", ", List.copyOf(open).reversed().stream().map(Service::name).toList());
     Name name = manager.config().hostName();
     log.info("ready as " + name + " at " + environment.runDirectory() + ", services: " + names);
-    // In the original's words, and as urgent: scripts look for them in the log.
+    // The original's wording and priority, because scripts search the log for this line.
     log.warn(
         "sanlock daemon started %s host %s (%s)"
             .formatted(SANLOCK_VERSION, name, HostName.current()));
@@ -470,7 +474,7 @@ final class Daemon {
     whenReady.run();
   }
 
-  /** Whoever waits for an answer gets it, if it does not take long. */
+  /** Waits a few seconds for running commands, so that their clients get an answer. */
   private static void awaitCommands(LeaseManager manager, Tasks tasks) {
     for (int i = 0; i < LAST_LOOKS; i++) {
       if (manager.leases().snapshot().holders().stream().noneMatch(one -> one.commandActive())) {
@@ -484,7 +488,7 @@ final class Daemon {
     List.copyOf(open).forEach(Service::retire);
   }
 
-  /** A task that ends by an exception is a fault of leasehold: nobody may miss it. */
+  /** Logs a task that ended with an exception. That is a bug, and must not go unnoticed. */
   private void taskFailed(String task, Throwable failure) {
     log.error("internal error in the task " + task + ": " + failure);
     for (StackTraceElement frame : failure.getStackTrace()) {

@@ -13,8 +13,8 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
 /**
- * As whom the daemon acts: user and group {@code sanlock} if both exist, else root. The group alone
- * may use its socket.
+ * The account as which the daemon acts: by default user and group {@code sanlock} if both exist,
+ * else root. Only that group may use its socket.
  */
 final class DaemonAccount {
   /** The original's user and group. */
@@ -25,9 +25,9 @@ final class DaemonAccount {
   private DaemonAccount() {}
 
   /**
-   * The account of the options.
+   * The account that the options name.
    *
-   * @throws IOException if there is none of a name that was given
+   * @throws IOException if a named user or group does not exist
    */
   static Account of(DaemonOptions options) throws IOException {
     Account account = byDefault();
@@ -43,16 +43,16 @@ final class DaemonAccount {
   }
 
   /**
-   * Who may do everything at the sanlock socket, besides root.
+   * The ids of the users who may do everything at the sanlock socket, besides root.
    *
-   * @param trouble told of each name that is nobody's
+   * @param trouble is told of each name that belongs to no user
    */
   static Set<Integer> operators(DaemonOptions options, Consumer<String> trouble) {
     Set<Integer> found = new HashSet<>();
     for (String name : options.list(DaemonOption.OPERATOR)) {
       Optional<Account> user = find(name);
       user.ifPresent(account -> found.add(account.uid()));
-      // The default is there on hosts without VDSM, too.
+      // No warning for the default user, which is missing on hosts without VDSM.
       if (user.isEmpty() && !name.equals(DaemonOption.OPERATOR.usual())) {
         trouble.accept(
             "operator = " + name + " in sanlock.conf has no effect: there is no user of that name");
@@ -68,7 +68,7 @@ final class DaemonAccount {
         : Account.ROOT;
   }
 
-  /** A user by his name or number. */
+  /** Finds a user by name or number. */
   private static Optional<Account> find(String name) {
     return NUMBER.matcher(name).matches()
         ? Optional.of(new Account(name, Integer.parseInt(name), Account.ROOT.gid()))

@@ -19,21 +19,21 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * What a service finds in the daemon.
+ * What the daemon provides to its services.
  *
- * @param options what the daemon was told
- * @param environment where it runs
- * @param account as whom it acts: owner and group of sockets
- * @param operators users who may do everything at the sanlock socket
+ * @param options the daemon's options
+ * @param environment its run directory and its environment variables
+ * @param account the account as which it acts, and the owner and group of its sockets
+ * @param operators the users who may do everything at the sanlock socket
  * @param manager the engine
- * @param ports the outside world
- * @param watchdog what resets this host
+ * @param ports the engine's ports on Linux
+ * @param watchdog the watchdog that resets this host
  * @param kept its sockets, those that systemd has handed over, and those that outlive it
- * @param restart what the daemon before this one has left
+ * @param restart what the previous daemon has left
  * @param log the daemon's log
- * @param events what has happened
+ * @param events the daemon's events
  * @param report makes the current report, see {@link Service#report}
- * @param end ends the daemon: to be called when the engine has been shut down
+ * @param end ends the daemon; to be called when the engine has been shut down
  */
 public record DaemonContext(
     DaemonOptions options,
@@ -50,23 +50,23 @@ public record DaemonContext(
     Supplier<Report> report,
     Runnable end) {
 
-  /** Of the ports. */
+  /** Returns the clock of the ports. */
   public Clock clock() {
     return ports.clock();
   }
 
-  /** Of the ports. */
+  /** Returns the tasks of the ports. */
   public Tasks tasks() {
     return ports.tasks();
   }
 
-  /** A listener that outlives the removal of its file. */
+  /** Creates a listener that outlives the removal of its file. */
   LastingListener listener(SocketFile file) throws IOException {
     UnixSockets sockets = kept.sockets();
     return new LastingListener(sockets.listen(file), file, sockets, tasks(), log::warn);
   }
 
-  /** The same, of one that systemd has handed over. */
+  /** Like {@link #listener}, for a socket that systemd has handed over. */
   LastingListener inherited(int descriptor, SocketFile file) throws IOException {
     return LastingListener.inherited(descriptor, file, kept.sockets(), tasks(), log::warn);
   }

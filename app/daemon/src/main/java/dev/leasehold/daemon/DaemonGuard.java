@@ -33,21 +33,22 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A shell beside the daemon that waits for its death. If guests have leases then, and half of the
- * time is over in which they must be renewed, and no other daemon runs, it starts a substitute: the
- * same daemon once more, which ends when nobody has leases, or another daemon comes. If not even
- * that can be started in time, the shell ends the guests when their leases are lost. Thread-safe.
+ * A shell beside the daemon that waits for the daemon's death. If guests then have leases, half of
+ * the time for their renewal has passed, and no other daemon runs, the shell starts a substitute.
+ * That is the same daemon once more, which ends when nobody has leases or another daemon starts. If
+ * not even the substitute starts in time, the shell ends the guests when their leases are lost.
+ * Thread-safe.
  */
 final class DaemonGuard implements LeaseListener {
-  /** In the environment of a substitute. */
+  /** The environment variable that marks a substitute. */
   static final String SUBSTITUTE = "LEASEHOLD_SUBSTITUTE";
 
   /**
-   * Its arguments are the run directory and the command of the substitute. It is told in lines who
-   * has leases: "leases", for how many seconds they are good, how many a guest has to stop when
-   * they are lost, and PID:START of each, where field 22 of /proc/PID/stat tells a process from a
-   * later one with its number. "also" is such a line with more of them. "alone" says that the guard
-   * of the daemon before is not needed any more.
+   * The guard's script. Its arguments are the run directory and the command of the substitute. It
+   * reads lines that say who has leases: "leases", the seconds for which they are valid, the
+   * seconds that a guest has to stop when they are lost, and PID:START of each holder. START is
+   * field 22 of /proc/PID/stat, which tells a process from a later one with its pid. "also" is such
+   * a line with further holders. "alone" says that the previous daemon's guard is no longer needed.
    */
   static final String SCRIPT =
       """
@@ -146,10 +147,13 @@ final class DaemonGuard implements LeaseListener {
   private static final String SHELL = "/bin/sh";
   private static final String NAME = "leasehold-daemon-guard";
 
-  /** For each holder that a report names: hundreds of lockspaces may renew while one is made. */
+  /**
+   * The pause after a full report, for each holder in it. It merges the reports that hundreds of
+   * renewing lockspaces would cause.
+   */
   private static final Duration PAUSE = Duration.ofMillis(1);
 
-  /** Somebody who has leases in a lockspace. */
+  /** A holder that has leases in a lockspace. */
   private record User(HolderId holder, Name lockspace) {}
 
   private final int grace;
@@ -162,9 +166,9 @@ final class DaemonGuard implements LeaseListener {
   private Optional<Tasks.Signal> news = Optional.empty();
 
   /**
-   * Starts it, with the rights that this process has now.
+   * Starts the guard, with the rights that this process has now.
    *
-   * @param grace seconds that a guest has to stop
+   * @param grace the seconds that a guest has to stop
    */
   DaemonGuard(Environment environment, int grace, Consumer<String> warning) {
     this.grace = grace;
@@ -183,22 +187,22 @@ final class DaemonGuard implements LeaseListener {
   }
 
   /**
-   * Whether that of a daemon before this one still looks after guests with leases. It is known by
-   * its command, since all files in the run directory may be gone.
+   * Whether the guard of an earlier daemon still watches guests with leases. It is recognized by
+   * its command line, since all files in the run directory may be gone.
    */
   static boolean isAlive(Path runDirectory) {
     return guards(runDirectory).findAny().isPresent();
   }
 
   /**
-   * The daemon of this directory that still runs, by its guard: the files there may be gone, and
-   * with them the lock.
+   * Finds a running daemon of this directory through its guard. The lock does not tell, because the
+   * files there may be gone.
    */
   static Optional<ProcessHandle> daemon(Path runDirectory) {
     return guards(runDirectory)
         .flatMap(
             guard -> {
-              // It was started with the command of its daemon, up to how that calls java.
+              // The guard's command line ends with its daemon's, apart from the path of java.
               String line = commandLine(guard);
               int java = line.indexOf(marked(runDirectory)) + marked(runDirectory).length();
               String arguments = line.substring(Math.max(0, line.indexOf('\0', java)));
@@ -210,7 +214,7 @@ final class DaemonGuard implements LeaseListener {
 
   private static Stream<ProcessHandle> guards(Path runDirectory) {
     // Not ProcessHandle.allProcesses: it reads the stat file of each process, which blocks for as
-    // long as a stranger lets an exec hang in a file system of his own.
+    // long as another user lets an exec hang in a file system of their own.
     return Stream.ofNullable(new File("/proc").list())
         .flatMap(Stream::of)
         .filter(name -> name.matches("[0-9]+") && isOwn(Path.of("/proc", name)))
@@ -229,11 +233,14 @@ final class DaemonGuard implements LeaseListener {
     }
   }
 
-  /** Any user can start a program of root's, such as su, with any command line. */
+  /**
+   * Whether a process really executes the shell. Any user can start a setuid program such as su
+   * with any command line.
+   */
   private static boolean isShell(ProcessHandle process) {
     try {
       Path program = Files.readSymbolicLink(Path.of("/proc", String.valueOf(process.pid()), "exe"));
-      // After an upgrade of the shell " (deleted)" stands behind its name.
+      // After an upgrade of the shell, " (deleted)" follows its name.
       return program.toString().startsWith(Path.of(SHELL).toRealPath().toString());
     } catch (IOException e) {
       return false;
@@ -244,7 +251,10 @@ final class DaemonGuard implements LeaseListener {
     return NAME + '\0' + runDirectory + '\0';
   }
 
-  /** Empty if it has ended, or is not ours. Those of a container have another root. */
+  /**
+   * A process's command line; empty if it has ended, is another user's, or has another root
+   * directory, as in a container.
+   */
   private static String commandLine(ProcessHandle handle) {
     Path process = Path.of("/proc", String.valueOf(handle.pid()));
     try {
@@ -256,7 +266,7 @@ final class DaemonGuard implements LeaseListener {
     }
   }
 
-  /** From now on this daemon renews, and not the one before it. */
+  /** Starts to keep the guard informed, now that this daemon renews the leases. */
   void follow(LeaseManager manager, Restart restart, Tasks tasks) {
     Tasks.Signal changed = tasks.newSignal();
     synchronized (this) {
@@ -281,8 +291,9 @@ final class DaemonGuard implements LeaseListener {
   }
 
   /**
-   * A journal that tells the guard, too. So it knows of a guest before that is answered, and may
-   * write: this process can be killed at any moment.
+   * Wraps a journal so that it informs the guard, too. The guard thus knows of a guest before the
+   * guest is answered and may write, which matters because this process can be killed at any
+   * moment.
    */
   LeaseJournal beside(LeaseJournal journal) {
     return changes -> {
@@ -312,9 +323,9 @@ final class DaemonGuard implements LeaseListener {
   }
 
   /**
-   * Says anew who has leases, and for how long they are good.
+   * Tells the guard all holders anew, and for how long their leases are valid.
    *
-   * @return how many have some
+   * @return the number of holders, counted once for each lockspace
    */
   private synchronized int tellAll() {
     Restart restart = before.orElseThrow();
@@ -323,7 +334,8 @@ final class DaemonGuard implements LeaseListener {
     now.holders().forEach(holder -> processes.put(holder.id(), holder.process()));
     told.clear();
     tell("leases", users(now));
-    // To read thousands of leases takes long, and the time that the former guard knows gets old.
+    // Relieve the former guard early: reading thousands of leases takes long, and its deadline
+    // ages.
     if (!alone
         && (decided
             || restart.left().stream()
@@ -336,7 +348,8 @@ final class DaemonGuard implements LeaseListener {
 
   private void tell(String word, Set<User> users) {
     Set<Name> lockspaces = users.stream().map(User::lockspace).collect(Collectors.toSet());
-    long good = Duration.ofHours(1).toSeconds(); // of a lockspace that is just being forgotten
+    long good =
+        Duration.ofHours(1).toSeconds(); // the value for a lockspace that is just being forgotten
     for (LockspaceView space : followed.orElseThrow().lockspaces().all()) {
       if (lockspaces.contains(space.spec().name().withoutResidue())) {
         good = Math.min(good, space.remaining().toSeconds());
@@ -352,7 +365,7 @@ final class DaemonGuard implements LeaseListener {
     told.addAll(users);
   }
 
-  /** This daemon ends. If nobody has leases, so does its guard. */
+  /** Ends the guard together with this daemon, unless leases are still in use. */
   void end() {
     boolean used =
         followed

@@ -26,7 +26,10 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/** A process that is a daemon: its log, its place in the background, its exit code. */
+/**
+ * Runs this process as a daemon: sets up its log, puts it into the background, and gives its exit
+ * code.
+ */
 public final class DaemonProcess {
   private static final String LOG_FILE = "/var/log/sanlock.log";
   private static final int EVERYTHING = 7;
@@ -36,11 +39,11 @@ public final class DaemonProcess {
   private DaemonProcess() {}
 
   /**
-   * Runs a daemon, in this process or in one of its own, as the settings say.
+   * Runs a daemon, in this process or in a background process, as the settings say.
    *
-   * @param source of its settings
-   * @param files that the source reads
-   * @return the exit code: 0 after an ordered end, or at once if it runs in the background; 1 if it
+   * @param source reads the daemon's settings
+   * @param files the files that the source reads
+   * @return the exit code: 0 after an orderly end, or at once if it runs in the background; 1 if it
    *     cannot start
    * @throws BadOption if there is a mistake in the files, and no guest needs this daemon
    */
@@ -87,7 +90,7 @@ public final class DaemonProcess {
     return HandedOver.of(System.getenv(), ProcessHandle.current().pid());
   }
 
-  /** The mistake is said when this process ends. */
+  /** Refuses clients for a while. The caller prints the mistake when this process ends. */
   private static void refuse(BadOption mistake, BooleanSupplier changed) {
     DaemonLog log = new DaemonLog(new LinuxClock(), ZoneId.systemDefault(), List.of());
     try {
@@ -115,16 +118,16 @@ public final class DaemonProcess {
     int toFile = options.number(DaemonOption.LOGFILE_PRIORITY);
     if (toFile >= 0) {
       try {
-        // A full disk does not stop it; the line is in memory, too.
+        // PrintStream ignores a full disk; the line is in memory, too.
         PrintStream file = new PrintStream(new FileOutputStream(LOG_FILE, true), true, UTF_8);
         sinks.add(upTo(toFile, line -> file.println(line.text(zone))));
       } catch (IOException e) {
-        // No reason not to run.
+        // The daemon runs without its log file.
       }
     }
     int toSystem = options.number(DaemonOption.SYSLOG_PRIORITY);
     if (!journal && toSystem >= 0) {
-      SystemLog log = new SystemLog("sanlock"); // as the original's daemon
+      SystemLog log = new SystemLog("sanlock"); // the same tag as the original's daemon
       sinks.add(upTo(toSystem, line -> log.write(line.priority(), line.withoutDate())));
     }
     return new DaemonLog(new LinuxClock(), zone, sinks);

@@ -6,11 +6,11 @@ import java.nio.file.Path;
 import java.util.Map;
 
 /**
- * What the environment variables of the original say (docs/spec/algorithms.md 7.3).
+ * The settings that the original takes from environment variables (docs/spec/algorithms.md 7.3).
  *
- * @param runDirectory of the lock file and the socket
+ * @param runDirectory the directory of the lock file and the socket
  * @param privileged whether limits are raised and the user is changed
- * @param variables all of them
+ * @param variables all environment variables
  */
 public record Environment(Path runDirectory, boolean privileged, Map<String, String> variables) {
   private static final String DEFAULT_RUN_DIRECTORY = "/run/sanlock";
@@ -20,7 +20,7 @@ public record Environment(Path runDirectory, boolean privileged, Map<String, Str
     variables = Map.copyOf(variables);
   }
 
-  /** Of {@code System.getenv()}, or a test's. */
+  /** Reads the given variables, which are {@code System.getenv()} outside of tests. */
   public static Environment of(Map<String, String> variables) {
     String directory = variables.getOrDefault("SANLOCK_RUN_DIR", DEFAULT_RUN_DIRECTORY);
     return new Environment(
@@ -29,15 +29,15 @@ public record Environment(Path runDirectory, boolean privileged, Map<String, Str
         variables);
   }
 
-  /** What outlives a boot of this host: where it was, which host id it had. */
+  /** Returns the directory of the state that outlives a reboot, such as this host's id. */
   public Path stateDirectory() {
     String named = variables.getOrDefault("LEASEHOLD_STATE_DIR", "");
     return named.startsWith("/") ? Path.of(named) : StateDirectory.path();
   }
 
   /**
-   * Whether what is in {@link #stateDirectory} is about this daemon: one with a run directory of
-   * its own may run beside the host's daemon, and must not take itself for that one.
+   * Whether {@link #stateDirectory} belongs to this daemon. A daemon with another run directory may
+   * run beside the host's daemon, and must not use that daemon's state.
    */
   boolean ownsState() {
     return runDirectory.equals(Path.of(DEFAULT_RUN_DIRECTORY))
@@ -45,8 +45,8 @@ public record Environment(Path runDirectory, boolean privileged, Map<String, Str
   }
 
   /**
-   * Where the events of this daemon are kept: over a boot for the host's own one. One with a run
-   * directory of its own has them there, so that they do not mix.
+   * Returns the events file. The host's daemon keeps it across reboots. A daemon with another run
+   * directory keeps it there, so that the two do not mix.
    */
   public Path events() {
     return runDirectory.equals(Path.of(DEFAULT_RUN_DIRECTORY))
@@ -54,7 +54,7 @@ public record Environment(Path runDirectory, boolean privileged, Map<String, Str
         : runDirectory.resolve("leasehold.events");
   }
 
-  /** Whether this daemon takes the place of one that was killed, see {@link DaemonGuard}. */
+  /** Whether this daemon replaces a daemon that was killed, see {@link DaemonGuard}. */
   boolean isSubstitute() {
     return variables.containsKey(DaemonGuard.SUBSTITUTE);
   }

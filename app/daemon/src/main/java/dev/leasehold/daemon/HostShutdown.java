@@ -40,7 +40,7 @@ final class HostShutdown {
   private Optional<Long> begin = Optional.empty();
 
   /**
-   * @param grace from SIGTERM to SIGKILL
+   * @param grace the time from SIGTERM to SIGKILL
    * @param warning takes lines for the log
    */
   HostShutdown(Processes processes, Duration grace, Consumer<String> warning) {

@@ -28,12 +28,17 @@ public record KeptSockets(
   private static final String TEST = "wdmd-";
   private static final String CLIENT = "client-";
 
-  /** A lockspace's name may have any characters, and systemd's names may not. */
+  /**
+   * The prefix of a test's name in systemd. It is hex-encoded, because a lockspace's name may have
+   * any characters, and systemd's names may not.
+   */
   private static String nameOf(String test) {
     return TEST + HexFormat.of().formatHex(test.getBytes(StandardCharsets.UTF_8)) + "-";
   }
 
-  /** Under a name of its own: the same test may be opened anew while the old one is closed. */
+  /**
+   * Uses a unique name, because the same test may be reopened while the old one is being closed.
+   */
   @Override
   public String keep(String test, int descriptor) {
     String name = nameOf(test) + System.nanoTime();
@@ -46,12 +51,12 @@ public record KeptSockets(
     service.keepNoMore(kept);
   }
 
-  /** A connection that was kept, and under which name. */
+  /** A connection that systemd has kept, with the name under which it was kept. */
   record Kept(String name, StreamConnection connection) {}
 
   /**
-   * The connection to wdmd of a test of the former daemon. If there are several, it is the one that
-   * was made last, whatever order systemd hands them over in.
+   * Takes the former daemon's connection to wdmd for a test. Of several it takes the newest, in
+   * whatever order systemd hands them over.
    */
   Optional<Kept> takeTest(String test) {
     String name = nameOf(test);
@@ -67,7 +72,7 @@ public record KeptSockets(
             });
   }
 
-  /** Closes what nobody has gone on with: systemd need not keep it any more, either. */
+  /** Closes the descriptors that nobody has taken, and has systemd drop those of tests. */
   void closeRest() {
     handedOver.closeRest().stream()
         .map(HandedOver.Descriptor::name)
@@ -80,16 +85,15 @@ public record KeptSockets(
     service.keep(CLIENT + holder.number(), client.descriptor());
   }
 
-  /** It has ended. */
+  /** Has systemd drop the connection of a client that has ended. */
   void keepNoMore(HolderId holder) {
     service.keepNoMore(CLIENT + holder.number());
   }
 
   /**
-   * The connections of the former daemon's registered clients. What belongs to none of them is
-   * closed.
+   * Takes the connections of the former daemon's registered clients, and closes any others.
    *
-   * @param holders those that are gone on with
+   * @param holders the holders that this daemon has resumed
    */
   Map<HolderId, StreamConnection> takeClients(List<HolderSnapshot> holders) {
     Map<HolderId, StreamConnection> clients = new LinkedHashMap<>();
@@ -104,14 +108,16 @@ public record KeptSockets(
         clients.put(id, connection.get());
       } else {
         connection.ifPresent(StreamConnection::close);
-        keepNoMore(id); // all of that name: the right one is kept again
+        keepNoMore(id); // drops all with that name, so the right one is stored again
         Optional.ofNullable(clients.get(id)).ifPresent(right -> keep(id, right));
       }
     }
     return clients;
   }
 
-  /** Numbers of holders may have been given out before: a stranger's connection must not count. */
+  /**
+   * Whether a connection is from the holder's process. A holder's number may have been used before.
+   */
   private static boolean isOf(StreamConnection connection, HolderSnapshot holder) {
     try {
       return connection.peer().pid() == holder.process().pid();

@@ -14,28 +14,28 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * As whom the program runs that a client wants run when its leases are lost: as the client, never
- * with more rights. Operators may have programs of root's run as root that the configuration names.
+ * Decides as which user a client's kill program runs when its leases are lost: as the client, never
+ * with more rights. Programs of root that the configuration lists run as root.
  *
  * @param rootPrograms files, or directories with a slash at the end
  */
 record KillRunner(List<String> rootPrograms) {
   /**
-   * The daemon is real-time, and the last to be ended when memory is short: its programs are
-   * neither.
+   * Resets what the program must not inherit from the daemon: real-time priority, and protection
+   * from the OOM killer.
    */
   private static final List<String> ORDINARY =
       List.of("/usr/bin/choom", "-n", "0", "--", "/usr/bin/chrt", "--other", "0");
 
-  /** Whatever root has in its environment is not for others. */
+  /** Clears the environment, because root's is not for other users. */
   private static final List<String> OWN_ENVIRONMENT =
       List.of("/usr/bin/env", "-i", "PATH=/usr/local/bin:/usr/bin:/bin");
 
   private static final String SETPRIV = "/usr/bin/setpriv";
 
   /**
-   * The daemon may lock all memory, and take a processor for itself for ever. Set before the
-   * process is the user's: he could stop it, and use the daemon's limits.
+   * Drops the daemon's unlimited locked memory and real-time priority. This comes before the change
+   * of the user, who could otherwise stop the process and use the daemon's limits.
    */
   private static final List<String> LIMITED =
       List.of("/usr/bin/prlimit", "--rtprio=0", "--memlock=8388608", "--core=0", "--");
@@ -43,9 +43,9 @@ record KillRunner(List<String> rootPrograms) {
   private static final int WRITABLE_BY_OTHERS = 0022;
 
   /**
-   * What runs the program.
+   * The command prefix that runs the program with the right user and limits.
    *
-   * @return empty if it runs as the daemon does, which is not root
+   * @return empty if the program runs as the daemon does, which is not root
    * @throws LeaseException EPERM if this daemon cannot act as the client
    */
   List<String> of(PeerProcess client, String program) throws LeaseException {
@@ -75,7 +75,7 @@ record KillRunner(List<String> rootPrograms) {
     return words;
   }
 
-  /** Whether it is on the list, and nobody but root can have written it. */
+  /** Whether the program is on the list, and nobody but root can have written it. */
   private boolean isOfRoot(String program) {
     Path path = Path.of(program);
     boolean listed =

@@ -19,9 +19,9 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Listens at a path for as long as the daemon runs: if somebody removes the socket's file, as a
- * restart of its systemd unit does, it is made again, or nobody could connect. systemd hands over a
- * socket whose file is gone, too, at each start from then on. Thread-safe.
+ * Listens at a path for as long as the daemon runs. If the socket's file is removed, as a restart
+ * of its systemd unit does, it is created again, because otherwise nobody could connect. That also
+ * covers a socket that systemd hands over although its file is gone. Thread-safe.
  */
 final class LastingListener implements StreamListener {
   private static final Duration LOOK = Duration.ofSeconds(2);
@@ -31,14 +31,14 @@ final class LastingListener implements StreamListener {
   private final Consumer<String> warning;
   private StreamListener current;
 
-  /** What leads here; empty if nothing does. */
+  /** The identity of the socket file that leads to this listener; empty if none does. */
   private Optional<Object> seen;
 
   private Optional<String> fault = Optional.empty();
   private boolean closed;
 
   /**
-   * @param first listens already; whether its file is still there is looked at first
+   * @param first a listener that is already open; its file is checked at once
    * @param warning takes lines for the log
    */
   LastingListener(
@@ -63,9 +63,9 @@ final class LastingListener implements StreamListener {
   }
 
   /**
-   * One that systemd has handed over.
+   * Wraps a socket that systemd has handed over.
    *
-   * @param file what it is to be like; where it was made its unit says
+   * @param file the owner and mode for a new file; the path is taken from the socket
    */
   static LastingListener inherited(
       int descriptor, SocketFile file, UnixSockets sockets, Tasks tasks, Consumer<String> warning)
@@ -75,17 +75,17 @@ final class LastingListener implements StreamListener {
         sockets.inheritedListener(descriptor), made, sockets, tasks, warning);
   }
 
-  /** Whether whoever connects there comes to this process, or to systemd, which started it. */
+  /** Whether a connection to the path reaches this process, or systemd, which started it. */
   private boolean leadsHere() {
     try (StreamConnection trial = sockets.connect(file.path(), Duration.ZERO)) {
       ProcessHandle self = ProcessHandle.current();
       long listens = trial.peer().pid();
       return listens == self.pid()
           || self.parent().filter(parent -> parent.pid() == listens).isPresent()
-          // systemd 252 leaves it to a child, which has ended since.
+          // systemd 252 has a child open the socket, and that child has ended since.
           || ProcessHandle.of(listens).isEmpty();
     } catch (SocketTimeoutException e) {
-      return true; // so many wait there
+      return true; // the backlog is full
     } catch (IOException e) {
       return false;
     }
@@ -99,7 +99,7 @@ final class LastingListener implements StreamListener {
     } catch (NoSuchFileException e) {
       return Optional.empty();
     } catch (IOException e) {
-      return Optional.of(e); // nobody can say
+      return Optional.of(e); // an identity that equals no other
     }
   }
 
@@ -111,7 +111,7 @@ final class LastingListener implements StreamListener {
         current = next;
         seen = identity(file.path());
         fault = Optional.empty();
-        before.close(); // whoever waits there goes on with the next one
+        before.close(); // a waiting accept() continues with the new listener
         warning.accept("somebody has removed " + file.path() + "; it is made again");
       } catch (IOException e) {
         Optional<String> words =
@@ -130,7 +130,7 @@ final class LastingListener implements StreamListener {
     return file.path();
   }
 
-  /** Why nobody can connect. */
+  /** Why no client can connect; empty if they can. */
   synchronized Optional<String> fault() {
     return fault;
   }

@@ -4,10 +4,7 @@ package dev.leasehold.daemon;
 import dev.leasehold.engine.port.Watchdog;
 import java.util.Optional;
 
-/**
- * A test of a watchdog that cannot be opened yet: that is tried again with each renewal.
- * Thread-safe.
- */
+/** A watchdog test that cannot be opened yet, so that each renewal tries again. Thread-safe. */
 public final class LateTest implements Watchdog.Test {
   private final Opener opener;
   private Optional<Watchdog.Test> test = Optional.empty();
@@ -16,11 +13,11 @@ public final class LateTest implements Watchdog.Test {
   /** Opens the test. */
   @FunctionalInterface
   public interface Opener {
-    /** The test; empty if it cannot be opened now either. */
+    /** Returns the test; empty if it still cannot be opened. */
     Optional<Watchdog.Test> open() throws Watchdog.WatchdogException;
   }
 
-  /** One that is opened like that. */
+  /** Creates a test that {@code opener} opens later. */
   public LateTest(Opener opener) {
     this.opener = opener;
   }

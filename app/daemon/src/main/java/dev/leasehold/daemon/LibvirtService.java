@@ -64,10 +64,10 @@ public final class LibvirtService implements Service {
   private static final int OWNER_ONLY = 0600;
   private static final Duration LOOK = Duration.ofSeconds(5);
 
-  /** How often it is looked for guests that have never asked for their leases. */
+  /** How often to look for guests that have never asked for their leases. */
   private static final Duration UNKNOWN_GUESTS = Duration.ofSeconds(1);
 
-  /** One stays open for every running guest. */
+  /** One connection stays open for every running guest. */
   private static final int MAX_CONNECTIONS = 16_384;
 
   private final DaemonContext context;
@@ -86,7 +86,7 @@ public final class LibvirtService implements Service {
   /**
    * Serves the socket of this configuration.
    *
-   * @param version of this program, which the host publishes
+   * @param version the version of this program, which the host publishes
    */
   public LibvirtService(
       DaemonContext context, LeaseholdConfig config, DiskLeases.Witness witness, String version) {
@@ -124,7 +124,7 @@ public final class LibvirtService implements Service {
         ports.tasks(), ports.processes(), ports.clock(), DiskLeases.World.GUESTS);
   }
 
-  /** What keeps this host out of its lease directory is an event, the rest is for the log. */
+  /** Turns failed joins and unprotected guests into events, and writes the rest to the log. */
   private record LeaseLog(DaemonContext context) implements Log {
     @Override
     public void say(System.Logger.Level level, String line) {
@@ -167,7 +167,7 @@ public final class LibvirtService implements Service {
   @Override
   public void start() throws IOException {
     int uid = Account.current().uid();
-    // Before anything is joined: somebody else may be in charge of that socket.
+    // Open the socket before any join, because another daemon may be in charge of it.
     LastingListener listener = listener(uid);
     socket = Optional.of(listener);
     cluster.start();
@@ -185,7 +185,10 @@ public final class LibvirtService implements Service {
     }
   }
 
-  /** Before the set-up libvirt asks nobody, and the lease directory may not be the right one. */
+  /**
+   * Adopts unknown guests, but only once libvirt uses lockd. Before the set-up the lease directory
+   * may not be the right one.
+   */
   private void adoptGuests() {
     while (!closed) {
       if (LockSocket.usesLockd()) {
@@ -195,7 +198,9 @@ public final class LibvirtService implements Service {
     }
   }
 
-  /** Blocks while the storage hangs; then the last look is the best that is known. */
+  /**
+   * Polls the primary store's storage. While that hangs, this blocks and the last findings stay.
+   */
   private void watch() {
     while (!closed) {
       storage = cluster.stores().getFirst().storageFindings();
@@ -204,18 +209,20 @@ public final class LibvirtService implements Service {
     }
   }
 
-  /** Whether other hosts see a disk that a guest has for itself, and not its lease here. */
+  /**
+   * Whether a guest has an exclusive disk on shared storage, while its lease is on local storage.
+   */
   private boolean hidesLeases() {
     return Sharing.ofFile(config.diskLeaseDir()) == Sharing.LOCAL
         && context.manager().leases().snapshot().leases().stream()
-            .filter(lease -> lease.mode() == HoldMode.EXCLUSIVE) // images below are only read
+            .filter(lease -> lease.mode() == HoldMode.EXCLUSIVE) // backing files are only read
             .flatMap(lease -> lease.diskPath().stream())
             .anyMatch(disk -> Sharing.ofFile(disk) == Sharing.SHARED);
   }
 
   /**
-   * Whether no other host was ever seen in the lease directory. If this one has not joined, why not
-   * is more important.
+   * Whether no other host was ever seen in the lease directory. False if this host has not joined,
+   * because the reason for that is more important.
    */
   private boolean isAlone() {
     String own = config.hostName().orElseGet(HostName::current);
@@ -340,7 +347,7 @@ public final class LibvirtService implements Service {
     Path path = socketPath(uid);
     SocketFile file =
         new SocketFile(path, OWNER_ONLY, OptionalInt.of(uid), OptionalInt.empty(), BACKLOG);
-    // By its name among those that systemd handed over, or the only one if they have no names.
+    // Take systemd's socket by its name, or the only one if the sockets have no names.
     HandedOver handedOver = context.kept().handedOver();
     Optional<Integer> inherited = handedOver.take(SYSTEMD_NAME).or(handedOver::takeUnnamed);
     if (inherited.isPresent()) {
@@ -361,7 +368,7 @@ public final class LibvirtService implements Service {
     }
   }
 
-  /** A libvirt that is not root's has its sockets elsewhere (libvirt-lockd.md 1). */
+  /** The socket's path, which differs for a libvirt that is not root's (libvirt-lockd.md 1). */
   private Path socketPath(int uid) {
     String configured = config.virtlockdSocket().orElse(SYSTEM_SOCKET);
     String runtime = context.environment().variables().getOrDefault("XDG_RUNTIME_DIR", "");
@@ -369,7 +376,7 @@ public final class LibvirtService implements Service {
     return session ? Path.of(runtime, "libvirt", "virtlockd-sock") : Path.of(configured);
   }
 
-  /** Others' sockets are in it too, so the umask of the daemon must not close it to them. */
+  /** Creates the socket's directory. Others have sockets there too, so the umask must not apply. */
   private static void makeDirectory(Path socket) throws IOException {
     Path directory = socket.getParent();
     if (directory != null && !Files.isDirectory(directory)) {
@@ -378,7 +385,7 @@ public final class LibvirtService implements Service {
     }
   }
 
-  /** The lockspace that was joined by itself is left by itself, if no guest has leases in it. */
+  /** Leaves the stores that the daemon has joined by itself, if no guest has leases in them. */
   @Override
   public void retire() {
     cluster.retire();
@@ -394,7 +401,7 @@ public final class LibvirtService implements Service {
     made.ifPresent(LibvirtService::removeSocket);
   }
 
-  /** So that libvirt says that nothing is there, and not that it is broken. */
+  /** Removes the socket's file, so that libvirt reports it as missing and not as broken. */
   private static void removeSocket(Path path) {
     try {
       Files.deleteIfExists(path);

@@ -7,8 +7,8 @@ import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.ondisk.Name;
 
 /**
- * Tells the log what the engine tells and is no event ({@link
- * dev.leasehold.daemon.events.EventLog}).
+ * Logs those notifications of the engine that are not events of the {@link
+ * dev.leasehold.daemon.events.EventLog}.
  */
 record LogListener(DaemonLog log) implements LeaseListener {
   @Override

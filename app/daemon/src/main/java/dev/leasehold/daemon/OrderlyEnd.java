@@ -18,15 +18,18 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The end of a daemon that was told to end. While anybody has leases it goes on: nobody else would
- * renew them, and other hosts would take disks that are in use. Only a daemon that takes its place
- * may have it end before. In a shutdown of the host it ends the guests that nobody else has ended
- * ({@link HostShutdown}). Thread-safe.
+ * The orderly end of a daemon that was told to end. It keeps running while any leases are held,
+ * because nobody else would renew them, and other hosts would take disks that are in use. It ends
+ * earlier only for a daemon that replaces it. In a shutdown of the host it ends the guests that
+ * nobody else has ended ({@link HostShutdown}). Thread-safe.
  */
 final class OrderlyEnd {
   private static final Duration LOOK = Duration.ofSeconds(1);
 
-  /** For systemd, which kills a service that does not end: as the unit has it. */
+  /**
+   * The extension that each poll asks of systemd, which kills a service that does not end in time.
+   * The unit has the same timeout.
+   */
   private static final Duration MORE_TIME = Duration.ofSeconds(45);
 
   private static final int SIGINT = 2;
@@ -39,7 +42,7 @@ final class OrderlyEnd {
   private boolean begun;
 
   /**
-   * @param directory that another daemon may want
+   * @param directory the run directory, which another daemon may want
    * @param retireServices see {@link Service#retire}
    */
   OrderlyEnd(
@@ -51,7 +54,7 @@ final class OrderlyEnd {
     this.retireServices = retireServices;
   }
 
-  /** Somebody wants it to end. */
+  /** Handles a signal that asks the daemon to end. */
   synchronized void signalled(int number) {
     String signal = "signal " + number + ": ";
     if (ServiceJob.now(context.environment().variables()) == ServiceJob.RESTART
@@ -68,16 +71,16 @@ final class OrderlyEnd {
   }
 
   /**
-   * Ends as soon as nobody has leases.
+   * Ends the daemon as soon as nobody has leases.
    *
-   * @param why as the end of a sentence about the daemon
+   * @param why the reason, as the end of a sentence about the daemon
    */
   synchronized void begin(String why) {
     begun = true;
     context.tasks().start("end", () -> finish(why));
   }
 
-  /** Whether it was told to end: systemd does not start another one by itself then. */
+  /** Whether the daemon was told to end, in which case systemd does not start another by itself. */
   synchronized boolean hasBegun() {
     return begun;
   }
@@ -126,7 +129,7 @@ final class OrderlyEnd {
     context.end().run();
   }
 
-  /** Gives back what this host has joined and nobody uses. */
+  /** Leaves the lockspaces that nobody uses. */
   private void leaveUnused() {
     retireServices.run();
     Stream<LockspaceView> idle =
@@ -138,7 +141,7 @@ final class OrderlyEnd {
     try {
       context.manager().lockspaces().removeLockspace(space.spec(), true);
     } catch (LeaseException e) {
-      // In use, or left already.
+      // The lockspace is in use, or was left already.
     }
   }
 
@@ -148,9 +151,9 @@ final class OrderlyEnd {
   }
 
   /**
-   * A process whose transfer hangs on a SAN or a cluster file system cannot exit, and no other
-   * daemon can start before. Its promises would end meanwhile, and with them the guests of all
-   * hosts.
+   * Whether a transfer hangs while promises keep the leases. On a SAN or a cluster file system this
+   * process could then not exit, and no other daemon could start. Its promises would end meanwhile,
+   * and with them the guests of all hosts.
    */
   private boolean hangsInOutage() {
     return context.manager().lockspaces().all().stream()
@@ -159,7 +162,8 @@ final class OrderlyEnd {
   }
 
   /**
-   * The next daemon could not open a lease directory that is not there, and would end its guests.
+   * Whether a lockspace's file is missing. The next daemon could not open it, and would end its
+   * guests.
    */
   boolean isMissing() {
     return context.manager().lockspaces().all().stream().anyMatch(LockspaceView::missing);
@@ -174,7 +178,7 @@ final class OrderlyEnd {
         + "; else shut these guests down, or move them to another host";
   }
 
-  /** Who has leases, or had some that are lost and has not ended. */
+  /** Names the holders that have leases, or that have lost theirs and have not ended. */
   private Optional<String> users() {
     HolderNames holders =
         HolderNames.of(context.manager().leases().snapshot().holdersOf(_ -> true));
@@ -186,7 +190,9 @@ final class OrderlyEnd {
         : Optional.of("guests of the daemon before it");
   }
 
-  /** What could not be left: its clients say that it is used, or leases of it are left over. */
+  /**
+   * Names the lockspaces that could not be left, because they are marked as used or have leases.
+   */
   private Optional<String> used() {
     return context.manager().lockspaces().all().stream()
         .filter(space -> space.state() == LockspaceState.JOINED)

@@ -31,7 +31,7 @@ record OutageReporter(
     DaemonContext context, LeaseholdConfig config, Cluster cluster, WitnessSocket socket)
     implements LeaseListener {
 
-  /** From now on the begin of an outage is an event. */
+  /** From now on the beginning of an outage is recorded as an event. */
   void start() {
     context.manager().addListener(this);
   }
@@ -62,7 +62,10 @@ record OutageReporter(
     }
   }
 
-  /** A host that has just joined states its terms with its next renewal, and needs no help. */
+  /**
+   * Whether missing protection is a problem. It is not on a host that has just joined, which states
+   * its terms with its next renewal.
+   */
   private boolean isFault(OutageStanding standing) {
     OutageView view = standing.view();
     return view.hasLeaseholdFormat()

@@ -12,9 +12,9 @@ import java.util.HexFormat;
 import java.util.Optional;
 
 /**
- * The names with which this host signs its host leases. Part of each is random, and never the same
- * twice, so that no record of an earlier start is taken for one's own (docs/spec/algorithms.md 8,
- * item 0). Names are only ever compared.
+ * The names with which this host signs its host leases. Part of each is random, so that no record
+ * of an earlier start is mistaken for the present one (docs/spec/algorithms.md 8, item 0). Names
+ * are only ever compared.
  */
 public final class OwnName {
   private static final int DAEMON_BYTES = 8;
@@ -24,21 +24,21 @@ public final class OwnName {
   private OwnName() {}
 
   /**
-   * Of a daemon, cut to what fits in a record: the configured one, else 16 random digits, a dot and
-   * the host's name. The original has a UUID before the dot, which leaves 10 characters for the
-   * host's name; this leaves 30.
+   * Returns the name of a daemon, cut to fit a record: the configured name, else 16 random digits,
+   * a dot and the host's name. The original has a UUID before the dot, which leaves 10 characters
+   * for the host's name; this leaves 30.
    */
   public static Name of(Optional<String> configured) {
     return Name.ofOwner(
         configured.orElseGet(() -> random(DAEMON_BYTES) + "." + HostName.current()));
   }
 
-  /** Of a run: the host's name, a dot, and 12 random digits, at most 47 bytes. */
+  /** Returns the name of a run: the host's name, a dot, and 12 random digits, at most 47 bytes. */
   public static String ofRun() {
     return SafeText.start(HostName.current(), LONGEST_HOST_OF_RUN) + "." + random(RUN_BYTES);
   }
 
-  /** So many random bytes in hexadecimal digits, which nobody can guess. */
+  /** Returns {@code bytes} unguessable random bytes as hexadecimal digits. */
   public static String random(int bytes) {
     // As good as SecureRandom, which would take longer to load than the rest of the start.
     try (InputStream source = Files.newInputStream(Path.of("/dev/urandom"))) {

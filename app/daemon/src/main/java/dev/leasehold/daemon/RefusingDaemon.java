@@ -29,21 +29,23 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /**
- * In the place of a daemon that cannot start: systemd keeps its sockets open, and whoever connects
- * would wait for ever. Here he is refused, and told why.
+ * Stands in for a daemon that cannot start. systemd keeps the sockets open, so a client would
+ * otherwise wait for ever. Here it is refused, and told why.
  */
 record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
-  /** Then it is tried again to start the daemon: what was in the way may be gone. */
+  /**
+   * How long clients are refused before the next attempt to start, when the obstacle may be gone.
+   */
   private static final Duration STAYS = Duration.ofSeconds(30);
 
   private static final Duration LOOK = Duration.ofMillis(500);
   private static final int MOST_CONNECTIONS = 1000;
 
   /**
-   * Refuses for a while, if systemd has handed over a socket. Only when it has started the daemon
-   * again by itself: who starts it is told at once that it does not start.
+   * Refuses clients for a while, if systemd has handed over a socket. This happens only after an
+   * automatic restart, so that a manual start fails at once.
    *
-   * @param over whether there is reason to try again before
+   * @param over whether there is reason to try the start again earlier
    */
   static void serve(String why, HandedOver sockets, DaemonLog log, BooleanSupplier over) {
     Map<String, String> variables = System.getenv();
@@ -104,7 +106,7 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
     return LastingListener.inherited(descriptor, file, sockets, ports.tasks(), log::warn);
   }
 
-  /** Of a daemon that has nothing but its reason. */
+  /** The server's view of a daemon that has nothing but the reason why it cannot start. */
   private final class Side implements DaemonSide {
     @Override
     public Map<String, String> options() {
@@ -134,7 +136,7 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
 
     @Override
     public void engineEnded() {
-      // It has ended before.
+      // The engine was shut down from the start.
     }
   }
 }

@@ -32,7 +32,7 @@ import java.util.function.Supplier;
  * does not read therefore delays neither renewals nor other clients.
  */
 final class ReportServer implements AutoCloseable {
-  /** Further clients wait in the backlog. */
+  /** The most clients that are served at once. Further clients wait in the backlog. */
   private static final int MAX_CLIENTS = 32;
 
   private static final int CLIENTS_PER_SECOND = 100;
@@ -119,7 +119,7 @@ final class ReportServer implements AutoCloseable {
     }
   }
 
-  /** One report is built at a time, because a large one takes many times its size of the heap. */
+  /** Builds one report at a time, because a large one needs many times its size in heap. */
   private synchronized byte[] encodedReport() {
     String line = JsonWriter.line(ReportJson.encode(reports.get())) + "\n";
     return line.getBytes(StandardCharsets.UTF_8);

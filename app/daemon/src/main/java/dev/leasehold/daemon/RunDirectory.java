@@ -27,20 +27,23 @@ import java.util.stream.Stream;
 
 /**
  * The daemon's run directory, and the lock that makes it the only daemon there: the same lock as
- * the original's, so that the two cannot serve one directory (docs/spec/wire.md 1.1). What the next
- * daemon believes is there, so only this process's user can write to it.
+ * the original's, so that the two cannot serve one directory (docs/spec/wire.md 1.1). The next
+ * daemon trusts the files there, so only this process's user may write to it.
  */
 final class RunDirectory implements AutoCloseable {
   private static final String LOCK_FILE = "sanlock.pid";
 
   /**
-   * The original's is 0644. Whoever can read a file can lock it, and so keep a daemon from
-   * starting.
+   * The lock file's mode. The original's is 0644, but any user who can read the file can lock it,
+   * and so keep a daemon from starting.
    */
   private static final Set<PosixFilePermission> LOCK_FILE_MODE =
       PosixFilePermissions.fromString("rw-------");
 
-  /** There while the daemon that has the lock ends as soon as another one writes into it. */
+  /**
+   * A file that exists while the daemon with the lock is willing to end. Another daemon takes over
+   * by writing into it.
+   */
   private static final String OFFER = "leasehold.ending";
 
   private static final long PATIENCE_NANOS = 10_000_000_000L;
@@ -67,15 +70,16 @@ final class RunDirectory implements AutoCloseable {
   }
 
   /**
-   * Makes the directory if it is missing, locks it, and sees to it that it is ours alone.
+   * Creates the directory if it is missing, locks it, and makes sure that only this user can write
+   * it.
    *
-   * @throws IOException with words for an administrator
+   * @throws IOException with a message for an administrator
    */
   static RunDirectory lock(Path path) throws IOException {
     make(path);
     Path file = path.resolve(LOCK_FILE);
     if (!isOurs(file)) {
-      Files.deleteIfExists(file); // who made it could keep it locked
+      Files.deleteIfExists(file); // its creator could keep it locked
     }
     closeToOthers(file);
     if (Files.notExists(file)) {
@@ -102,13 +106,13 @@ final class RunDirectory implements AutoCloseable {
     try {
       if (!isLocked(channel, path.resolve(OFFER))) {
         if (isLockedByReader(channel)) {
-          Files.delete(file); // the next one can be read by nobody else
+          Files.delete(file); // no other user can read the new file
           channel.close();
           return lock(path);
         }
         throw new IOException("another daemon runs on " + path + ": it has the lock of " + file);
       }
-      // Not before: a daemon of a former version writes there as another user.
+      // Only after the lock: a running daemon of a former version writes there as another user.
       Optional<String> strange = provide(path);
       if (Files.notExists(file)) {
         throw new IOException(path + " was somebody else's until now: start the daemon again");
@@ -122,10 +126,10 @@ final class RunDirectory implements AutoCloseable {
   }
 
   /**
-   * A daemon has a write lock on the whole file. The original's file can be read by all, and
-   * whoever reads it can have a read lock from the moment at which that daemon ends. Only a write
-   * lock refuses another read lock. /proc/locks would tell the same, but any user can make that
-   * file endless.
+   * Whether only a read lock is in the way. A daemon has a write lock on the whole file. The
+   * original's file is readable by all, so any user can take a read lock once that daemon ends.
+   * Only a write lock refuses another read lock. /proc/locks would tell the same, but any user can
+   * make that file endless.
    */
   private static boolean isLockedByReader(FileChannel channel) throws IOException {
     try {
@@ -135,7 +139,7 @@ final class RunDirectory implements AutoCloseable {
     }
   }
 
-  /** At once, or after a daemon that was told to end and goes on only until another one comes. */
+  /** Takes the lock, and waits for it if its holder has offered to end for another daemon. */
   private static boolean isLocked(FileChannel channel, Path offer) throws IOException {
     boolean locked = tryLock(channel);
     if (!locked && Files.isRegularFile(offer, LinkOption.NOFOLLOW_LINKS)) {
@@ -153,13 +157,13 @@ final class RunDirectory implements AutoCloseable {
   }
 
   /**
-   * From now on this daemon goes on only until another one wants the directory.
+   * Offers the directory: from now on this daemon runs only until another daemon wants it.
    *
-   * @return why the other one will not know that
+   * @return why the offer could not be made; empty on success
    */
   Optional<String> offer() {
     try {
-      if (Files.notExists(path.resolve(OFFER))) { // else somebody may have answered already
+      if (Files.notExists(path.resolve(OFFER))) { // else another daemon may have answered already
         Files.createFile(path.resolve(OFFER));
       }
       return Optional.empty();
@@ -173,18 +177,20 @@ final class RunDirectory implements AutoCloseable {
     try {
       return Files.size(path.resolve(OFFER)) > 0;
     } catch (IOException e) {
-      return false; // somebody has removed it: no reason to end
+      return false; // the file was removed, which is no reason to end
     }
   }
 
-  /** What others had put there; it was set aside, since this daemon would believe it. */
+  /**
+   * A warning about files of other users that were set aside, so that the daemon cannot trust them.
+   */
   Optional<String> strange() {
     return strange;
   }
 
   /**
-   * Makes a directory if it is missing, and sees to it that nobody else can write there, and that
-   * nobody else has written what is there: the daemon believes it.
+   * Creates a directory if it is missing, and makes sure that no other user can write there. Files
+   * that others may have written are set aside, because the daemon trusts what it finds.
    *
    * @return what was set aside, in words for an administrator
    */
@@ -209,7 +215,7 @@ final class RunDirectory implements AutoCloseable {
             .formatted(path, names, aside));
   }
 
-  /** Whether nobody else can have written it; or it is a socket, which is not read. */
+  /** Whether no other user can have written a file, or it is a socket, which is never read. */
   private static boolean isOurs(Path file) {
     try {
       int mode = (int) attribute(file, "mode");
@@ -222,14 +228,14 @@ final class RunDirectory implements AutoCloseable {
         default -> false;
       };
     } catch (IOException e) {
-      return true; // it is gone
+      return true; // the file is gone
     }
   }
 
   /**
-   * An earlier daemon may have left the file open to all. Comes before the lock: the change of the
-   * mode opens and closes the file, and the close of any descriptor of a file ends all locks that
-   * the process has on it (fcntl(2)).
+   * Restricts the lock file, which an earlier daemon may have left open to all. This must come
+   * before the lock: the change of the mode opens and closes the file, and closing any descriptor
+   * of a file ends all locks that the process has on it (fcntl(2)).
    */
   private static void closeToOthers(Path file) throws IOException {
     if (Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
@@ -288,11 +294,11 @@ final class RunDirectory implements AutoCloseable {
     try {
       return channel.tryLock() != null;
     } catch (OverlappingFileLockException e) {
-      return false; // this very process has it
+      return false; // this very process has the lock
     }
   }
 
-  /** Lets go of the lock; the files stay, as the original leaves them. */
+  /** Releases the lock. The files stay, as with the original. */
   @Override
   public void close() {
     try {

@@ -37,7 +37,7 @@ public final class SanlockService implements Service {
   static final String SYSTEMD_NAME = "leasehold-sanlock.socket";
   private static final int MODE = 0660;
 
-  /** The original has 5; a boot storm of clients then waits in connect(2). */
+  /** The original's backlog is 5, with which clients wait in connect(2) during a boot storm. */
   private static final int BACKLOG = 128;
 
   private final DaemonContext context;
@@ -45,9 +45,7 @@ public final class SanlockService implements Service {
   private volatile Optional<SanlockServer> server = Optional.empty();
   private volatile Optional<ReportServer> reportServer = Optional.empty();
 
-  /**
-   * @param context of the daemon
-   */
+  /** Creates the service, which serves nothing before {@link #start}. */
   public SanlockService(DaemonContext context) {
     this.context = context;
     this.guests =
@@ -66,7 +64,7 @@ public final class SanlockService implements Service {
   @Override
   public void start() throws IOException {
     LastingListener listener = listener();
-    // A command reads the report as soon as the sanlock socket has answered it.
+    // The report socket comes first: a command reads it as soon as the sanlock socket has answered.
     reportServer =
         ReportServer.start(
             listener.path(),
@@ -82,7 +80,7 @@ public final class SanlockService implements Service {
     callProcess();
   }
 
-  /** Scripts look whether a process of that name runs. */
+  /** Names this process "sanlock", because scripts look for a process of that name. */
   private void callProcess() {
     try {
       Files.writeString(Path.of("/proc/self/comm"), name());
@@ -91,7 +89,7 @@ public final class SanlockService implements Service {
     }
   }
 
-  /** With the registered clients of the daemon before this one. */
+  /** Resumes the registered clients of the previous daemon. */
   private void goOn(SanlockServer made) {
     List<HolderSnapshot> holders = context.manager().leases().snapshot().holders();
     Map<HolderId, StreamConnection> connections = context.kept().takeClients(holders);
@@ -119,12 +117,15 @@ public final class SanlockService implements Service {
       give(file);
       return listener;
     }
-    // No other daemon serves this directory, which is ours: whoever listens here has no business.
+    // We hold the directory's lock, so any socket here is stale or illegitimate.
     Files.deleteIfExists(file.path());
     return context.listener(file);
   }
 
-  /** A unit cannot name a group that may not exist; systemd makes the socket root's alone. */
+  /**
+   * Sets the socket's owner. systemd gives it to root, as a unit cannot name a group that may not
+   * exist.
+   */
   private void give(SocketFile file) {
     try {
       UnixSockets.own(file);

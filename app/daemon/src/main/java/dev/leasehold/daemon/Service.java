@@ -10,26 +10,26 @@ import java.io.IOException;
  */
 public interface Service extends AutoCloseable {
 
-  /** For messages, e.g. {@code sanlock}. */
+  /** Returns the service's name for messages, e.g. {@code sanlock}. */
   String name();
 
   /**
    * Begins to serve; returns when clients can connect. Called once.
    *
-   * @throws IOException if it cannot be served, with words for an administrator; the daemon does
-   *     not start then if the service is needed
+   * @throws IOException if the service cannot start, with a message for an administrator; the
+   *     daemon does not start then if the service is needed
    */
   void start() throws IOException;
 
-  /** Whether there is no use in a daemon without it. */
+  /** Whether the daemon is useless without this service. */
   default boolean isNeeded() {
     return true;
   }
 
   /**
-   * The daemon was asked to end: gives up what this service has taken on its own account, if nobody
-   * uses it. Whatever is left in use keeps the daemon running, and the service serves on. May block
-   * on storage.
+   * Releases what this service has acquired by itself and nobody uses, because the daemon was asked
+   * to end. Whatever stays in use keeps the daemon running, and the service keeps serving. May
+   * block on storage.
    */
   default void retire() {}
 
@@ -40,8 +40,8 @@ public interface Service extends AutoCloseable {
   default void report(Report.Builder report) {}
 
   /**
-   * Serves no more. Gives up no lease: what becomes of those is the engine's business. Idempotent,
-   * also called if {@link #start} failed.
+   * Stops serving, but releases no lease; that is up to the engine. Idempotent, and also called if
+   * {@link #start} failed.
    */
   @Override
   void close();
@@ -50,7 +50,7 @@ public interface Service extends AutoCloseable {
   @FunctionalInterface
   interface Maker {
 
-    /** The service, not yet started. */
+    /** Creates the service, without starting it. */
     Service make(DaemonContext context);
   }
 }

@@ -14,9 +14,9 @@ import java.util.Optional;
  * signal, and only its list of jobs tells them apart.
  */
 enum ServiceJob {
-  /** It is to be stopped, or nobody knows. */
+  /** The service is being stopped, or the reason is not known. */
   STOP,
-  /** It is to run again at once. */
+  /** The service is being restarted. */
   RESTART,
   /** The host is shutting down, and systemd is still stopping other units, perhaps with guests. */
   SHUTDOWN,
@@ -27,7 +27,7 @@ enum ServiceJob {
   private static final String HOST = "shutdown.target";
 
   /**
-   * What is to become of it now.
+   * Asks systemd what it is doing with this service now.
    *
    * @param variables the environment of this process
    */
@@ -36,9 +36,9 @@ enum ServiceJob {
   }
 
   /**
-   * The same by the list that systemd prints.
+   * Interprets the list of jobs that systemctl prints.
    *
-   * @param jobs lines of a number, a unit, what is done with it, and how far that is
+   * @param jobs lines with a job's number, unit, type and state
    */
   static ServiceJob of(String unit, List<String> jobs) {
     boolean isShutdown = false;
@@ -49,7 +49,10 @@ enum ServiceJob {
       if (words.length > 3) {
         boolean isOurs = words[1].equals(unit);
         isShutdown |= words[1].equals(HOST);
-        isRestart |= isOurs && !words[2].equals("stop"); // "start", if asked for while it ends
+        isRestart |=
+            isOurs
+                && !words[2].equals(
+                    "stop"); // "start" if a start was requested while the service stops
         othersRun |= !isOurs && words[3].equals("running");
       }
     }
@@ -59,7 +62,7 @@ enum ServiceJob {
     return isRestart ? RESTART : STOP;
   }
 
-  /** Whether systemd has started this process by itself, since the one before it has failed. */
+  /** Whether systemd has started this process automatically, because its predecessor failed. */
   static boolean isAgain(Map<String, String> variables) {
     return unit(variables)
         .flatMap(
@@ -70,7 +73,7 @@ enum ServiceJob {
         .isPresent();
   }
 
-  /** By the control group that systemd puts each service in. */
+  /** The systemd unit of this process, taken from its control group. */
   private static Optional<String> unit(Map<String, String> variables) {
     try {
       String group = Files.readString(Path.of("/proc/self/cgroup")).strip();

@@ -8,11 +8,11 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 
 /**
- * What a daemon is to be.
+ * Everything that a daemon is started with.
  *
- * @param environment of this process
+ * @param environment the environment of this process
  * @param leastUrgent the highest priority number that is written to standard error
- * @param makers of the services, in order
+ * @param makers the factories of the services, in order
  */
 public record Settings(
     DaemonOptions options, Environment environment, int leastUrgent, List<Service.Maker> makers) {
@@ -22,13 +22,13 @@ public record Settings(
     makers = List.copyOf(makers);
   }
 
-  /** Reads them from files. */
+  /** Reads the settings from files. */
   @FunctionalInterface
   public interface Source {
     /**
      * Reads all files.
      *
-     * @param place where a file of that name is read: there, or a copy elsewhere
+     * @param place maps a file to the path that is read: the file itself, or a copy of it
      * @throws BadOption naming file, line and what is expected
      */
     Settings read(UnaryOperator<Path> place) throws BadOption;

@@ -60,7 +60,9 @@ final class Troubles implements LeaseListener {
     events.configuration(about, false, words);
   }
 
-  /** Without a watchdog nothing but somebody who reads this keeps them from others' data. */
+  /**
+   * Reports late writes if there is no watchdog, because only an administrator can stop them then.
+   */
   @Override
   public void writesMayLand(Name lockspace, LateWriter writer, Optional<Duration> untilReset) {
     if (untilReset.isEmpty()) {

@@ -35,7 +35,7 @@ final class UnprotectedGuests {
   private Map<Integer, String> told = Map.of();
 
   /**
-   * @param directory where libvirt notes which guests run
+   * @param directory where libvirt keeps the status files of running guests
    */
   UnprotectedGuests(
       Path directory, Supplier<ResourceSnapshot> leases, Troubles troubles, EventLog events) {
@@ -45,7 +45,9 @@ final class UnprotectedGuests {
     this.troubles = troubles;
   }
 
-  /** Says what has changed. One that is seen but once may just be stopping, or starting. */
+  /**
+   * Polls and reports changes. A guest must be seen twice, as it may just be stopping or starting.
+   */
   void look() {
     Map<Integer, String> now = withoutLeases();
     SortedMap<Integer, String> sure = new TreeMap<>(now);
@@ -76,7 +78,7 @@ final class UnprotectedGuests {
     return ProblemKind.GUEST_WITHOUT_LEASES.problem().with(Field.GUEST, guest);
   }
 
-  /** Their names, by process. */
+  /** The names of the guests without leases, by pid. */
   private Map<Integer, String> withoutLeases() {
     Map<Integer, String> found = new TreeMap<>();
     List<RunningGuest> guests = RunningGuest.writers(directory);

@@ -23,9 +23,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 
-/**
- * What resets this host, as configured; and the tests that the daemon before this one had there.
- */
+/** The configured watchdog of this host, and the tests that the previous daemon had in it. */
 final class Watchdogs implements Restart.FormerTests {
   private static final Duration PATIENCE = Duration.ofSeconds(5);
 
@@ -76,7 +74,7 @@ final class Watchdogs implements Restart.FormerTests {
     return device.get();
   }
 
-  /** The one that counts. */
+  /** The watchdog that the configuration selects. */
   Watchdog chosen() {
     return chosen;
   }
@@ -108,17 +106,17 @@ final class Watchdogs implements Restart.FormerTests {
       kept.sockets().connect(Wdmd.SOCKET, PATIENCE).close();
       return true;
     } catch (SocketTimeoutException e) {
-      return true; // it has more to do than it can, but it is there
+      return true; // wdmd is overloaded, but it runs
     } catch (IOException e) {
       return false;
     }
   }
 
   /**
-   * A device that cannot be stopped runs on since the end of the daemon before this one: it is
-   * taken over at once, not only with the first lockspace.
+   * Takes over a running device that cannot be stopped. It has been running since the previous
+   * daemon ended, so this cannot wait for the first lockspace.
    *
-   * @param watchdog with the tests of that daemon, which go on
+   * @param watchdog the watchdog with that daemon's tests, which continue
    */
   void takeOver(Watchdog watchdog, Tasks tasks) {
     if (guard() != ResetKind.DEVICE) {

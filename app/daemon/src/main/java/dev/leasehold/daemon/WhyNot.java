@@ -9,7 +9,7 @@ import java.nio.file.NoSuchFileException;
 public final class WhyNot {
   private WhyNot() {}
 
-  /** The JDK's own words for these two are the path and nothing else. */
+  /** Describes a failure. The JDK's message for a missing or forbidden file is only the path. */
   public static String words(Exception failure) {
     return switch (failure) {
       case NoSuchFileException missing -> missing.getFile() + ": no such file or directory";

@@ -29,19 +29,19 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 
 /**
- * The process that runs a command of the configuration. It is started before, and waits for its
- * word: so it can hold a lease that says that this host runs the command, until it is closed. Used
- * by one task.
+ * The process that runs a command of the configuration. It is started early and waits for {@link
+ * #run}, so that it can hold a lease which says that this host runs the command, until it is
+ * closed. Not thread-safe.
  */
 public record ConfiguredCommand(Process process) implements AutoCloseable {
   /**
-   * Reads how many seconds the command may take, and prints its exit code and the last line of what
-   * it said. A service that is stopped ends with success, so only the exit code counts that the
-   * command's own shell tells. Under systemd the command runs in a unit of its own, since the
-   * daemon's unit has few rights. It ends after its time, and with the daemon.
+   * The wrapper script. It reads how many seconds the command may take, and prints the command's
+   * exit code and its last line of output. A stopped service ends with success, so only the exit
+   * code that the command's own shell prints counts. Under systemd the command runs in a unit of
+   * its own, since the daemon's unit has few rights. It ends after its time, or with the daemon.
    *
-   * <p>The command comes by the environment, never in an argument: systemd would replace variables
-   * in it by their values, which a shell then took for commands.
+   * <p>The command is passed in the environment, never in an argument: systemd would replace
+   * variables in it by their values, which a shell would then execute.
    */
   private static final String SCRIPT =
       """
@@ -76,28 +76,28 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
   /**
    * What became of the command.
    *
-   * @param code its exit code; empty if it took too long, or was called off
-   * @param said its last line
-   * @param calledOff whether it was not wanted any more
+   * @param code its exit code; empty if it took too long, or was cancelled
+   * @param said its last line of output
+   * @param calledOff whether it was cancelled
    */
   public record Result(Optional<Integer> code, String said, boolean calledOff) {
-    /** Whether it ended by itself, and says that it did what it was to do. */
+    /** Whether the command ended by itself with exit code 0. */
     public boolean succeeded() {
       return code.equals(Optional.of(0));
     }
 
-    /** Why it did not, for the log. */
+    /** Describes the failure, for the log. */
     public String failure() {
       return code.map(number -> "exit code " + number + ", ").orElse("") + said;
     }
   }
 
   /**
-   * Starts the process, which does nothing yet.
+   * Starts the process, which does not run the command yet.
    *
-   * @param unit name of the unit in which systemd runs it; no other may have it at that time
-   * @param command for /bin/sh
-   * @param variables that it has in its environment
+   * @param unit the name of the unit in which systemd runs the command; it must not be in use
+   * @param command the command for /bin/sh
+   * @param variables the variables to add to its environment
    */
   public ConfiguredCommand(String unit, String command, Map<String, String> variables)
       throws IOException {
@@ -117,11 +117,11 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
   }
 
   /**
-   * Takes a lease of the lease directory for this process, so that one host at a time runs the
-   * command. It is given back with the end of the process.
+   * Takes a lease in the primary store for this process, so that only one host at a time runs the
+   * command. The lease is released when the process ends.
    *
-   * @param label who has it, for people
-   * @return false if somebody else has it
+   * @param label the holder's name, for people
+   * @return false if the lease is held by somebody else
    */
   public boolean claims(LeaseManager manager, LeaseholdConfig config, String lease, String label)
       throws LeaseException {
@@ -142,10 +142,10 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
   }
 
   /**
-   * Runs the command.
+   * Runs the command and waits for it.
    *
-   * @param seconds that it may take
-   * @param calledOff asked every second; if it is, the command is ended
+   * @param seconds how long it may take
+   * @param calledOff polled every second; true ends the command
    */
   public Result run(long seconds, BooleanSupplier calledOff) throws IOException {
     process.getOutputStream().write((seconds + "\n").getBytes(StandardCharsets.US_ASCII));
@@ -180,7 +180,7 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
     }
   }
 
-  /** Ends it, with the command if that still runs. */
+  /** Ends the process, and the command if that still runs. */
   @Override
   public void close() {
     process.destroy();

@@ -6,13 +6,15 @@ public final class BadOption extends Exception {
   private static final long serialVersionUID = 1L;
 
   /**
-   * @param words for an administrator
+   * Creates the exception.
+   *
+   * @param words the message for an administrator
    */
   public BadOption(String words) {
     super(words);
   }
 
-  /** The words. */
+  /** Returns the message, which is never null. */
   public String words() {
     return String.valueOf(getMessage());
   }

@@ -6,8 +6,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Something that the daemon can be told: a key of sanlock.conf and an option of {@code sanlock
- * daemon} (docs/spec/algorithms.md 7.1, 7.2), or what leasehold.conf says of the daemon itself.
+ * An option of the daemon: a key of sanlock.conf and an option of {@code sanlock daemon}
+ * (docs/spec/algorithms.md 7.1, 7.2), or a key of leasehold.conf that concerns the daemon itself.
  * Times are in seconds.
  */
 public enum DaemonOption {
@@ -40,27 +40,27 @@ public enum DaemonOption {
 
   // ---- what the original does not have ----
 
-  /** The device itself, for hosts without wdmd. */
+  /** The path of the watchdog device, for hosts without wdmd. */
   WATCHDOG_DEVICE(' ', "watchdog_device", ""),
-  /** Whether the device is used only while wdmd does not run, and nothing where neither is. */
+  /** Whether the watchdog is chosen automatically: wdmd, else the device, else none. */
   AUTO_WATCHDOG(' ', "", false),
-  /** What says that neither is to reset this host, as the user has written it; else empty. */
+  /** The setting that disables the watchdog, as the user has written it; empty if it is enabled. */
   WATCHDOG_OFF(' ', "", ""),
   /** Users who may do everything at the sanlock socket: by default VDSM's. */
   OPERATOR(' ', "operator", "vdsm"),
-  /** What operators may have run as root when their leases are lost; directories end in a slash. */
+  /** The kill programs that run as root for operators. Directories end in a slash. */
   ROOT_KILLPATH(
       ' ',
       "root_killpath",
       "/usr/libexec/vdsm/ /usr/libexec/libvirt_sanlock_helper"
           + " /usr/lib/libvirt/libvirt_sanlock_helper /usr/sbin/lvmlockctl /sbin/lvmlockctl"),
-  /** How long guests have to stop, where leasehold.conf says so; -1 if it does not. */
+  /** How long guests have to stop, if leasehold.conf sets that; else -1. */
   GRACE_PERIOD(' ', "", -1, 0, Integer.MAX_VALUE),
   /** The fire timeout of other hosts in the lockspaces of sanlock's clients; 0 for this host's. */
   CLIENTS_FIRE_TIMEOUT(' ', "", 0, 0, 3600),
-  /** Tells people of events. */
+  /** The command that notifies people of events. */
   NOTIFY_COMMAND(' ', "", ""),
-  /** With the leases of this host's guests, if it serves libvirt. */
+  /** The directory with the leases of this host's guests, if the daemon serves libvirt. */
   LEASE_DIRECTORY(' ', "", "");
 
   private static final Pattern NUMBER = Pattern.compile("-?[0-9]{1,9}");
@@ -88,7 +88,7 @@ public enum DaemonOption {
     this.most = most;
   }
 
-  /** Any number but 0 is yes. */
+  /** An option that is a flag. Any number but 0 means yes. */
   DaemonOption(char letter, String key, boolean usual) {
     this(letter, key, usual ? "1" : "0", Form.FLAG, Integer.MIN_VALUE, Integer.MAX_VALUE);
   }
@@ -101,29 +101,29 @@ public enum DaemonOption {
     this(letter, key, usual, Form.TEXT, 0, 0);
   }
 
-  /** The one with this key in sanlock.conf. */
+  /** The option with this key in sanlock.conf. */
   static Optional<DaemonOption> ofKey(String key) {
     return Stream.of(values()).filter(one -> !key.isEmpty() && one.key.equals(key)).findFirst();
   }
 
-  /** The one with this letter on the command line. */
+  /** Returns the option with this letter on the command line. */
   public static Optional<DaemonOption> ofLetter(char letter) {
     return Stream.of(values()).filter(one -> one.letter == letter).findFirst();
   }
 
-  /** Its value if nobody says anything. */
+  /** Returns the option's default value. */
   public String usual() {
     return usual;
   }
 
-  /** As in sanlock.conf. */
+  /** The option's key in sanlock.conf. */
   String key() {
     return key;
   }
 
   /**
-   * A value as it is kept. Unlike the original, which takes a text for the number 0 (and so {@code
-   * use_watchdog = yes} for "no watchdog"), refuses one that is no number where one is expected.
+   * Checks a value and returns it in normal form. Text is refused where a number is expected. The
+   * original takes it for 0, so that {@code use_watchdog = yes} means "no watchdog".
    */
   String checked(String said, String value) throws BadOption {
     if (form == Form.TEXT) {

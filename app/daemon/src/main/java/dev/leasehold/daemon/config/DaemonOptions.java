@@ -9,32 +9,32 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * What the daemon was told: the defaults, then the configuration files, then the command line. Not
- * thread-safe while it is collected; the daemon only reads it.
+ * The values of the daemon's options: the defaults, overridden by the configuration files and then
+ * by the command line. Not thread-safe while it is filled; afterwards it is only read.
  */
 public final class DaemonOptions {
   private static final String NONE = "none";
 
   private final Map<DaemonOption, String> values = new EnumMap<>(DaemonOption.class);
 
-  /** The defaults of the original. */
+  /** Creates options with the defaults of the original. */
   public DaemonOptions() {}
 
-  /** Sets one to a value that was checked already. */
+  /** Sets an option to a value that was checked already. */
   public void put(DaemonOption option, String value) {
     values.put(option, value);
   }
 
-  /** The same for a number. */
+  /** Sets an option to a number that was checked already. */
   public void put(DaemonOption option, int value) {
     put(option, Integer.toString(value));
   }
 
   /**
-   * Sets one.
+   * Checks a value and sets the option.
    *
-   * @param said how the user calls it: a key, or an option of the command line
-   * @throws BadOption if it cannot have this value
+   * @param said the option as the user wrote it: a key, or an option of the command line
+   * @throws BadOption if the option cannot have this value
    */
   public void set(DaemonOption option, String said, String value) throws BadOption {
     String kept = option.checked(said, value);
@@ -46,7 +46,7 @@ public final class DaemonOptions {
       case MAX_WORKER_THREADS -> put(option, Math.max(2, Integer.parseInt(value)));
       case RENEWAL_HISTORY_SIZE -> put(option, Math.max(1, Integer.parseInt(value)));
       case KILL_GRACE_SECONDS -> {
-        // What is outside is ignored, as the original does.
+        // A value out of range is ignored, as in the original.
         int seconds = Integer.parseInt(value);
         put(option, seconds >= 0 && seconds <= 60 ? seconds : number(option));
       }
@@ -61,7 +61,7 @@ public final class DaemonOptions {
     }
   }
 
-  /** One more; "none" takes away all before. */
+  /** Adds a value to a list option; "none" clears the list. */
   private void add(DaemonOption option, String one) {
     put(option, one.equals(NONE) ? "" : (values(option) + " " + one).strip());
   }
@@ -70,22 +70,22 @@ public final class DaemonOptions {
     return values.getOrDefault(option, option.usual());
   }
 
-  /** A text, if there is one. */
+  /** Returns the text of an option; empty if it is not set. */
   public Optional<String> text(DaemonOption option) {
     return Optional.of(values(option)).filter(value -> !value.isEmpty());
   }
 
-  /** A number; -1 for some that are not set. */
+  /** Returns the number of an option. Some options have -1 if they are not set. */
   public int number(DaemonOption option) {
     return Integer.parseInt(values(option));
   }
 
-  /** Whether it is so. */
+  /** Whether a flag is set, or a number is not 0. */
   public boolean is(DaemonOption option) {
     return number(option) != 0;
   }
 
-  /** All that were added. */
+  /** Returns the values of a list option. */
   public List<String> list(DaemonOption option) {
     return text(option).map(all -> List.of(all.split(" "))).orElse(List.of());
   }
@@ -95,19 +95,21 @@ public final class DaemonOptions {
     return watchdogOff().isEmpty();
   }
 
-  /** What says that none does, as the user has written it. */
+  /**
+   * Returns the setting that disables the watchdog, as the user has written it, if there is one.
+   */
   public Optional<String> watchdogOff() {
     return text(DaemonOption.WATCHDOG_OFF);
   }
 
-  /** W, which every host of a cluster must share. */
+  /** Returns the watchdog timeout (W) in seconds, which all hosts of a cluster must share. */
   public int watchdogFireTimeout() {
     return number(DaemonOption.WATCHDOG_FIRE_TIMEOUT);
   }
 
   /**
-   * How long holders have to stop: as configured, else what leaves them dead before the watchdog
-   * fires (docs/spec/algorithms.md 1.1).
+   * Returns the seconds that holders have to stop: as configured, else a time after which they are
+   * dead before the watchdog fires (docs/spec/algorithms.md 1.1).
    */
   public int grace() {
     int fire = watchdogFireTimeout();
@@ -120,7 +122,10 @@ public final class DaemonOptions {
         .orElse(suits);
   }
 
-  /** As STATUS tells them: the original's words in their order (docs/spec/wire.md 4.21). */
+  /**
+   * Returns the options as STATUS reports them, with the original's keys in their order
+   * (docs/spec/wire.md 4.21).
+   */
   public Map<String, String> shown(int uid, int gid) {
     Map<String, String> words = new LinkedHashMap<>();
     words.put("use_watchdog", useWatchdog() ? "1" : "0");

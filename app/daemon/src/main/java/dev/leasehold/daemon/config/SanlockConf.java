@@ -14,10 +14,10 @@ import java.util.regex.Pattern;
 
 /**
  * Reads {@code /etc/sanlock/sanlock.conf} (docs/spec/algorithms.md 7.2): lines {@code key = value},
- * comments where the first character is {@code #}, keys that nobody knows are skipped.
+ * and comments whose first character is {@code #}. Unknown keys are skipped.
  */
 public final class SanlockConf {
-  /** Where it is. */
+  /** The usual path of the file. */
   public static final Path DEFAULT = Path.of("/etc/sanlock/sanlock.conf");
 
   private static final int LONGEST = 127;
@@ -26,7 +26,7 @@ public final class SanlockConf {
   private SanlockConf() {}
 
   /**
-   * Takes over what a file says; a file that does not exist says nothing.
+   * Applies a file to {@code options}. A missing file sets nothing.
    *
    * @throws BadOption naming file, line and what is expected
    */
@@ -53,10 +53,10 @@ public final class SanlockConf {
   }
 
   /**
-   * Takes over what a file says that somebody named.
+   * Applies a file that the user has named.
    *
-   * @throws BadOption as {@link #read}; also if there is no such file: what it was to say, such as
-   *     the watchdog's time, would be missing
+   * @throws BadOption as {@link #read}, and also if the file is missing, because settings such as
+   *     the watchdog timeout would silently be lost
    */
   public static void readNamed(Path file, DaemonOptions options) throws BadOption {
     if (Files.notExists(file)) {
@@ -66,8 +66,7 @@ public final class SanlockConf {
   }
 
   private static void take(String key, String value, DaemonOptions options) throws BadOption {
-    // Others: debug_io, debug_cmd, paxos_debug_all, names_log_priority, and what later versions
-    // have.
+    // Ignored keys: debug_io, debug_cmd, paxos_debug_all, names_log_priority, and later additions.
     Optional<DaemonOption> option = DaemonOption.ofKey(key);
     if (option.equals(Optional.of(DaemonOption.MAX_SECTORS_KB)) && !isSectors(value)) {
       throw new BadOption(

@@ -13,15 +13,15 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Something that happened.
+ * One event of the daemon.
  *
- * @param lockspace its name; {@code -} where it is not about one
- * @param facts who and what, texts and numbers, in the order in which they are written
+ * @param lockspace the name of the lockspace; {@code -} if the event is not about one
+ * @param facts the event's fields, texts and numbers, in the order in which they are written
  * @param words for people, a sentence that needs nothing else to be understood
  */
 public record DaemonEvent(
     Instant at, EventName name, String lockspace, Map<String, Object> facts, String words) {
-  /** What an event about the watchdog is about. */
+  /** The subject key of events about the watchdog; see {@link #about}. */
   static final String WATCHDOG = "watchdog";
 
   private static final String EVENT = "event";
@@ -32,20 +32,21 @@ public record DaemonEvent(
   private static final Pattern FACT =
       Pattern.compile("(?s)([^=]*)=(?:\"((?:[^\"\\\\]|\\\\.)*+)\"|([^\" ]+)) ?");
 
-  /** Keeps the facts, and their order. */
+  /** Copies the facts, and keeps their order. */
   public DaemonEvent {
     facts = Collections.unmodifiableMap(new LinkedHashMap<>(facts));
   }
 
   /**
-   * What it is about, as a key: of two events with the same key the later one says how that stands.
+   * Returns the event's subject as a key. Of two events with the same key, the later one gives the
+   * present state.
    */
   public String about() {
     return switch (name) {
       case HOST_SILENT, HOST_DEAD, HOST_FENCED, HOST_BACK, FENCE_FAILED ->
           host(lockspace, String.valueOf(facts.get("host_id")));
       case HOLDER_KILLED, HOLDER_STUCK -> process(lockspace, String.valueOf(facts.get("pid")));
-      // Its process may be killed again and again meanwhile, which is no news.
+      // A key of its own, so that repeated kills of the process do not replace this event.
       case WRITES_MAY_LAND -> process(lockspace, facts.get("pid") + " writes");
       case LEASE_TAKEN_OVER, UNKNOWN_LEASE_FORMAT ->
           facts.containsKey("lease") ? lockspace + " lease " + facts.get("lease") : lockspace;
@@ -56,7 +57,7 @@ public record DaemonEvent(
       case NO_WATCHDOG, WATCHDOG_FOUND -> WATCHDOG;
       case CONFIGURATION_IGNORED, CONFIGURATION_USED -> "configuration " + facts.get("part");
       case RESET_COMING -> "reset";
-      // Neither ends a loss: somebody waits for the host to join again.
+      // A key of their own, because neither ends a loss; only joining again does.
       case LOCKSPACE_RESUMED, LOCKSPACE_LEFT -> lockspace + " daemon";
       case LOCKSPACE_JOINED,
           LOCKSPACE_JOINED_AGAIN,
@@ -71,12 +72,12 @@ public record DaemonEvent(
     };
   }
 
-  /** What an event about a host is about. */
+  /** The subject key of events about a host. */
   static String host(String lockspace, String hostId) {
     return lockspace + " host " + hostId;
   }
 
-  /** What an event about a process is about. */
+  /** The subject key of events about a process. */
   static String process(String lockspace, String pid) {
     return lockspace + " process " + pid;
   }
@@ -95,9 +96,9 @@ public record DaemonEvent(
   }
 
   /**
-   * What {@link #line} has written.
+   * Parses what {@link #line} has written.
    *
-   * @return empty if it makes no sense, or the event is one of another version
+   * @return empty if the line is malformed, or has an event that this version does not know
    */
   public static Optional<DaemonEvent> parse(Instant at, String line) {
     try {
@@ -125,7 +126,7 @@ public record DaemonEvent(
     }
   }
 
-  /** As the status page and {@code leasehold events} have it; its shape is in docs/cli.md. */
+  /** Returns the JSON for the status page and {@code leasehold events} (docs/cli.md). */
   public Json json() {
     Json all = new Json();
     facts.forEach((key, value) -> all.put(key, value instanceof Number ? value : value.toString()));

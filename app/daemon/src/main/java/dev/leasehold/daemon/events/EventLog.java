@@ -42,17 +42,18 @@ import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 
 /**
- * Makes events of what the engine and others tell: logs, counts and remembers them, and hands them
- * on. What goes on is told once, and once when it is over. Thread-safe; never blocks.
+ * Turns the notifications of the engine and the services into events, and logs, counts, remembers
+ * and forwards those. A lasting condition gives one event at its beginning and one at its end.
+ * Thread-safe; never blocks.
  */
 public final class EventLog implements LeaseListener {
   private static final int REMEMBERED = 30;
   private static final int MOST_OPEN = 1000;
 
-  /** So many events of other hosts are told within {@link #HOSTS_WITHIN}. */
+  /** The most events about other hosts that are recorded within {@link #HOSTS_WITHIN}. */
   static final int MOST_OF_HOSTS = 10;
 
-  /** Shorter than the time from a host's silence to its death. */
+  /** The window of that limit. It is shorter than the time from a host's silence to its death. */
   private static final Duration HOSTS_WITHIN = Duration.ofSeconds(30);
 
   private static final Name NO_LOCKSPACE = Name.of("-");
@@ -63,7 +64,7 @@ public final class EventLog implements LeaseListener {
   private final Map<EventName, Long> counts = new EnumMap<>(EventName.class);
   private final Deque<DaemonEvent> last = new ArrayDeque<>();
 
-  /** What is not well, and the last event of it, by {@link DaemonEvent#about}. */
+  /** The last event of each condition that is not over, by {@link DaemonEvent#about}. */
   private final SequencedMap<String, DaemonEvent> open = new LinkedHashMap<>();
 
   private final List<SlowQueue<DaemonEvent>> queues = new CopyOnWriteArrayList<>();
@@ -72,6 +73,8 @@ public final class EventLog implements LeaseListener {
   private long ofHostsSince;
 
   /**
+   * Creates an empty event log.
+   *
    * @param log takes one line for each event
    */
   public EventLog(Clock clock, BiConsumer<System.Logger.Level, String> log) {
@@ -79,38 +82,38 @@ public final class EventLog implements LeaseListener {
     this.log = log;
   }
 
-  /** Goes on where the daemon before this one has ended: with its events, oldest first. */
+  /** Loads the events of the previous daemon, which must be given oldest first. */
   public synchronized void goOn(List<DaemonEvent> before) {
     before.forEach(this::remember);
   }
 
-  /** Events from now on are handed on there, too. */
+  /** Forwards all further events to this queue, too. */
   public void handTo(SlowQueue<DaemonEvent> queue) {
     queues.add(queue);
   }
 
-  /** Waits until all were handed on, but not longer than {@code limit} for each who takes them. */
+  /** Waits until all events are delivered, but no longer than {@code limit} for each queue. */
   public void flush(Duration limit) {
     queues.forEach(queue -> queue.flush(limit));
   }
 
-  /** From now on it can be told who has leases. */
+  /** Listens to the engine from now on, and uses it to name holders in events. */
   public void follow(LeaseManager manager) {
     engine = Optional.of(manager);
     manager.addListener(this);
   }
 
-  /** One without facts. */
+  /** Records an event without facts. */
   public void add(EventName name, Name lockspace, String words) {
     add(name, lockspace, Map.of(), words);
   }
 
-  /** Tells that something has happened now. */
+  /** Records an event that has happened now. */
   public void add(EventName name, Name lockspace, Map<String, Object> facts, String words) {
     add(event(name, lockspace, facts, words));
   }
 
-  /** Tells how it stands with the leases of a guest that runs on this host. */
+  /** Records an event about the leases of a guest that runs on this host. */
   public void guestLeases(EventName name, String guest, String words) {
     add(name, Name.of(LeaseholdConfig.LOCKSPACE), Map.of("guest", guest), words);
   }
@@ -127,7 +130,7 @@ public final class EventLog implements LeaseListener {
     return new DaemonEvent(now, name, space.toString(), facts, words);
   }
 
-  /** Adds it unless it is what was said last of the same. */
+  /** Records an event, unless it repeats the last one with the same subject. */
   private synchronized void addNews(
       EventName name, Name lockspace, Map<String, Object> facts, String words) {
     DaemonEvent event = event(name, lockspace, facts, words);
@@ -154,7 +157,7 @@ public final class EventLog implements LeaseListener {
     return Optional.ofNullable(open.get(about));
   }
 
-  /** Whether somebody was told that something is wrong with it, and not that it is over. */
+  /** Whether a warning or an error about this subject was recorded, and is not over. */
   private boolean isKnownBad(String about) {
     return open(about).filter(before -> before.name().wakes()).isPresent();
   }
@@ -163,12 +166,12 @@ public final class EventLog implements LeaseListener {
     open.remove(about);
   }
 
-  /** The last ones, newest first, also those of the daemon before this one. */
+  /** Returns the latest events, newest first, including those of the previous daemon. */
   public synchronized List<DaemonEvent> last() {
     return new ArrayList<>(last);
   }
 
-  /** How many there were of that name since this daemon was started. */
+  /** Returns the number of events with this name since this daemon was started. */
   public synchronized long count(EventName name) {
     return counts.getOrDefault(name, 0L);
   }
@@ -179,7 +182,7 @@ public final class EventLog implements LeaseListener {
   public void joined(LockspaceView lockspace) {
     LockspaceSpec spec = lockspace.spec();
     boolean again = isKnownBad(spec.name().toString());
-    // A guest may be stopped at the next loss, too.
+    // Forget the stopped holders, so that they are reported again at the next loss.
     synchronized (this) {
       open.keySet().removeIf(about -> about.startsWith(DaemonEvent.process(spec.name() + "", "")));
     }
@@ -203,7 +206,7 @@ public final class EventLog implements LeaseListener {
         "the daemon was restarted and goes on with the leases of this host, "
             + away.toSeconds()
             + " s after the last renewal");
-    // Older than that, the lease is still at risk: the engine says so, and when it is over.
+    // After a longer gap the lease is still at risk, and the engine reports when that is over.
     if (isKnownBad(spec.name().toString()) && away.toSeconds() <= 4L * lockspace.ioTimeout()) {
       outOfRisk(spec.name());
     }
@@ -221,8 +224,8 @@ public final class EventLog implements LeaseListener {
   }
 
   /**
-   * This host cannot join its lease directory, and tries again and again. Once it is known that its
-   * leases are lost, or that it cannot join, the reason is only logged.
+   * Records that this host cannot join a store, and keeps trying. If a loss or a failed join is
+   * already recorded, the reason is only logged.
    */
   public void cannotJoin(Name lockspace, String why) {
     if (isKnownBad(lockspace.toString())) {
@@ -245,7 +248,7 @@ public final class EventLog implements LeaseListener {
     return open(lockspace.toString()).filter(before -> before.name() == name).isPresent();
   }
 
-  /** It is tried again at once, and fails again: only the first one is news. */
+  /** Records only the first failure, because a failed renewal is repeated at once. */
   @Override
   public void renewalFailed(Name lockspace, LeaseException why, Duration remaining) {
     if (open(lockspace.toString()).isEmpty()) {
@@ -258,7 +261,7 @@ public final class EventLog implements LeaseListener {
     }
   }
 
-  /** A time of day, without a date. */
+  /** The time of day after {@code left} from now, without a date. */
   private String time(Duration left) {
     Instant at = clock.wallTime().plus(left);
     return ClockTime.of(at, at);
@@ -276,7 +279,7 @@ public final class EventLog implements LeaseListener {
     }
   }
 
-  /** Tells once that guests outlive an outage of the storage of a lockspace. */
+  /** Records once that guests are outliving an outage of the storage of a lockspace. */
   public void storageOutage(Name lockspace, String words) {
     if (!isOpen(EventName.STORAGE_OUTAGE, lockspace)) {
       add(EventName.STORAGE_OUTAGE, lockspace, words);
@@ -308,7 +311,7 @@ public final class EventLog implements LeaseListener {
   @Override
   public void lost(Name lockspace, LossReason reason, String words) {
     if (isOpen(EventName.LEASE_LOST, lockspace)) {
-      return; // the daemon before this one has told it
+      return; // the previous daemon has recorded it
     }
     String lost =
         "the leases of this host"
@@ -335,7 +338,7 @@ public final class EventLog implements LeaseListener {
 
   @Override
   public void holderStuck(Name lockspace, int pid) {
-    // It was told to stop before, and that event says who it is.
+    // The earlier event that told the process to stop says who it is.
     Map<String, Object> who =
         open(DaemonEvent.process(lockspace.toString(), Integer.toString(pid)))
             .map(DaemonEvent::facts)
@@ -373,10 +376,7 @@ public final class EventLog implements LeaseListener {
 
   // ---- its watchdog ----
 
-  /**
-   * Whether something resets this host when it must be reset, where nobody has said that nothing is
-   * to do so.
-   */
+  /** Records a change in the automatically chosen watchdog: that there is none, or is one again. */
   public void watchdog(boolean protects, String words) {
     if (!protects) {
       add(EventName.NO_WATCHDOG, NO_LOCKSPACE, words);
@@ -390,9 +390,9 @@ public final class EventLog implements LeaseListener {
   // ---- its configuration ----
 
   /**
-   * The daemon goes on without something that its configuration says, or with it again.
+   * Records that the daemon runs without a part of its configuration, or with that part again.
    *
-   * @param part of the configuration
+   * @param part the name of the part
    */
   public void configuration(String part, boolean ignored, String words) {
     EventName name = ignored ? EventName.CONFIGURATION_IGNORED : EventName.CONFIGURATION_USED;
@@ -401,14 +401,15 @@ public final class EventLog implements LeaseListener {
 
   // ---- other hosts ----
 
-  /** A dead host is told once, also if this one is restarted: its record may stay for years. */
+  /** Records a dead host only once, even across restarts, because its record may stay for years. */
   @Override
   public void hostChanged(Name lockspace, HostView host) {
     String about = DaemonEvent.host(lockspace.toString(), Long.toString(host.hostId()));
     switch (host.state()) {
       case FAIL, DEAD -> gone(lockspace, host);
       case FREE -> {
-        if (HostNames.fencer(host.ownerName()).isPresent()) { // dead in the words of the old format
+        if (HostNames.fencer(host.ownerName())
+            .isPresent()) { // the old format marks a fenced host as free
           gone(lockspace, host);
         } else {
           forget(about);
@@ -422,14 +423,15 @@ public final class EventLog implements LeaseListener {
         forget(about);
       }
       case UNKNOWN -> {
-        // Nobody has had the time to see whether it lives.
+        // The host has not been watched long enough.
       }
     }
   }
 
   /**
-   * When a switch fails, or somebody writes hosts into the lockspace, what becomes of this host
-   * must not wait behind hundreds of others, nor be pushed out by them: the rest is only counted.
+   * Records an event about another host, and only counts those beyond the rate limit. When a switch
+   * fails, or hosts are forged in the lockspace, the events of this host must not wait behind
+   * hundreds of others, nor be pushed out by them.
    */
   private synchronized void addOfHost(
       EventName name, Name lockspace, Map<String, Object> facts, String words) {
@@ -456,7 +458,7 @@ public final class EventLog implements LeaseListener {
       return;
     }
     if (fencer.isPresent()) {
-      // Its name was in its record until then.
+      // The fencing mark has replaced the host's name in its record, so use the earlier event's.
       Optional<Object> name = before.flatMap(event -> Optional.ofNullable(event.facts().get(HOST)));
       Map<String, Object> facts = new LinkedHashMap<>(Facts.host(host));
       name.ifPresentOrElse(known -> facts.put(HOST, known), () -> facts.remove(HOST));
@@ -478,19 +480,25 @@ public final class EventLog implements LeaseListener {
     }
   }
 
-  /** Whether it has told already that this host, as it was started last, is gone. */
+  /** Whether this event has already reported the host's present generation as gone. */
   private static boolean isGone(DaemonEvent event, HostView host) {
     boolean told = event.name() == EventName.HOST_DEAD || event.name() == EventName.HOST_FENCED;
     return told && Long.valueOf(host.generation()).equals(event.facts().get("generation"));
   }
 
-  /** Of a run, or of a daemon that has joined with another host id since. */
+  /**
+   * Whether an unresponsive record is just a run's, or that of a daemon which has since joined
+   * under another host id.
+   */
   private boolean mayBeWell(Name lockspace, HostView silent) {
     return HostNames.isRun(silent.ownerName().toString())
         || living(lockspace).anyMatch(other -> other.ownerName().equals(silent.ownerName()));
   }
 
-  /** A daemon signs anew at every start: nobody else can tell whether it is the same host. */
+  /**
+   * Mentions a live host with the dead host's name. A daemon gets a new signature at each start, so
+   * it is uncertain whether the two are the same.
+   */
   private String successor(Name lockspace, HostView dead) {
     String name = HostNames.shown(dead.ownerName());
     return living(lockspace)
@@ -506,7 +514,7 @@ public final class EventLog implements LeaseListener {
         .filter(host -> host.state() == HostState.LIVE);
   }
 
-  /** {@code fence_command} did not switch a host off. */
+  /** Records that {@code fence_command} has failed to fence a host. */
   public void fenceFailed(Name lockspace, HostView host, String words) {
     add(EventName.FENCE_FAILED, lockspace, Facts.host(host), words);
   }

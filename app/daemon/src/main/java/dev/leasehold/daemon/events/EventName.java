@@ -4,15 +4,15 @@ package dev.leasehold.daemon.events;
 import java.util.Locale;
 
 /**
- * What an operator may want to know of. The names are stable: logs, metrics and alerts use them,
- * and docs/runbook.md has a section for each.
+ * The kinds of event. The names are stable: logs, metrics and alerts use them, and docs/runbook.md
+ * has a section for each.
  */
 public enum EventName {
   /** A lockspace was joined. */
   LOCKSPACE_JOINED(System.Logger.Level.INFO, true),
-  /** A lockspace was joined after its leases were lost, or after that was tried in vain. */
+  /** A lockspace was joined after its leases were lost, or after a join had failed. */
   LOCKSPACE_JOINED_AGAIN(System.Logger.Level.WARNING, true),
-  /** The daemon was restarted, and goes on with a lockspace of the one before it. */
+  /** The daemon was restarted, and has resumed a lockspace of the previous daemon. */
   LOCKSPACE_RESUMED(System.Logger.Level.INFO, false),
   /** A lockspace was left as asked. */
   LOCKSPACE_LEFT(System.Logger.Level.INFO, false),
@@ -20,11 +20,11 @@ public enum EventName {
   JOIN_FAILED(System.Logger.Level.ERROR, false),
   /** A renewal failed, the first one after one that succeeded. */
   RENEWAL_FAILED(System.Logger.Level.INFO, false),
-  /** No renewal has succeeded for half of the time there is. */
+  /** No renewal has succeeded for half of the time after which the leases are lost. */
   LEASE_AT_RISK(System.Logger.Level.WARNING, false),
-  /** The same, but the guests keep running, because the other hosts have promised to wait. */
+  /** Renewals fail, but the guests keep running, because the other hosts have promised to wait. */
   STORAGE_OUTAGE(System.Logger.Level.WARNING, false),
-  /** A renewal has succeeded after one of those two. */
+  /** A renewal has succeeded after {@link #LEASE_AT_RISK} or {@link #STORAGE_OUTAGE}. */
   LEASE_SAFE_AGAIN(System.Logger.Level.WARNING, true),
   /** No renewal succeeded in time: the leases are lost. */
   LEASE_LOST(System.Logger.Level.ERROR, false),
@@ -36,25 +36,25 @@ public enum EventName {
   HOLDER_STUCK(System.Logger.Level.ERROR, false),
   /** A process without a lease was stopped, but what it wrote may still reach a disk. */
   WRITES_MAY_LAND(System.Logger.Level.ERROR, false),
-  /** Nothing resets this host if it must be reset, though nobody has said that it is to be so. */
+  /** This host has no watchdog, although the configuration does not disable it. */
   NO_WATCHDOG(System.Logger.Level.WARNING, false),
-  /** A watchdog is there after that. */
+  /** A watchdog was found after {@link #NO_WATCHDOG}. */
   WATCHDOG_FOUND(System.Logger.Level.WARNING, true),
-  /** Something in the configuration cannot be used, and the daemon goes on without it. */
+  /** A part of the configuration cannot be used, and the daemon runs without it. */
   CONFIGURATION_IGNORED(System.Logger.Level.ERROR, false),
-  /** It can be used after that. */
+  /** A part of the configuration that was ignored is in use again. */
   CONFIGURATION_USED(System.Logger.Level.WARNING, true),
-  /** The watchdog resets this host soon, and nothing can keep it from that. */
+  /** The watchdog will reset this host soon, and nothing can prevent that. */
   RESET_COMING(System.Logger.Level.ERROR, false),
-  /** Another host shows no sign of life. */
+  /** Another host is unresponsive. */
   HOST_SILENT(System.Logger.Level.INFO, false),
   /** Another host is provably gone: its leases may be taken over. */
   HOST_DEAD(System.Logger.Level.WARNING, false),
-  /** Somebody has said that another host is off: its leases may be taken over. */
+  /** Another host is confirmed as fenced: its leases may be taken over. */
   HOST_FENCED(System.Logger.Level.WARNING, false),
-  /** A host that was dead, or said to be off, has joined again. */
+  /** A host that was dead or fenced has joined again. */
   HOST_BACK(System.Logger.Level.WARNING, true),
-  /** {@code fence_command} did not switch a host off. */
+  /** {@code fence_command} has failed to fence a host. */
   FENCE_FAILED(System.Logger.Level.ERROR, false),
   /** A guest runs on this host without the lease of a disk. */
   GUEST_UNPROTECTED(System.Logger.Level.ERROR, false),
@@ -62,17 +62,17 @@ public enum EventName {
   SPLIT_BRAIN(System.Logger.Level.ERROR, false),
   /** A guest that ran without a lease has got it, or has ended. */
   GUEST_PROTECTED(System.Logger.Level.WARNING, true),
-  /** A guest that was lost with its host runs again, on this one. */
+  /** A guest that was lost with its host was restarted on this host. */
   GUEST_RESTARTED(System.Logger.Level.WARNING, true),
   /** A guest that an I/O error had paused during a storage outage was resumed. */
   GUEST_RESUMED(System.Logger.Level.WARNING, true),
   /** A guest that was lost is down, and this host does not start it. */
   GUEST_DOWN(System.Logger.Level.ERROR, false),
-  /** After that: somebody else has started it, or it is not to be started. */
+  /** A guest that was down was started elsewhere, or its failover was cancelled. */
   GUEST_SETTLED(System.Logger.Level.WARNING, true),
-  /** A guest that is marked to start at boot was not started. */
+  /** A guest that has autostart enabled was not started at boot. */
   AUTOSTART_SKIPPED(System.Logger.Level.WARNING, false),
-  /** A lease of ours is one that a host which is gone never gave back. */
+  /** This host has taken over a lease that a host which is gone never released. */
   LEASE_TAKEN_OVER(System.Logger.Level.INFO, false),
   /** A lease area was written by a version that is not known. */
   UNKNOWN_LEASE_FORMAT(System.Logger.Level.ERROR, false);
@@ -85,25 +85,25 @@ public enum EventName {
     this.over = over;
   }
 
-  /** As it is written, e.g. {@code lease_at_risk}. */
+  /** Returns the name as it is written, e.g. {@code lease_at_risk}. */
   public String text() {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /** How urgent its line in the log is. */
+  /** Returns the level of the event's line in the log. */
   public System.Logger.Level level() {
     return level;
   }
 
   /**
-   * Whether somebody is told who does not look: all from a warning on. So the end of what is told
-   * is a warning, too.
+   * Whether the event is passed to {@code notify_command}, as all are from WARNING up. That is why
+   * an event that ends a notified condition is a warning, too.
    */
   public boolean wakes() {
     return level.getSeverity() >= System.Logger.Level.WARNING.getSeverity();
   }
 
-  /** Whether it ends what an earlier event about the same has begun. */
+  /** Whether this event ends a condition that an earlier event with the same subject has begun. */
   public boolean isOver() {
     return over;
   }

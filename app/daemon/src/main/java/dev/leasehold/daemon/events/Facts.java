@@ -20,7 +20,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Who and what, for the lines of events. */
+/** Builds the fields and the sentences of events. */
 public final class Facts {
 
   private Facts() {}
@@ -37,7 +37,7 @@ public final class Facts {
   /**
    * What is done to a process whose leases are lost, as in {@code guest web1 is being powered off}.
    *
-   * @param action as the engine tells it
+   * @param action the signal or the program, as the engine reports it
    */
   static String words(HolderSnapshot holder, String action) {
     String name = holder.label().inWords();
@@ -63,9 +63,9 @@ public final class Facts {
   }
 
   /**
-   * Who, where, and what comes of it.
+   * Says whose writes may still land, where, and what follows from that.
    *
-   * @param reset when the watchdog resets this host; empty without a watchdog
+   * @param reset the time of day at which the watchdog resets this host; empty without a watchdog
    */
   public static String words(LateWriter writer, Optional<String> reset) {
     Problem problem = problem(writer);

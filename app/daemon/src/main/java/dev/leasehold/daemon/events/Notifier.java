@@ -15,25 +15,25 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Calls {@code notify_command} with one event after the other. The last one is told again until
- * that succeeds, since what cuts a host off from its storage may cut it off from people too; what
- * was not told before it is counted in its text. Used by one thread, which it may keep for a
- * minute.
+ * Calls {@code notify_command} for one event after the other. The newest event is retried until the
+ * command succeeds, since what cuts a host off from its storage may cut it off from people too. Its
+ * text counts the earlier events that were never delivered. One thread uses this class, and a call
+ * may block for a minute.
  */
 public final class Notifier implements SlowQueue.Taker<DaemonEvent> {
   private static final long MOST_SECONDS = 60;
 
-  /** After a command that hung, nobody wants to be called for each thing that was new then. */
+  /** Events that are older than this are not delivered one by one, as after a command that hung. */
   private static final Duration NEWS = Duration.ofMinutes(10);
 
-  /** So long the last one is tried. */
+  /** For how long the newest event is retried. */
   private static final Duration PATIENCE = Duration.ofHours(6);
 
   private static final Duration FIRST_PAUSE = Duration.ofSeconds(10);
 
   private static final Duration LONGEST_PAUSE = Duration.ofMinutes(10);
 
-  /** What is told later than this says when it was. */
+  /** An event that is delivered later than this says when it happened. */
   private static final Duration LATE = Duration.ofMinutes(1);
 
   private final String command;
@@ -41,18 +41,20 @@ public final class Notifier implements SlowQueue.Taker<DaemonEvent> {
   private final Clock clock;
   private final Consumer<String> warning;
 
-  /** The last one, as long as nobody was told of it. */
+  /** The newest event, until it has been delivered. */
   private Optional<DaemonEvent> pending = Optional.empty();
 
-  /** Before that. */
+  /** The number of earlier events that were not delivered. */
   private int untold;
 
   private Duration pause = FIRST_PAUSE;
   private boolean failing;
 
   /**
-   * @param command for /bin/sh
-   * @param host how people call this one
+   * Creates the notifier.
+   *
+   * @param command the command for /bin/sh
+   * @param host the name of this host, for people
    * @param warning takes lines for the log
    */
   public Notifier(String command, String host, Clock clock, Consumer<String> warning) {
@@ -63,9 +65,9 @@ public final class Notifier implements SlowQueue.Taker<DaemonEvent> {
   }
 
   /**
-   * Tells an event.
+   * Delivers an event.
    *
-   * @param leftOut how many before it were not handed on to here
+   * @param leftOut how many earlier events the queue has dropped
    */
   @Override
   public void take(DaemonEvent event, int leftOut) {
@@ -138,7 +140,7 @@ public final class Notifier implements SlowQueue.Taker<DaemonEvent> {
     return text;
   }
 
-  /** Once until it works again. */
+  /** Logs a failure, but only once until the command works again. */
   private void failed(String why) {
     if (!failing) {
       failing = true;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * What an operator is woken for: one structured line of the log each, counted and remembered for
- * the status page. Always there, whether anything is served over HTTP or not; decides nothing.
+ * The daemon's events, which an operator may need to act on. Each is one structured line of the
+ * log, and is counted and remembered for the status page. This package is active with or without
+ * HTTP, and decides nothing.
  */
 @NullMarked
 package dev.leasehold.daemon.events;

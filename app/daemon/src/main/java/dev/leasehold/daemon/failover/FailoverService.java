@@ -112,7 +112,7 @@ public final class FailoverService implements Service {
     return "restarts";
   }
 
-  /** Never fails: guests need their leases more than they need this. */
+  /** Never fails, because guests need their leases more than they need failover. */
   @Override
   public void start() {
     try {
@@ -136,9 +136,9 @@ public final class FailoverService implements Service {
   }
 
   /**
-   * Who hears of silent hosts whose guests wait.
+   * Sets the callback for unresponsive hosts whose guests wait for a restart.
    *
-   * @param fence takes the host, and when its disks are free by time, on the boot-time clock
+   * @param fence takes the host, and the time at which its leases expire, on the boot-time clock
    */
   public void fenceBy(ObjLongConsumer<Member> fence) {
     this.fence = fence;
@@ -209,12 +209,15 @@ public final class FailoverService implements Service {
     private final VirshStarts virsh;
     private final Restarter restarter;
 
-    /** When hosts were last known to live: by generation, and before this daemon by machine. */
+    /**
+     * When each host was last known to live. For the time before this daemon, {@link #lastOffer}
+     * has that by machine.
+     */
     private final RecentMembers<Instant> lastSign = new RecentMembers<>();
 
     private final Map<String, Instant> lastOffer = new ConcurrentHashMap<>();
 
-    /** When the disks of silent hosts are free, by the boot-time clock. */
+    /** When the disks of unresponsive hosts become free, by the boot-time clock. */
     private final RecentMembers<Long> freeAt = new RecentMembers<>();
 
     /** What was wrong with the records when this host made its last offer. */
@@ -263,7 +266,7 @@ public final class FailoverService implements Service {
         if (isDue(keysReadAt, KEY_CHECK)) {
           readKeys();
         }
-        keeper.follow(keys); // Without a key it withdraws the records that become stale.
+        keeper.follow(keys); // without a key, this withdraws the records that become stale
         if (keyFault.isPresent()) {
           throw keyFault.get();
         }
@@ -382,7 +385,7 @@ public final class FailoverService implements Service {
 
     private Restarter.AtBoot atBoot(String name, UUID guest) throws IOException {
       if (GuestDisks.ofGuest(name).orElse(List.of()).isEmpty()) {
-        return Restarter.AtBoot.STARTS; // it needs nothing of the lease directory
+        return Restarter.AtBoot.STARTS; // the guest needs no lease
       }
       Optional<Cluster> hosts = cluster();
       if (hosts.isEmpty()) {
@@ -445,7 +448,7 @@ public final class FailoverService implements Service {
         lastSign.put(me.get(), now());
         return Optional.of(new Cluster(me.get(), all));
       } catch (LeaseException e) {
-        return Optional.empty(); // it was left meanwhile
+        return Optional.empty(); // the lockspace was left meanwhile
       }
     }
 
@@ -559,7 +562,7 @@ public final class FailoverService implements Service {
       if (local.endedOnPurpose(guest.uuid(), guest.run().pid())) {
         return true;
       }
-      // Who has undefined it here, or has given it other disks, has taken it in hand.
+      // An administrator who has undefined the guest here, or changed its disks, has taken charge.
       String name = guest.guest().name();
       List<String> now = GuestFiles.definedDisks(name);
       return store
@@ -602,7 +605,7 @@ public final class FailoverService implements Service {
       }
     }
 
-    /** The claim ends with its process. */
+    /** A claim to restart a guest, which ends with its process. */
     private final class Claimed implements Restarter.Start {
       private final ConfiguredCommand process;
 
@@ -618,7 +621,7 @@ public final class FailoverService implements Service {
                 .filter(it -> it.record().equals(guest))
                 .orElseThrow(() -> new IOException("its record was changed meanwhile"));
         keeper.expect(guest);
-        boolean mayGoOn = false; // libvirt does, if virsh is ended
+        boolean mayGoOn = false; // libvirt continues a start if virsh is ended
         try {
           ConfiguredCommand.Result result =
               virsh.run(process, kept, guest.isAtHome(machine.id(), guest.starter().orElseThrow()));

@@ -82,7 +82,9 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   private final PackingPauses pauses = new PackingPauses();
 
-  /** Each archive takes some MiB of the heap, and many guests may start at once. */
+  /**
+   * Limits concurrent packings: each takes some MiB of the heap, and many guests may start at once.
+   */
   private final Semaphore archives = new Semaphore(2, true);
 
   /**
@@ -93,7 +95,9 @@ final class GuestKeeper implements DiskLeases.Witness {
    */
   private record Packing(List<Object> version, long digest, Optional<String> fault) {}
 
-  /** Only the thread that calls {@link #follow} uses this map. */
+  /**
+   * The last comparison of each guest. Only the thread that calls {@link #follow} uses this map.
+   */
   private final Map<UUID, Followed> followed = new HashMap<>();
 
   /**
@@ -173,7 +177,10 @@ final class GuestKeeper implements DiskLeases.Witness {
     return Path.of(config.diskLeaseDir());
   }
 
-  /** Disk leases need no key, so the guest starts as on a host without {@code restart_guests}. */
+  /**
+   * Warns of a missing key. Disk leases need none, so the guest starts as it would without
+   * failover.
+   */
   private void warnUnchecked(Guest guest, String why) {
     context
         .log()
@@ -206,8 +213,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * A guest may run without failover, but not with a stale record by which another host would
-   * restart it.
+   * Withdraws a guest's record. A guest may run without failover, but not with a stale record by
+   * which another host would restart it.
    *
    * @return false if such a record may still be there
    */
@@ -226,9 +233,9 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * On a full storage a record cannot be marked as withdrawn, but it can be removed. The record of
-   * an earlier run may stay, because its lease versions are old, unless a failover has begun with
-   * it. A record for which this host lacks the key is never removed.
+   * Removes a stale record, which works even on a full storage, where it cannot be withdrawn. The
+   * record of an earlier run may stay, because its lease versions are old, unless a failover has
+   * begun with it. A record for which this host lacks the key is never removed.
    *
    * @return false if a stale record may still be there
    */
@@ -280,7 +287,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Marks those records as ended whose guests have ended on this host, unless that was for lost
+   * Marks the records of guests that have ended on this host, unless they ended because of lost
    * leases. Forged leases then cannot make another host start such a guest.
    */
   void recordEnds(List<GuestRecord> records) {
@@ -538,7 +545,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     begun.put(record.uuid(), record);
   }
 
-  /** Ends what {@link #expect} has announced, because libvirt has answered. */
+  /** Cancels {@link #expect}, because libvirt has answered. */
   void expectNoMore(GuestRecord record) {
     begun.remove(record.uuid(), record);
   }

@@ -23,13 +23,13 @@ import java.util.stream.Stream;
 
 /**
  * The guests that have a process on this host, and which of them have ended on purpose. While the
- * storage is away a guest cannot give its leases back, and looks lost to everybody else. It reads
- * and writes this host's own files only, so it goes on then. Thread-safe.
+ * storage is unreachable a guest cannot release its leases, and looks lost to all other hosts. This
+ * class uses only this host's own files, so it keeps working then. Thread-safe.
  */
 final class LocalGuests {
   private final DaemonContext context;
 
-  /** Has a file for each process that has ended, unless that was for its leases. */
+  /** A directory with a file for each process that has ended, unless it ended for lost leases. */
   private final Path ended;
 
   private final Map<String, Seen> guests = new HashMap<>();
@@ -75,7 +75,7 @@ final class LocalGuests {
     return lossesOf(pid).findAny().isPresent();
   }
 
-  /** Only a loss that is not over counts, because a later end of the guest has another cause. */
+  /** Whether a guest was told to stop in a loss that is not over. A later end has another cause. */
   private boolean wasToldToStop(GuestFiles guest) {
     return lossesOf(guest.pid()).anyMatch(loss -> loss.over().isEmpty());
   }
@@ -105,7 +105,9 @@ final class LocalGuests {
     return ended.resolve(guest + "." + pid);
   }
 
-  /** Whether that process of a guest is suspended, or has ended, and not for its leases. */
+  /**
+   * Whether this process of a guest is suspended, or has ended for another cause than lost leases.
+   */
   synchronized boolean endedOnPurpose(UUID guest, int pid) {
     for (GuestFiles here : look()) {
       if (here.uuid().equals(guest)
@@ -118,7 +120,7 @@ final class LocalGuests {
     return Files.exists(mark(guest, pid));
   }
 
-  /** The guest has leases again: what has become of it before does not count any more. */
+  /** Notes that a guest has leases again, and forgets how its earlier processes ended. */
   synchronized void runs(GuestFiles guest) throws IOException {
     guests.put(guest.name(), new Seen(guest, Optional.empty()));
     if (Files.isDirectory(ended)) {

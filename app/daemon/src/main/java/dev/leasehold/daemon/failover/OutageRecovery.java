@@ -56,12 +56,17 @@ import java.util.concurrent.Semaphore;
 public final class OutageRecovery implements Service, LeaseListener {
   private static final Duration POLL = Duration.ofSeconds(2);
 
-  /** After an outage a file server may refuse locks for its grace period, usually 90 s. */
+  /**
+   * For how long paused guests are resumed. After an outage a file server may refuse locks for its
+   * grace period, usually 90 s.
+   */
   private static final Duration RESUMING = Duration.ofMinutes(3);
 
   private static final Duration BETWEEN_TRIES = Duration.ofSeconds(20);
 
-  /** A stopped guest is tried so often, because its storage may come back later than the leases. */
+  /**
+   * The most attempts to start a stopped guest, whose storage may come back later than the leases.
+   */
   private static final int MOST_STARTS = 10;
 
   private static final String TOPIC = "stopped-guests";
@@ -74,7 +79,7 @@ public final class OutageRecovery implements Service, LeaseListener {
     }
   }
 
-  /** What this host's own disk keeps of a guest that was stopped, also over a reset of the host. */
+  /** The record of a stopped guest on this host's own disk, which survives a reset of the host. */
   private record Stopped(String name, List<String> disks, List<Held> leases) {
     Fields encode() {
       return new Fields()
@@ -113,7 +118,7 @@ public final class OutageRecovery implements Service, LeaseListener {
   private final Records memory;
   private final VirshStarts virsh;
 
-  /** The guests that have just lost their leases, until they are written down. */
+  /** The guests that have just lost their leases, until their records are saved. */
   private final Map<UUID, Stopped> unsaved = new ConcurrentHashMap<>();
 
   /** The failed starts of each guest. Only the thread that recovers uses this field. */
@@ -141,7 +146,7 @@ public final class OutageRecovery implements Service, LeaseListener {
   @Override
   public void start() {
     manager.addListener(this);
-    // A start may take minutes, and a loss must be written down before the watchdog fires.
+    // Two threads: a start may take minutes, and a loss must be saved before the watchdog fires.
     Threads.start("leasehold-stopped-guests", this::keepSaving);
     Threads.start("leasehold-recovery", this::keepRecovering);
   }
@@ -157,7 +162,7 @@ public final class OutageRecovery implements Service, LeaseListener {
     losses.release();
   }
 
-  // ---- what the engine tells ----
+  // ---- notifications of the engine ----
 
   private boolean hasLeaseholdFormat(Name lockspace) {
     return StoreAddress.isStore(lockspace.toString())
@@ -254,7 +259,7 @@ public final class OutageRecovery implements Service, LeaseListener {
     }
   }
 
-  /** Returns whether a guest was tried. */
+  /** Resumes the guests that an I/O error has paused, and returns whether there were any. */
   private boolean resumePaused() throws IOException {
     if (context.clock().bootNanos() >= resumesUntil) {
       return false;
@@ -284,7 +289,7 @@ public final class OutageRecovery implements Service, LeaseListener {
     return hasTried;
   }
 
-  /** Returns whether a start has failed. */
+  /** Starts the stopped guests, and returns whether a start has failed. */
   private boolean startStopped() throws IOException {
     boolean hasFailed = false;
     for (String record : memory.names("")) {

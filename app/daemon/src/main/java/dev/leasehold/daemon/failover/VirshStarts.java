@@ -32,16 +32,16 @@ import java.util.UUID;
 import java.util.function.BooleanSupplier;
 
 /**
- * Starts guests with {@code virsh}, as an administrator does. What it replaces of this host's own
- * definitions and UEFI variables it puts aside first.
+ * Starts guests with {@code virsh}, as an administrator does. It first saves a copy of any
+ * definition or UEFI variables of this host that it replaces.
  *
- * @param directory for root alone, on this host's own disk
- * @param calledOff whether the daemon ends
+ * @param directory a directory for root alone, on this host's own disk
+ * @param calledOff whether the daemon is ending
  */
 record VirshStarts(
     DaemonContext context, LeaseholdConfig config, Path directory, BooleanSupplier calledOff) {
 
-  /** A start may wait for a lease, and libvirt may be starting itself. */
+  /** The time limit of virsh. A start may wait for a lease, and libvirt itself may be starting. */
   private static final long MOST_SECONDS = 600;
 
   private static final String VIRSH =
@@ -50,7 +50,10 @@ record VirshStarts(
       for try in $(seq 60); do v uri >/dev/null 2>&1 && break; sleep 1; done
       """;
 
-  /** {@code create}, not {@code start}: that would restore a saved memory which lies here. */
+  /**
+   * The script of a failover. It uses {@code create}, because {@code start} would restore stale
+   * memory state that was saved on this host.
+   */
   private static final String RESTART =
       """
       cd "$LEASEHOLD_FILES" || exit
@@ -59,12 +62,15 @@ record VirshStarts(
       v create running.xml
       """;
 
-  /** While it is there, libvirt starts no guest by itself. Ours names those that are to start. */
+  /**
+   * While this file exists, libvirt autostarts no guest. If the daemon creates it, it lists the
+   * guests that are still to be started.
+   */
   private static final Path AUTOSTARTED = ConfigFiles.RUNNING_GUESTS.resolve("autostarted");
 
   // ---- lost guests ----
 
-  /** The process that is to start a lost guest; it does nothing yet. */
+  /** Creates the process that is to start a lost guest, but does not run it yet. */
   ConfiguredCommand restart(UUID guest) throws IOException {
     return command("leasehold-restart-" + guest, RESTART, guest.toString());
   }
@@ -80,9 +86,9 @@ record VirshStarts(
   }
 
   /**
-   * Lets it start the guest.
+   * Prepares the guest's files, and lets the process start the guest.
    *
-   * @param isHome whether it was lost on this host, whose own files are then the newest
+   * @param isHome whether the guest was lost on this host, whose own files are then the newest
    */
   ConfiguredCommand.Result run(ConfiguredCommand restart, GuestStore.Kept kept, boolean isHome)
       throws IOException {
@@ -124,7 +130,7 @@ record VirshStarts(
     if (isHome) {
       return;
     }
-    // Who has given it other disks here since its last run began has taken it in hand.
+    // An administrator who has changed its disks here since its last run began has taken charge.
     Optional<byte[]> defined = archive.xml(GuestArchive.DEFINED);
     List<String> kept =
         defined.flatMap(GuestFiles::parse).map(GuestFiles::disksIn).orElse(List.of());
@@ -166,7 +172,9 @@ record VirshStarts(
             .isPresent();
   }
 
-  /** A guest that was renamed keeps the file of its old name. */
+  /**
+   * Fails if another guest uses this file of variables. A renamed guest keeps its old name's file.
+   */
   private static void requireUnused(Path variables, String guest) throws IOException {
     for (Path directory : List.of(GuestFiles.DEFINITIONS, ConfigFiles.RUNNING_GUESTS)) {
       for (String other : LibvirtFiles.names(directory)) {
@@ -215,8 +223,8 @@ record VirshStarts(
   // ---- autostart ----
 
   /**
-   * Takes the start of marked guests from libvirt, if that has not run since the boot. It would
-   * start old copies, and answer nobody while one of them waits for a lease.
+   * Takes autostart over from libvirt, if libvirt has not run since the boot. libvirt would start
+   * old copies of guests, and would answer no request while one of them waits for a lease.
    *
    * @return the names of the guests that are still to be started in this boot
    */
@@ -226,14 +234,14 @@ record VirshStarts(
       if (!Files.isDirectory(made)) {
         Files.createDirectory(made);
         Files.setPosixFilePermissions(made, PosixFilePermissions.fromString("rwxr-xr-x"));
-        var _ = SystemProgram.REAL.run("restorecon", made.toString()); // where SELinux is
+        var _ = SystemProgram.REAL.run("restorecon", made.toString()); // for hosts with SELinux
       }
     }
     try {
       Files.write(
           AUTOSTARTED, LibvirtFiles.names(GuestFiles.AUTOSTART), StandardOpenOption.CREATE_NEW);
     } catch (FileAlreadyExistsException e) {
-      // libvirt's, which is empty, or that of a daemon before this one.
+      // The file is libvirt's, which is empty, or that of an earlier daemon.
     }
     return Files.readAllLines(AUTOSTARTED);
   }

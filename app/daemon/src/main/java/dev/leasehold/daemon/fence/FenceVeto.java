@@ -11,18 +11,21 @@ import dev.leasehold.ondisk.Name;
 import java.util.List;
 import java.util.Optional;
 
-/** Why a host whose record is silent may yet live, or not be the one that would be switched off. */
+/**
+ * Finds reasons not to fence an unresponsive host: it may still be alive, or the fence command
+ * might hit another host.
+ */
 final class FenceVeto {
   private FenceVeto() {}
 
   /**
-   * The first reason, in words.
+   * Returns the first reason against fencing, in words.
    *
-   * @param signed the name of the host, as it signed
-   * @param silent its record
+   * @param signed the name with which the host signed
+   * @param silent the host's record
    * @param hosts all records of the lockspace
-   * @param here how this host calls itself
-   * @param now boot-time clock, in nanoseconds
+   * @param here the name of this host
+   * @param now the boot-time clock, in nanoseconds
    */
   static Optional<String> about(
       Name signed, HostView silent, List<HostView> hosts, String here, long now) {
@@ -59,8 +62,8 @@ final class FenceVeto {
   }
 
   /**
-   * That it lives in another store, and has only lost the storage of this one: its guests there are
-   * to run on.
+   * Objects if the host still renews in another store. It has then lost only one storage, and its
+   * other guests must keep running.
    *
    * @param hosts all records of the additional stores
    */
@@ -72,16 +75,13 @@ final class FenceVeto {
         .map(_ -> "it renews its lease in another store");
   }
 
-  /**
-   * Whether a record is that of the host that signs so, or bears the mark of somebody who has said
-   * that this host is off.
-   */
+  /** Whether a record has this signature, or is marked as fenced. */
   static boolean isSignedBy(LeaderRecord record, Name signed) {
     return record.resourceName().equals(signed)
         || HostNames.fencer(record.resourceName()).isPresent();
   }
 
-  /** Also with its domain, another one or none. */
+  /** Whether a signature may be that of a host, ignoring any domain in either name. */
   private static boolean mayBeOf(Name signed, String host) {
     return HostNames.mayBeOf(signed.toString(), host)
         || withoutDomain(HostNames.shown(signed)).equalsIgnoreCase(withoutDomain(host));

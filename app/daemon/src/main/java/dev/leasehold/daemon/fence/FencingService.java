@@ -37,18 +37,20 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Asks {@code fence_command} to switch off a host that is silent and whose disks are wanted, and
- * then frees its leases. It serves nobody at a socket, but lives as long as the other services do.
+ * Runs {@code fence_command} to power off an unresponsive host whose disks are wanted, and then
+ * frees its leases. This service has no socket, but lives as long as the other services do.
  *
- * <p>A silent record is not yet a silent host. So it asks only for a host that was seen to renew,
- * and then not to for longer than a renewal takes on slow storage, while this host could renew all
- * the time and no other host fell silent; of which no other record shows life; whose name no other
- * host has; and that this site has named. If the host renews after all, the command is ended.
+ * <p>An unchanged record does not prove that its host has failed. A host is therefore fenced only
+ * if all of this holds: it was seen to renew, and then not for longer than a renewal takes on slow
+ * storage; this host could renew all that time, and no other host became unresponsive; no other
+ * record of the host is alive; no other host has its name; and the configuration names it. If the
+ * host renews after all, the command is ended.
  *
- * <p>One host asks: the one that has the lease {@code fencing} in the lease directory. Its file is
- * there since a host joined: a directory can be closed to new files for as long as its server waits
- * for an answer of the dead host (NFS with directory delegations). It gives up after three tries.
- * Then time frees the leases, as without a command. Thread-safe.
+ * <p>Only the host that holds the lease {@code fencing} in the lease directory runs the command.
+ * That lease's file is created at the join, because a directory can refuse new files while its
+ * server waits for an answer of the dead host (NFS with directory delegations). After three failed
+ * tries the service gives up, and the leases expire by time as they do without a command.
+ * Thread-safe.
  */
 public final class FencingService implements Service, LeaseListener {
   private static final int TRIES = 3;
@@ -67,19 +69,21 @@ public final class FencingService implements Service, LeaseListener {
   private final String command;
   private final SignsOfLife signs = new SignsOfLife();
 
-  /** By host id: of each host only the last generation counts. */
+  /** The unresponsive hosts by host id. Only the last generation of each counts. */
   private final Map<Long, SilentHost> silent = new HashMap<>();
 
   private volatile boolean closed;
 
-  /** When a renewal of ours succeeded last. */
+  /** When this host's last renewal succeeded, by the boot-time clock. */
   private volatile long lastRenewal = Long.MIN_VALUE;
 
-  /** When one failed, or did not come in time. */
+  /** When a renewal of this host last failed or was late, by the boot-time clock. */
   private volatile long lastTrouble = Long.MIN_VALUE;
 
   /**
-   * @param command for /bin/sh; 0 means that the host's power is off
+   * Creates the service.
+   *
+   * @param command the command for /bin/sh; exit code 0 means that the host's power is off
    */
   public FencingService(DaemonContext context, LeaseholdConfig config, String command) {
     this.context = context;
@@ -100,7 +104,7 @@ public final class FencingService implements Service, LeaseListener {
     manager.lockspaces().find(LOCKSPACE).ifPresent(this::joined);
   }
 
-  /** The lease of a host that asks would keep the lockspace in use. */
+  /** Closes the service, because the lease {@code fencing} would keep the lockspace in use. */
   @Override
   public void retire() {
     close();
@@ -112,7 +116,7 @@ public final class FencingService implements Service, LeaseListener {
     manager.removeListener(this);
   }
 
-  // ---- who lives ----
+  // ---- watching the heartbeats ----
 
   @Override
   public void joined(LockspaceView lockspace) {
@@ -131,7 +135,7 @@ public final class FencingService implements Service, LeaseListener {
     }
   }
 
-  /** Looks more often than renewals do, so that it is known since when a host is silent. */
+  /** Polls more often than the renewals do, to know since when a host has been unresponsive. */
   private void watch() {
     Duration pause = Duration.ofMillis(500L * config.ioTimeout());
     while (!closed) {
@@ -140,7 +144,7 @@ public final class FencingService implements Service, LeaseListener {
       } catch (LeaseException | StorageException e) {
         lastTrouble = now();
       } catch (RuntimeException e) {
-        // Whoever does not look must not take hosts for silent.
+        // Time without a poll must not count as another host's silence.
         lastTrouble = now();
         warn("an internal fault in the look at other hosts, made again: " + e);
       }
@@ -194,7 +198,10 @@ public final class FencingService implements Service, LeaseListener {
     }
   }
 
-  /** A write that hangs has not failed yet; and while this host was suspended, it saw nothing. */
+  /**
+   * Counts a late renewal as trouble: a write that hangs has not failed yet, and a suspended host
+   * has seen nothing.
+   */
   private void noteLateRenewal() {
     long now = now();
     if (lastRenewal == Long.MIN_VALUE
@@ -218,14 +225,14 @@ public final class FencingService implements Service, LeaseListener {
     context.log().warn(words);
   }
 
-  // ---- who does not ----
+  // ---- unresponsive hosts ----
 
   @Override
   public void ownerSilent(ResourceId lease, OwnerWait owner, HolderLabel who) {
     if (!lease.lockspace().sameName(LOCKSPACE)
         || lease.resource().sameName(CLAIM)
         || who.name().equals(Claim.HOLDER)) {
-      return; // another directory is not ours to know; and nobody wants a disk
+      return; // another lockspace, or no disk is wanted
     }
     wanted(
         new Member(owner.leader().ownerId(), owner.leader().ownerGeneration()),
@@ -233,13 +240,13 @@ public final class FencingService implements Service, LeaseListener {
   }
 
   /**
-   * The disks of a host are wanted: it is switched off if it stays silent.
+   * Notes that the disks of a host are wanted. The host is fenced if it stays unresponsive.
    *
-   * @param until when they are free without that, by the boot-time clock
+   * @param until when its disks become free without fencing, by the boot-time clock
    */
   public void wanted(Member host, long until) {
     List<HostView> hosts = hosts();
-    // Until the next look at the lockspace it may still be the host that had this id before.
+    // Until the next read of the lockspace, the engine may still list this id's former host.
     Optional<HostView> seen =
         hosts.stream()
             .filter(one -> one.hostId() == host.hostId() && one.generation() == host.generation())
@@ -258,16 +265,16 @@ public final class FencingService implements Service, LeaseListener {
     }
   }
 
-  /** Only one host asks; the lease is given back with the end of the process. */
+  /** Takes the lease that lets only one host fence. It is released when the process ends. */
   private boolean mayAsk(ConfiguredCommand process) throws LeaseException {
     return process.claims(manager, config, CLAIM.toString(), "fence_command");
   }
 
-  /** One generation of a host whose disks are wanted, and what was tried to switch it off. */
+  /** One generation of a host whose disks are wanted, and the attempts to fence it. */
   private final class SilentHost {
     private final Member host;
 
-    /** With which it signed: a mark takes its place later. */
+    /** The name with which the host signed. The fencing mark later replaces it in the record. */
     private final Name name;
 
     private final String who;
@@ -282,16 +289,16 @@ public final class FencingService implements Service, LeaseListener {
     }
 
     /**
-     * Has it switched off, in the background, if it is time for that.
+     * Starts to fence the host in the background, if it is time for that.
      *
-     * @param until when its disks are free without that, by the boot-time clock
+     * @param until when its disks become free without fencing, by the boot-time clock
      */
     synchronized void isWanted(HostView seen, List<HostView> hosts, long until) {
       long now = now();
-      // Time in which nobody could renew says nothing of a host.
+      // Time in which this host could not renew proves nothing about the other host.
       Duration silence = Duration.ofNanos(now - Math.max(lastSign(host.hostId()), lastTrouble));
       Duration last = lastLook(seen);
-      // Later it may have been reset by its watchdog, and be on its way back.
+      // After that, the host may have been reset by its watchdog, and be booting.
       long left = Duration.ofNanos(until - now).minus(last).toSeconds();
       if (silence.plus(last).compareTo(Timing.longestPause(ioTimeout(seen))) >= 0
           && !underWay
@@ -313,7 +320,7 @@ public final class FencingService implements Service, LeaseListener {
         Optional<String> unfenced = config.unfenced(List.of(name), here);
         if (doubt.isPresent()) {
           warn("host " + who + " is silent, but is not switched off: " + doubt.get());
-          failures = 0; // it may pass
+          failures = 0; // the doubt may pass
         } else if (unfenced.isPresent()) {
           failures = TRIES;
           failed(seen, "host " + who + " is silent, but is not switched off: " + unfenced.get());
@@ -336,7 +343,8 @@ public final class FencingService implements Service, LeaseListener {
     }
 
     /**
-     * Whether there is no reason to count it as a failure: it is off, it lives, or another asks.
+     * Tries to fence the host, and returns false only if the command has failed. Otherwise the host
+     * is fenced, is alive, or is left to another host or a later attempt.
      */
     private boolean isSettled(HostView seen, long until)
         throws IOException, LeaseException, StorageException {
@@ -355,7 +363,7 @@ public final class FencingService implements Service, LeaseListener {
         if (record.timestamp() != seen.timestamp()
             || !isOwnerOf(record)
             || record.hasFlag(LeaderRecord.DECLARED_DEAD)) {
-          return true; // it renews, has left, or whoever had asked before has freed its leases
+          return true; // the host renews or has left, or another host has fenced it
         }
         if (!FenceVeto.isSignedBy(record, name)) {
           synchronized (silent) {
@@ -390,7 +398,7 @@ public final class FencingService implements Service, LeaseListener {
         if (closed) {
           return true;
         }
-        // What it had written in its last second counts, too.
+        // Read again, to include what the host wrote in its last second.
         LeaderRecord last = read(area, host.hostId());
         if (isOwnerOf(last)) {
           new FencedHost(
@@ -434,10 +442,10 @@ public final class FencingService implements Service, LeaseListener {
     }
 
     /**
-     * The last look before it is switched off. It and we may have stood still together, like
-     * virtual machines whose host was paused: then it must have the time to renew. And if the
-     * storage is away for some hosts, it is not the host: so all others must be seen to renew
-     * meanwhile.
+     * The last watch before fencing. Both hosts may have been paused together, like virtual
+     * machines on one hypervisor, so the other host must get the time to renew. All other hosts
+     * must be seen to renew meanwhile, because otherwise the storage may be at fault and not the
+     * host.
      */
     private boolean staysSilentAlone(LeaseArea area, LeaderRecord record, HostView seen, long ownId)
         throws LeaseException {
@@ -445,7 +453,7 @@ public final class FencingService implements Service, LeaseListener {
       long last = begun;
       long least = begun + lastLook(seen).toNanos();
       long most = begun + Timing.longestPause(ioTimeout(seen)).toNanos();
-      // It should have renewed by then, and so should all others.
+      // The host should have renewed by then, and so should all others.
       long due = lastSign(record.ownerId()) + 2 * lastLook(seen).toNanos();
       Optional<HostView> alsoSilent = silentSince(due, ownId);
       while (last < least || alsoSilent.isPresent()) {
@@ -480,17 +488,19 @@ public final class FencingService implements Service, LeaseListener {
     return signs.last(hostId, now());
   }
 
-  /** How long it is looked at without a pause before it is switched off. */
+  /** For how long a host is watched without a pause before it is fenced. */
   private Duration lastLook(HostView host) {
     return Duration.ofSeconds(ioTimeout(host));
   }
 
-  /** In seconds; where a record has none, its host has what is usual here. */
+  /** A host's io timeout in seconds; this host's own if the record has none. */
   private int ioTimeout(HostView host) {
     return host.ioTimeout() > 0 ? host.ioTimeout() : Math.max(1, config.ioTimeout());
   }
 
-  /** If it cannot be looked at, this host may be the one that is cut off. */
+  /**
+   * Whether a record is unchanged. False if it cannot be read: this host may be the one cut off.
+   */
   private static boolean isUnchanged(LeaseArea area, LeaderRecord before) {
     try {
       return read(area, before.ownerId()).equals(before);

@@ -5,18 +5,18 @@ import dev.leasehold.ondisk.LeaderRecord;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Since when the record of each host is as it is. Thread-safe. */
+/** Tracks since when the record of each host has been unchanged. Thread-safe. */
 final class SignsOfLife {
-  /** By the sector, of which there are few: what a record says of itself may be anything. */
+  /** Keyed by the sector, which bounds the map. A record's own host id may be anything. */
   private final Map<Long, Sign> signs = new HashMap<>();
 
   private record Sign(LeaderRecord record, long since) {}
 
   /**
-   * Takes what was just read in the sector of a host. A record that names another host proves
-   * nothing of either.
+   * Notes the record that was just read from a host's sector. A record that names another host
+   * proves nothing about either.
    *
-   * @param now boot-time clock, in nanoseconds
+   * @param now the boot-time clock, in nanoseconds
    */
   synchronized void look(long hostId, LeaderRecord record, long now) {
     Sign before = signs.get(hostId);

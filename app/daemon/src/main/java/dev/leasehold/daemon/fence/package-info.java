@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * Has hosts switched off that are silent and whose disks are wanted, if a command for that is
- * configured. It decides when to ask and who asks; how leases are freed is in {@link
- * dev.leasehold.lease.FencedHost}.
+ * Fences unresponsive hosts whose disks are wanted, if {@code fence_command} is configured. This
+ * package decides when to run the command, and on which host; {@link
+ * dev.leasehold.lease.FencedHost} frees the leases.
  */
 @NullMarked
 package dev.leasehold.daemon.fence;

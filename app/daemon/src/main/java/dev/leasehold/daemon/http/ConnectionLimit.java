@@ -10,9 +10,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Connections that are served at the same time, so many at most. A new one is never turned away: it
- * takes the place of the oldest of those who have the most. So nobody keeps others out, neither by
- * many connections nor by slow ones. Thread-safe.
+ * Limits the number of connections that are served at the same time. A new connection is never
+ * turned away: it replaces the oldest connection of the client that has the most. So no client can
+ * keep others out, by many connections or by slow ones. Thread-safe.
  */
 final class ConnectionLimit {
   private final int most;
@@ -22,7 +22,7 @@ final class ConnectionLimit {
     this.most = most;
   }
 
-  /** Lets one in, and ends another one if there are too many. */
+  /** Admits a connection, and closes another one if there are too many. */
   void enter(Exchange connection) {
     Optional<Exchange> leaves = Optional.empty();
     synchronized (this) {
@@ -38,21 +38,21 @@ final class ConnectionLimit {
   private Optional<Exchange> oldestOfTheMost() {
     Map<Object, Integer> counts = new HashMap<>();
     members.forEach(member -> counts.merge(member.from(), 1, Integer::sum));
-    // Of equal ones, max takes the first.
+    // Among equals, max returns the first, which is the oldest.
     return members.stream().max(Comparator.comparing(one -> counts.getOrDefault(one.from(), 0)));
   }
 
-  /** One has ended. Idempotent. */
+  /** Removes a connection that has ended. Idempotent. */
   synchronized void leave(Exchange connection) {
     members.remove(connection);
   }
 
-  /** Ends those whose time is over. */
+  /** Closes the connections whose deadline has passed. */
   void endLate() {
     all().stream().filter(Exchange::late).forEach(Exchange::close);
   }
 
-  /** Ends all. */
+  /** Closes all connections. */
   void endAll() {
     all().forEach(Exchange::close);
   }

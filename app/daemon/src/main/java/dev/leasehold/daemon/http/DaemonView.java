@@ -27,10 +27,10 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * What metrics and status page are about.
+ * The daemon as the metrics and the status page see it.
  *
- * @param lockspace the configured one, beside which the leases of guests' disks are
- * @param version of the program
+ * @param lockspace the path of the primary store's lockspace
+ * @param version the version of the program
  */
 record DaemonView(DaemonContext context, Path lockspace, String version) {
   /**
@@ -72,16 +72,16 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
         .toList();
   }
 
-  /** Its last renewals, oldest first. */
+  /** The last renewals of a lockspace, oldest first. */
   List<RenewalRecord> renewals(LockspaceView view) {
     try {
       return manager().lockspaces().renewalHistory(view.spec().name());
     } catch (LeaseException e) {
-      return List.of(); // it was left meanwhile
+      return List.of(); // the lockspace was left meanwhile
     }
   }
 
-  /** What is known of this host, as {@code leasehold status} learns it at the socket. No I/O. */
+  /** The state of this host, as {@code leasehold status} learns it at the socket. No I/O. */
   DaemonStanding standing(EngineSnapshot state) {
     List<DaemonSpace> spaces =
         state.lockspaces().stream()

@@ -16,15 +16,17 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * One connection with one request, whose answer ends with it. Whoever keeps it busy beyond its time
- * is cut off by {@link ConnectionLimit}, in the middle of a read or write. One thread uses it;
- * anybody may close it.
+ * One HTTP connection, with one request and its answer. {@link ConnectionLimit} closes a connection
+ * that exceeds its deadline, even in the middle of a read or write. One thread uses it, but any
+ * thread may close it.
  */
 final class Exchange implements AutoCloseable {
   private static final int MOST_HEAD_BYTES = 16 * 1024;
   private static final int PIECE = 512;
 
-  /** The JDK copies what is written to memory outside of the heap, as much as is given at once. */
+  /**
+   * The most bytes of one write, because the JDK copies each write as a whole to off-heap memory.
+   */
   private static final int CHUNK = 8 * 1024;
 
   private final SocketChannel channel;
@@ -36,8 +38,8 @@ final class Exchange implements AutoCloseable {
   private Optional<String> host = Optional.empty();
 
   /**
-   * @param from where it comes from; neighbours are equal
-   * @param limit for all of it, unless it is set anew
+   * @param from the client's address, which is equal for all connections of one client
+   * @param limit the time for the whole exchange, unless {@link #within} changes it
    */
   Exchange(SocketChannel channel, Object from, Duration limit) {
     this.channel = channel;
@@ -46,9 +48,9 @@ final class Exchange implements AutoCloseable {
   }
 
   /**
-   * Reads the request without its body; nobody needs one.
+   * Reads the request without its body, which no handler needs.
    *
-   * @throws IOException if it is none, too long, or does not come in time
+   * @throws IOException if the request is malformed, too long, or does not come in time
    */
   void read() throws IOException {
     List<String> lines = head().lines().toList();
@@ -69,7 +71,7 @@ final class Exchange implements AutoCloseable {
     }
   }
 
-  /** The lines before the first empty one. The memory for them grows with what has come. */
+  /** Reads the lines before the first empty one. The buffer grows only as data arrives. */
   private String head() throws IOException {
     ByteBuffer piece = ByteBuffer.allocate(PIECE);
     StringBuilder head = new StringBuilder();
@@ -88,12 +90,12 @@ final class Exchange implements AutoCloseable {
     return from;
   }
 
-  /** Where the reader has found this server. */
+  /** The local address at which the client has reached this server. */
   SocketAddress server() throws IOException {
     return channel.getLocalAddress();
   }
 
-  /** It may go on for so long from now. */
+  /** Sets the deadline to {@code limit} from now. */
   void within(Duration limit) {
     deadline = System.nanoTime() + limit.toNanos();
   }
@@ -106,12 +108,12 @@ final class Exchange implements AutoCloseable {
     return method;
   }
 
-  /** Without query. */
+  /** The path of the request, without its query. */
   String path() {
     return path;
   }
 
-  /** The name by which the reader knows this server, and the port, as it says itself. */
+  /** The Host header: the name and port by which the client calls this server. */
   Optional<String> host() {
     return host;
   }
@@ -121,14 +123,14 @@ final class Exchange implements AutoCloseable {
     headers.put(name, value);
   }
 
-  /** Answers with a number alone. */
+  /** Answers with a status code and no body. */
   void answer(int status) throws IOException {
     StringBuilder head = new StringBuilder("HTTP/1.1 " + status + " \r\nConnection: close\r\n");
     headers.forEach((name, value) -> head.append(name + ": " + value + "\r\n"));
     write(head.append("\r\n").toString().getBytes(StandardCharsets.ISO_8859_1));
   }
 
-  /** Answers with a text, in pieces so that nothing has to be copied; to HEAD without it. */
+  /** Answers with a body, given in pieces to avoid a copy. A HEAD request gets no body. */
   void answer(int status, String type, byte[]... pieces) throws IOException {
     long length = Stream.of(pieces).mapToLong(piece -> piece.length).sum();
     header("X-Content-Type-Options", "nosniff");
@@ -141,7 +143,7 @@ final class Exchange implements AutoCloseable {
     }
   }
 
-  /** Begins an answer without an end: what is written follows. */
+  /** Begins an answer of unknown length, whose body the caller then writes. */
   void begin(String type) throws IOException {
     head(200, type);
   }
@@ -161,11 +163,11 @@ final class Exchange implements AutoCloseable {
     }
   }
 
-  /** Waits until the reader has gone: what it sent unread would make the answer a reset. */
+  /** Waits until the client has closed, because unread input would turn our close into a reset. */
   void bye(Duration limit) throws IOException {
     within(limit);
     channel.shutdownOutput();
-    // A read that finds data does not give up the carrier thread, which the renewals need.
+    // Bounded, as a read that finds data keeps the carrier thread, which the renewals need.
     ByteBuffer sink = ByteBuffer.allocate(PIECE);
     for (int reads = 0; reads < MOST_HEAD_BYTES / PIECE; reads++) {
       if (channel.read(sink.clear()) < 0) {
@@ -179,7 +181,7 @@ final class Exchange implements AutoCloseable {
     try {
       channel.close();
     } catch (IOException e) {
-      // It is closed.
+      // The channel is closed anyway.
     }
   }
 }

@@ -25,15 +25,15 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Serves short requests, one for each connection, on a port or a local socket. It has few places,
- * little memory for each, and little time: whoever reads metrics must not cost a guest its leases.
- * Thread-safe.
+ * Serves short requests, one for each connection, on a port or a local socket. It limits the number
+ * of connections, and the memory and time of each, so that reading metrics cannot cost a guest its
+ * leases. Thread-safe.
  */
 final class HttpListener implements AutoCloseable {
-  /** At the same time. */
+  /** The most connections that are served at the same time. */
   static final int MOST_CONNECTIONS = 64;
 
-  /** From the connection to the last byte of an answer that has an end. */
+  /** The time limit from the connection to the last byte of a finite answer. */
   static final Duration TIME = Duration.ofSeconds(10);
 
   private static final int CONNECTIONS_PER_SECOND = 200;
@@ -51,9 +51,9 @@ final class HttpListener implements AutoCloseable {
   /** Answers a request. */
   interface Handler {
     /**
-     * Answers.
+     * Writes the answer to a request that has been read.
      *
-     * @throws IOException if the reader is gone or too slow
+     * @throws IOException if the client is gone or too slow
      */
     void handle(Exchange exchange) throws IOException, InterruptedException;
   }
@@ -66,8 +66,8 @@ final class HttpListener implements AutoCloseable {
   }
 
   /**
-   * A local reader can hold up the thread that serves it ({@link
-   * dev.leasehold.linux.socket.StreamConnection}). If all are taken, the next one waits.
+   * Platform threads for a local socket, whose client can block the thread that serves it ({@link
+   * dev.leasehold.linux.socket.StreamConnection}). If all are busy, the next client waits.
    */
   private static ExecutorService ownThreads() {
     return new ThreadPoolExecutor(
@@ -81,9 +81,9 @@ final class HttpListener implements AutoCloseable {
   }
 
   /**
-   * Listens. A local socket is 0660: whoever may open it may read.
+   * Starts to listen. A local socket has the mode 0660, and every user who may open it may read.
    *
-   * @throws IOException if somebody listens there, or the socket cannot be made
+   * @throws IOException if the address is in use, or the socket cannot be created
    */
   static HttpListener start(ListenAddress address, Handler handler) throws IOException {
     ServerSocketChannel server =
@@ -122,7 +122,7 @@ final class HttpListener implements AutoCloseable {
     }
   }
 
-  /** What an earlier daemon left behind. */
+  /** Removes the socket file that an earlier daemon has left behind. */
   private static void removeIfNobodyListens(Path path, UnixDomainSocketAddress address)
       throws IOException {
     if (Files.isRegularFile(path) || Files.isDirectory(path)) {
@@ -135,7 +135,7 @@ final class HttpListener implements AutoCloseable {
     }
   }
 
-  /** Where it listens. */
+  /** The address at which the server listens. */
   SocketAddress address() throws IOException {
     return server.getLocalAddress();
   }
@@ -149,8 +149,8 @@ final class HttpListener implements AutoCloseable {
         limit.enter(connection);
         executor.execute(() -> serve(connection));
       } catch (IOException | RuntimeException e) {
-        // Closed, or there are no descriptors left, which is so again at once.
-        // This runs at real-time priority: it must not spin.
+        // The server is closed, or out of descriptors, which would recur at once. This runs at
+        // real-time priority, so it must not spin.
         Threads.sleep(PAUSE.toMillis());
       }
     }
@@ -175,7 +175,7 @@ final class HttpListener implements AutoCloseable {
       handler.handle(connection);
       connection.bye(GOOD_BYE);
     } catch (IOException e) {
-      // The reader is gone, too slow, or speaks something else.
+      // The client is gone, is too slow, or does not speak HTTP.
     } catch (InterruptedException e) {
       // The listener is being closed.
     } finally {
@@ -191,7 +191,7 @@ final class HttpListener implements AutoCloseable {
         Files.deleteIfExists(file.get());
       }
     } catch (IOException e) {
-      // It is of no use any more in any case.
+      // The listener is no longer needed anyway.
     }
     limit.endAll();
     executor.shutdownNow();

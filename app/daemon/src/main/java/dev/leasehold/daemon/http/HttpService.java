@@ -28,7 +28,7 @@ public final class HttpService implements Service {
       "This server is not known by that name. Use its address or localhost, or add the name to"
           + " metrics_names in /etc/leasehold/leasehold.conf.\n";
 
-  /** Where the page has the state with which it begins. */
+  /** The placeholder in the page for its initial state. */
   private static final String STATE = "/*STATE*/null/*STATE*/";
 
   private final ListenAddress address;
@@ -63,8 +63,8 @@ public final class HttpService implements Service {
   /**
    * Returns the maker of this service for a daemon.
    *
-   * @param lockspace the configured one, beside which the leases of guests' disks are
-   * @param version of the program
+   * @param lockspace the path of the primary store's lockspace
+   * @param version the version of the program
    * @param records the host records of the primary store; must not block
    */
   public static Service.Maker at(
@@ -78,7 +78,7 @@ public final class HttpService implements Service {
     return "http";
   }
 
-  /** Any user of this host can take the port first, and guests are to start all the same. */
+  /** Returns false: any user of this host can take the port first, and guests must still start. */
   @Override
   public boolean isNeeded() {
     return false;
@@ -95,12 +95,12 @@ public final class HttpService implements Service {
     daemon.manager().addListener(metrics);
   }
 
-  /** Where it listens on a port, once started. */
+  /** The address and port at which the started service listens. */
   InetSocketAddress listening() throws IOException {
     return (InetSocketAddress) listener.orElseThrow().address();
   }
 
-  /** Nothing but GET and HEAD, and no more said than the answer. */
+  /** Answers a request. Only GET and HEAD are allowed, and errors reveal no details. */
   private void answer(Exchange exchange) throws IOException, InterruptedException {
     if (exchange.host().isPresent() && !known(exchange, exchange.host().get())) {
       exchange.answer(MISDIRECTED, TEXT, bytes(WHO));
@@ -120,8 +120,8 @@ public final class HttpService implements Service {
   }
 
   /**
-   * Whether a reader means this server. A page of somebody else's whose name suddenly leads here
-   * (DNS rebinding) would otherwise read everything in the browser of somebody who may.
+   * Whether the Host header names this server. Otherwise a foreign page whose name is pointed here
+   * (DNS rebinding) could read everything through an authorized user's browser.
    */
   private boolean known(Exchange exchange, String host) throws IOException {
     return !(exchange.server() instanceof InetSocketAddress own)
@@ -143,7 +143,7 @@ public final class HttpService implements Service {
           200,
           "text/html; charset=utf-8",
           bytes(page.substring(0, at)),
-          state.get(), // complete at once; /live keeps it so
+          state.get(), // the initial state; /live updates it
           bytes(page.substring(at + STATE.length())));
     }
   }
@@ -152,7 +152,7 @@ public final class HttpService implements Service {
     return text.getBytes(StandardCharsets.UTF_8);
   }
 
-  /** The state once a second, as server-sent events, until the reader goes away. */
+  /** Sends the state once a second, as server-sent events, until the client goes away. */
   private void live(Exchange exchange) throws IOException, InterruptedException {
     watchers.enter(exchange);
     try {

@@ -12,23 +12,24 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Where to listen.
+ * The address at which the HTTP service listens.
  *
  * @param host a name or address; empty for the loopback
- * @param port 0 for any that is free
- * @param socket a local socket, in the place of host and port
- * @param names by which readers call this server, beside its address, localhost and the host's name
+ * @param port 0 for any free port
+ * @param socket a local socket, instead of host and port
+ * @param names the names by which clients may call this server, besides its address, localhost and
+ *     the host's name
  */
 public record ListenAddress(String host, int port, Optional<Path> socket, Set<String> names) {
   private static final int MOST = 65_535;
   private static final String UNIX = "unix:";
 
-  /** Of host and port. */
+  /** Creates an address of a host and a port. */
   public ListenAddress(String host, int port) {
     this(host, port, Optional.empty(), Set.of());
   }
 
-  /** The same, known by these names too. */
+  /** Returns a copy that clients may also call by these names. */
   public ListenAddress calledToo(Collection<String> more) {
     return new ListenAddress(host, port, socket, Set.copyOf(more));
   }
@@ -55,19 +56,19 @@ public record ListenAddress(String host, int port, Optional<Path> socket, Set<St
         return new ListenAddress(host, port);
       }
     } catch (NumberFormatException e) {
-      // Said below.
+      // Reported below.
     }
     String expected = "HOST:PORT, such as 127.0.0.1:9760; HOST may be left out; or unix:/PATH";
     throw new IllegalArgumentException("\"" + text + "\": expected " + expected);
   }
 
-  /** As the configuration has it. */
+  /** Returns the address in the syntax of the configuration. */
   @Override
   public String toString() {
     return socket.map(path -> UNIX + path).orElse(host + ":" + port);
   }
 
-  /** As a socket address; a host that is not named is this one and nobody else's. */
+  /** The socket address. Without a host it is the loopback, which other machines cannot reach. */
   InetSocketAddress internet() throws IOException {
     InetAddress address =
         host.isEmpty() ? InetAddress.getLoopbackAddress() : InetAddress.getByName(host);
@@ -77,7 +78,7 @@ public record ListenAddress(String host, int port, Optional<Path> socket, Set<St
   /**
    * Whether a Host header names this server.
    *
-   * @param own the address at which the reader has found it
+   * @param own the address at which the client has reached the server
    */
   boolean isCalled(String header, InetAddress own) {
     int colon = header.startsWith("[") ? header.indexOf("]:") + 1 : header.lastIndexOf(':');
@@ -87,7 +88,7 @@ public record ListenAddress(String host, int port, Optional<Path> socket, Set<St
         || isLiteral(name, own);
   }
 
-  /** Addresses in digits are asked of nobody. */
+  /** Whether a name is this IP address in digits. No name is looked up. */
   private static boolean isLiteral(String name, InetAddress own) {
     try {
       return InetAddress.ofLiteral(name).equals(own);

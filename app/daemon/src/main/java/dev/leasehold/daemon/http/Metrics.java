@@ -39,8 +39,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Every metric there is; docs/metrics.md is held against this list by a test. Gauges are set when
- * somebody asks, what is counted only while somebody listens is told by the engine. Thread-safe.
+ * All metrics; a test checks docs/metrics.md against this list. Gauges are set at each scrape. The
+ * counters of renewals and acquisitions are fed by the engine while this listens. Thread-safe.
  */
 final class Metrics implements LeaseListener {
   private static final double NANOS = 1e9;
@@ -129,7 +129,7 @@ final class Metrics implements LeaseListener {
           .classicUpperBounds(0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 5, 30, 120)
           .register(registry);
 
-  /** All of them, with nothing counted yet. Transfers and events are counted by others. */
+  /** Registers all metrics. Transfers and events are counted elsewhere, and read at each scrape. */
   Metrics(DaemonView daemon) {
     this.daemon = daemon;
     Info.builder()
@@ -185,7 +185,7 @@ final class Metrics implements LeaseListener {
   @Override
   public void acquireEnded(AcquireRequest request, Optional<Refusal> refusal, Duration took) {
     if (isCleanup(request)) {
-      return; // it asks for every lease, and most are in use: no guest was refused
+      return; // a cleanup tries every lease, and its refusals are not those of guests
     }
     acquires.labelValues(refusal.map(why -> why.code().name()).orElse("granted")).inc();
     if (refusal.isEmpty()) {
@@ -197,10 +197,10 @@ final class Metrics implements LeaseListener {
     return request.options().label().filter(label -> label.name().equals(Claim.HOLDER)).isPresent();
   }
 
-  /** All of them in the text format of Prometheus. */
+  /** All metrics in the text format of Prometheus. */
   synchronized byte[] text() {
     EngineSnapshot state = daemon.manager().state();
-    // What is not there any more must not be shown.
+    // Drop the labels of lockspaces and hosts that are gone.
     List.of(joined, ioTimeout, remaining, age, readTime, writeTime, hosts, missing, leases)
         .forEach(Gauge::clear);
     watchdog.set(state.watchdogProtects() ? 1 : 0);
@@ -224,7 +224,7 @@ final class Metrics implements LeaseListener {
     try {
       writer.write(text, registry.scrape());
     } catch (IOException e) {
-      throw new UncheckedIOException(e); // to memory
+      throw new UncheckedIOException(e); // cannot happen: it writes to memory
     }
     return text.toByteArray();
   }

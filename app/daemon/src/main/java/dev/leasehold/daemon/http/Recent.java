@@ -5,15 +5,15 @@ import java.time.Duration;
 import java.util.function.Supplier;
 
 /**
- * Bytes that all who ask at nearly the same time share: many readers cost the memory and the work
- * of a few. Thread-safe.
+ * A short-lived cache of an answer, so that many clients cost the memory and the work of a few.
+ * Thread-safe.
  */
 final class Recent {
   private static final long GOOD_FOR = Duration.ofMillis(250).toNanos();
 
   /**
-   * Long answers are good for a second for each megabyte. A slow reader keeps its answer for ten
-   * seconds, so all readers together keep about ten megabytes.
+   * A long answer is cached for a second per megabyte. A slow client keeps its answer for ten
+   * seconds, so all clients together keep about ten megabytes.
    */
   private static final long NANOS_PER_BYTE = 1000;
 
@@ -25,7 +25,7 @@ final class Recent {
     this.maker = maker;
   }
 
-  /** Not to be changed by who gets them. */
+  /** Returns the cached or a new answer, which the caller must not change. */
   synchronized byte[] get() {
     long goodFor = Math.max(GOOD_FOR, bytes.length * NANOS_PER_BYTE);
     if (bytes.length == 0 || System.nanoTime() - made > goodFor) {

@@ -45,13 +45,13 @@ import java.util.stream.Stream;
  * host's delta lease is late. Thread-safe.
  */
 final class RemoteLeaseScanner implements AutoCloseable {
-  /** At most so many leases of one store are read. */
+  /** The most leases of one store that are read. */
   static final int MOST = 1000;
 
-  /** At most so many holders are kept, of all stores together. A lease can have 2,000 sharers. */
+  /** The most holders that are kept, of all stores together. A lease can have 2,000 sharers. */
   static final int MOST_HOLDERS = 4000;
 
-  /** At most so many names are listed, so that a full directory cannot fill the memory. */
+  /** The most names that are listed, so that a full directory cannot fill the memory. */
   static final int MOST_NAMES = 20_000;
 
   private static final Duration LISTING = Duration.ofSeconds(10);
@@ -87,8 +87,8 @@ final class RemoteLeaseScanner implements AutoCloseable {
   }
 
   /**
-   * @param lockspace that of the primary store. A client of the sanlock socket may join other
-   *     lockspaces, but root does not list directories that a client names
+   * @param lockspace the path of the primary store's lockspace. A client of the sanlock socket may
+   *     join other lockspaces, but root does not list directories that a client names
    */
   RemoteLeaseScanner(
       LeaseManager manager, Path lockspace, Supplier<List<StoreAddress>> additionalStores) {
@@ -243,7 +243,7 @@ final class RemoteLeaseScanner implements AutoCloseable {
       keep(lease, others);
     } catch (LeaseException e) {
       if (e.code() == ErrorCode.AIO_TIMEOUT) {
-        return false; // what was known stays the best that is known
+        return false; // keep the last result
       }
       found.remove(lease);
     }

@@ -59,7 +59,7 @@ final class StatusPage {
   StatusPage(DaemonView daemon, RemoteLeaseScanner scanner, List<HostRecord> records) {
     this.daemon = daemon;
     this.records = records;
-    boolean isComplete = scanner.isComplete(); // before they are asked: a round may end now
+    boolean isComplete = scanner.isComplete(); // before held(), as a round may end now
     this.others = scanner.held();
     this.leftOut = scanner.leftOut();
     this.state = daemon.manager().state();
@@ -72,7 +72,7 @@ final class StatusPage {
       hostsLeftOut += all.size() - named.size();
     }
     Set<String> running = running();
-    // While leases are lost here, nobody can look at those of others.
+    // While this host's leases are lost, it cannot read those of other hosts.
     boolean isKnown = isComplete || HostStanding.openLoss(standing.losses()).isPresent();
     this.missing =
         HostStanding.missing(
@@ -120,7 +120,7 @@ final class StatusPage {
                 event -> event.json().put("clock", ClockTime.of(event.at(), now))));
   }
 
-  /** What is to be known first. */
+  /** The verdict at the top of the page. */
   private StatusVerdict verdict() {
     StatusVerdict own = standing.verdict(now);
     if (own.isAlarming()) {
@@ -141,7 +141,7 @@ final class StatusPage {
         now);
   }
 
-  /** Whose disks a host keeps. */
+  /** The guests whose disks a host keeps. */
   private HolderNames guests(Name lockspace, SeenHost host) {
     HolderNames guests = new HolderNames();
     for (RemoteLease one : others) {
@@ -159,7 +159,9 @@ final class StatusPage {
     return guests;
   }
 
-  /** Another host may have the same name, and a copy of this one's configuration. */
+  /**
+   * Whether a record is this host's. The name is no proof, since another host may have the same.
+   */
   private boolean isOwn(Name lockspace, SeenHost host) {
     return state.lockspaces().stream()
             .map(LockspaceView::spec)
@@ -227,7 +229,10 @@ final class StatusPage {
         .put("room_mib", facts.map(it -> Math.max(0, it.room())));
   }
 
-  /** Age in seconds, read and write time in milliseconds, failures after it. */
+  /**
+   * For each renewal: its age in seconds, its read and write times in milliseconds, and the
+   * failures after it.
+   */
   private List<List<Number>> renewals(LockspaceView view) {
     long seconds = daemon.clock().monotonicSeconds();
     return daemon.renewals(view).stream()

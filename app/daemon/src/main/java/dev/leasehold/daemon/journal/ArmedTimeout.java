@@ -27,9 +27,9 @@ public final class ArmedTimeout {
   /**
    * Returns the fire timeout that this daemon is to obey, and notes it for the next daemon.
    *
-   * @param directory of the daemon's run-time files
-   * @param configured in seconds
-   * @param resumes whether this daemon goes on with lockspaces of the one before it
+   * @param directory the directory of the daemon's run-time files
+   * @param configured the configured timeout in seconds
+   * @param resumes whether this daemon resumes lockspaces of the previous daemon
    * @param warning takes lines for the log
    */
   public static int choose(

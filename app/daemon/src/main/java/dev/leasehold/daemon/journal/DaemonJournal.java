@@ -26,12 +26,12 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * Writes down what this daemon has, and for whom: a line for each change, so that it costs the same
- * however many leases there are. What is no longer so is dropped now and then, by beginning anew.
- * Thread-safe.
+ * The journal of this daemon's lockspaces, leases and holders. Each change appends a line, so its
+ * cost does not depend on the number of leases. Now and then the file is rewritten without the
+ * outdated lines. Thread-safe.
  */
 public final class DaemonJournal implements LeaseJournal, LeaseListener {
-  /** Characters that are added before it begins anew, beside as many as it had then. */
+  /** The file is rewritten once the appended characters exceed its last full size by this much. */
   private static final int LEAST = 1 << 20;
 
   private final JournalFile file;
@@ -46,9 +46,9 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
   private Optional<String> fault = Optional.empty();
 
   /**
-   * @param program this one
-   * @param guards what resets the host for a lockspace
-   * @param warning takes lines for the log that nobody may miss
+   * @param program the process of this daemon
+   * @param guards knows which watchdog guards each lockspace
+   * @param warning takes important lines for the log
    */
   DaemonJournal(
       JournalFile file, ProcessId program, InheritedWatchdog guards, Consumer<String> warning) {
@@ -58,7 +58,7 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
     this.warning = warning;
   }
 
-  /** Whose journal this is; to be told before it has anything to note. */
+  /** Sets the engine whose state is journaled. Must be called before the first change. */
   synchronized void follow(LeaseManager engine) {
     followed = Optional.of(engine);
   }
@@ -68,14 +68,13 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
   }
 
   /**
-   * Goes on with the journal of the daemon before this one: nothing of it is dropped before {@link
-   * #beginAnew}.
+   * Continues the previous daemon's journal, of which nothing is dropped before {@link #beginAnew}.
    */
   synchronized void goOn() throws IOException {
     file.add(first());
   }
 
-  /** From now on only what this daemon has counts. */
+  /** Rewrites the journal, so that it has only the state of this daemon. */
   public synchronized void beginAnew() {
     complete = true;
     try {
@@ -111,20 +110,20 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
   private void add(String lines) throws IOException {
     try {
       if (complete && added >= LEAST + whole) {
-        rewrite(); // with all of this
+        rewrite(); // includes these lines
       } else {
         added += lines.length();
         file.add(lines);
       }
       fault = Optional.empty();
     } catch (IOException e) {
-      added = Integer.MAX_VALUE; // half a line may be there
+      added = Integer.MAX_VALUE; // forces a rewrite, as half a line may be there
       failed(e);
       throw e;
     }
   }
 
-  /** Too much is noted then, which is the safe side. */
+  /** Reports a failed write. The journal then lists too much, which is the safe side. */
   private void failed(IOException e) {
     if (fault.isEmpty()) {
       fault = Optional.of(file.path() + " cannot be written: " + WhyNot.words(e));
@@ -132,7 +131,7 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
     }
   }
 
-  /** Why it cannot be written now: no lease is granted until it can. */
+  /** Why the journal cannot be written now. No lease is granted until it can. */
   synchronized Optional<String> fault() {
     return fault;
   }
@@ -152,7 +151,7 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
     added = 0;
   }
 
-  /** If there are several of one name, the last line counts. */
+  /** The lines of the chosen lockspaces. Of several with one name, the last line counts. */
   private String lines(Predicate<Name> which) {
     return engine().lockspaces().resumption(which).stream()
         .map(this::line)
@@ -213,7 +212,7 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
     try {
       add(line);
     } catch (IOException e) {
-      // It is told, and the next renewal tries again.
+      // The failure is reported, and the next renewal tries again.
     }
   }
 }

@@ -18,12 +18,12 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Keeps events, one a line: for {@code leasehold events}, also when no daemon runs, and for the
- * next daemon. When it is full, the older half goes. Nothing else depends on it. Used by one
- * thread, which waits for the disk.
+ * The file of events, one on each line. It serves {@code leasehold events}, even when no daemon
+ * runs, and the next daemon; nothing else depends on it. When it is full, the older half is
+ * dropped. One thread uses this class, and may block on the disk.
  */
 public final class EventBook {
-  /** Characters. */
+  /** The most characters of the file. */
   static final int MOST = 1 << 19;
 
   private final Path path;
@@ -33,11 +33,11 @@ public final class EventBook {
   private int size;
   private boolean failing;
 
-  /** Whether the file has the lines before; what is there at first may be broken. */
+  /** Whether the file has all earlier lines. False at first, because it may be damaged. */
   private boolean complete;
 
   /**
-   * Goes on with that of the daemon before this one.
+   * Opens the file, and loads the events of the previous daemon.
    *
    * @param warning takes lines for the log
    */
@@ -48,7 +48,7 @@ public final class EventBook {
     try {
       read(path).forEach(this::add);
     } catch (IOException e) {
-      // There is none yet, or none that can be read: it is made anew.
+      // The file is missing or unreadable, and will be created anew.
     }
   }
 
@@ -58,15 +58,15 @@ public final class EventBook {
     size += line.length();
   }
 
-  /** Those of before, oldest first. */
+  /** Returns the events that are kept, oldest first. */
   public List<DaemonEvent> events() {
     return lines.stream().flatMap(line -> event(line.stripTrailing()).stream()).toList();
   }
 
   /**
-   * Keeps one more.
+   * Appends an event.
    *
-   * @param leftOut how many before it were not handed on to here
+   * @param leftOut how many earlier events the queue has dropped
    */
   public void keep(DaemonEvent event, int leftOut) {
     if (leftOut > 0) {
@@ -86,7 +86,7 @@ public final class EventBook {
         file.replace(String.join("", lines));
       }
       if (event.name().wakes()) {
-        file.force(); // Perhaps this host is reset soon.
+        file.force(); // this host may be reset soon
       }
       complete = true;
       failing = false;
@@ -101,16 +101,16 @@ public final class EventBook {
   }
 
   /**
-   * What is kept there, oldest first. Lines that make no sense are skipped.
+   * Reads the events of a file, oldest first. Malformed lines are skipped.
    *
-   * @throws IOException if there is nothing, or this user may not read it
+   * @throws IOException if the file is missing, or this user may not read it
    */
   public static List<DaemonEvent> read(Path path) throws IOException {
     if (Files.exists(path) && !Files.isRegularFile(path)) {
       throw new IOException(path + " is no file");
     }
     try (InputStream in = Files.newInputStream(path)) {
-      in.skipNBytes(Math.max(0, Files.size(path) - 4L * MOST)); // nobody knows who wrote more
+      in.skipNBytes(Math.max(0, Files.size(path) - 4L * MOST)); // only the end of an oversized file
       String text = new String(in.readNBytes(4 * MOST), StandardCharsets.UTF_8);
       return Arrays.stream(text.split("\n", -1)).flatMap(line -> event(line).stream()).toList();
     }

@@ -14,12 +14,12 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * The watchdog as a daemon after another one has it: the tests of the one before run on, and
- * whoever goes on with a lockspace gets its test. The engine opens one with the rights of whoever
+ * The watchdog of a daemon that succeeds another. The previous daemon's tests keep running, and a
+ * resumed lockspace gets its old test. The engine opens a test with the rights of the user who
  * joins, which are remembered here for the next daemon. Thread-safe.
  */
 final class InheritedWatchdog implements Watchdog {
-  /** If the host still runs so long after its reset, that does not come. */
+  /** If the host still runs this many seconds after its expected reset, the reset is not coming. */
   private static final int DOUBT_SECONDS = 30;
 
   private final Watchdog watchdog;
@@ -32,8 +32,8 @@ final class InheritedWatchdog implements Watchdog {
   private OptionalLong reset = OptionalLong.empty();
 
   /**
-   * @param guard which kind it is now
-   * @param unguarded told that nothing resets this host, and why
+   * @param guard tells which kind of watchdog is in use now
+   * @param unguarded is told that nothing resets this host, and why
    */
   InheritedWatchdog(
       Watchdog watchdog, Supplier<ResetKind> guard, Clock clock, Consumer<String> unguarded) {
@@ -43,14 +43,14 @@ final class InheritedWatchdog implements Watchdog {
     this.unguarded = unguarded;
   }
 
-  /** A test of the former daemon that runs on. */
+  /** Keeps a running test of the former daemon for its lockspace. */
   synchronized void keep(LockspaceSpec lockspace, ResetKind kind, Test test) {
     guards.put(lockspace.watchdogTest(), kind);
     former.put(lockspace.watchdogTest(), test);
   }
 
   /**
-   * A test of the former daemon that nobody can reach any more.
+   * Notes a test of the former daemon that can no longer be reached, and so will expire.
    *
    * @param monotonicSeconds when the host is reset at the latest
    */
@@ -65,13 +65,15 @@ final class InheritedWatchdog implements Watchdog {
         : OptionalLong.empty();
   }
 
-  /** What resets this host for a lockspace. Without any at first, it is what has come since. */
+  /**
+   * The watchdog that guards a lockspace. If it was joined without one, that is the present one.
+   */
   synchronized ResetKind guard(LockspaceSpec lockspace) {
     ResetKind known = guards.getOrDefault(lockspace.watchdogTest(), ResetKind.NONE);
     return known == ResetKind.NONE ? guard.get() : known;
   }
 
-  /** With whose rights it was joined; empty: those of the daemon. */
+  /** The rights with which a lockspace was joined; empty for those of the daemon. */
   synchronized Optional<FileRights> rights(LockspaceSpec lockspace) {
     return Optional.ofNullable(rights.get(lockspace.watchdogTest()));
   }
@@ -130,11 +132,13 @@ final class InheritedWatchdog implements Watchdog {
     try {
       return Optional.of(open(name));
     } catch (WatchdogException e) {
-      return Optional.empty(); // that is known
+      return Optional.empty(); // the failure is already reported
     }
   }
 
-  /** One that is gone on with; if that comes to nothing, it runs on as before. */
+  /**
+   * A resumed test. If it is closed without being cleared, it keeps running for the next attempt.
+   */
   private final class FormerTest implements Test {
     private final String name;
     private final Test test;

@@ -77,14 +77,14 @@ final class JournalFile {
     }
   }
 
-  /** Of a daemon that ended in good order, before there was anything to go on with. */
+  /** Whether this is a journal of format 1 that was closed in order without any leases. */
   private static boolean isOldAndEmpty(String text) {
     return text.startsWith("leasehold-holders 1\n")
         && text.endsWith("\nend\n")
         && !text.contains("\nheld ");
   }
 
-  /** All that is in such a file: no pipe, which may never end, and no link to elsewhere. */
+  /** Reads a whole regular file. A pipe, which may never end, and a symbolic link are refused. */
   static String text(Path path) throws IOException {
     if (!Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS) && Files.exists(path)) {
       throw new IOException(path + " is no file");
@@ -93,9 +93,9 @@ final class JournalFile {
   }
 
   /**
-   * What is there, if something is.
+   * Reads the journal; empty if there is none.
    *
-   * @throws IOException if it cannot be read, or makes no sense
+   * @throws IOException if it cannot be read, or is malformed
    */
   Optional<JournalText.Content> read() throws IOException {
     try {

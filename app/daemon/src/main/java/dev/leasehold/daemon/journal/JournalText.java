@@ -46,7 +46,7 @@ import java.util.function.Supplier;
 final class JournalText {
   private static final String FIRST = "leasehold-journal-3";
 
-  /** Of a version that did not note what it had seen. */
+  /** The first word of the previous format, which had no {@code seen} lines. */
   private static final String FORMER = "leasehold-journal-2";
 
   private static final String LOCKSPACE = "lockspace";
@@ -61,7 +61,7 @@ final class JournalText {
   private static final String LEASE = "lease";
   private static final String FREE = "free";
 
-  /** Of a line that makes no sense. */
+  /** The most characters of a malformed line that a message shows. */
   private static final int MOST_SHOWN = 100;
 
   private JournalText() {}
@@ -70,9 +70,9 @@ final class JournalText {
    * What a journal says.
    *
    * @param bootId the boot of the host in which it was written
-   * @param hostName with which the daemon signed
-   * @param guards what resets the host for a lockspace, by its name
-   * @param rights with which a lockspace was joined, if not with those of the daemon
+   * @param hostName the name with which the daemon signed
+   * @param guards the watchdog of each lockspace, by its name
+   * @param rights the rights with which a lockspace was joined, if not the daemon's
    */
   record Content(
       String bootId,
@@ -100,7 +100,7 @@ final class JournalText {
       return raw(URLEncoder.encode(word, StandardCharsets.UTF_8).replace("%2F", "/"));
     }
 
-    /** Its bytes may be of any character set. */
+    /** Appends a name byte by byte, since it may be in any character set. */
     Line name(Name name) {
       String bytes = new String(name.bytes(), 0, name.length(), StandardCharsets.ISO_8859_1);
       return raw(URLEncoder.encode(bytes, StandardCharsets.ISO_8859_1));
@@ -115,7 +115,7 @@ final class JournalText {
     }
   }
 
-  /** The first line, and again whenever another program goes on with the same journal. */
+  /** The first line, which is repeated whenever another daemon continues the same journal. */
   static String program(String bootId, ProcessId program, Name hostName) {
     return new Line(FIRST)
         .text(bootId)
@@ -126,9 +126,9 @@ final class JournalText {
   }
 
   /**
-   * A lockspace, and what was seen in it.
+   * The lines of a lockspace and of the hosts that were seen in it.
    *
-   * @param rights with which it was joined; empty: those of the daemon
+   * @param rights the rights with which it was joined; empty for those of the daemon
    */
   static String lockspace(Resumption.Joined space, ResetKind guard, Optional<FileRights> rights) {
     Line line =
@@ -264,7 +264,7 @@ final class JournalText {
       return new ProcessId(small(), number());
     }
 
-    /** All that is left, of which {@code next} reads one. */
+    /** Reads all remaining items, each with {@code next}. */
     <T> List<T> rest(Supplier<T> next) {
       List<T> all = new ArrayList<>();
       while (more()) {
@@ -275,10 +275,10 @@ final class JournalText {
   }
 
   /**
-   * Reads a journal. A line that was being written when its program was killed does not count: what
-   * it was to announce had not begun.
+   * Parses a journal. An incomplete last line is ignored, because the action that it announces had
+   * not begun.
    *
-   * @throws IllegalArgumentException if it is none, or makes no sense
+   * @throws IllegalArgumentException if the text is not a journal, or is malformed
    */
   static Content decode(String text) {
     Reader reader = new Reader();

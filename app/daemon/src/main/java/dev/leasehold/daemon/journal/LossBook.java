@@ -37,7 +37,7 @@ import java.util.function.UnaryOperator;
  * it to say why a guest does not run. Thread-safe.
  */
 public final class LossBook implements LeaseListener {
-  /** Its name, in the directory of the daemon's run-time files. */
+  /** The file's name in the directory of the daemon's run-time files. */
   static final String FILE = "leasehold.losses";
 
   private static final int MOST = 20;
@@ -50,7 +50,7 @@ public final class LossBook implements LeaseListener {
   private final Consumer<String> warning;
   private final List<LossReport> losses;
 
-  /** By the names of the lockspaces. */
+  /** This host's memberships, by the names of their lockspaces. */
   private final Map<String, Membership> memberships = new HashMap<>();
 
   private volatile Function<Name, List<HolderSnapshot>> holders = _ -> List.of();
@@ -58,7 +58,7 @@ public final class LossBook implements LeaseListener {
   /**
    * This host's membership in a lockspace.
    *
-   * @param path of the lockspace
+   * @param path the path of the lockspace
    */
   record Membership(String path, Optional<Member> member) {
     private static final Membership UNKNOWN = new Membership("", Optional.empty());
@@ -85,8 +85,8 @@ public final class LossBook implements LeaseListener {
   }
 
   /**
-   * From now on a loss names those who have leases at once, and not when they are told to stop:
-   * whoever reads of it in between must not believe that nobody writes.
+   * Lets a loss name all its holders at once, and not only when each is told to stop. Otherwise a
+   * reader in between could believe that nobody writes.
    */
   void follow(Function<Name, List<HolderSnapshot>> holders) {
     this.holders = holders;
@@ -97,7 +97,7 @@ public final class LossBook implements LeaseListener {
     switch (reason) {
       case EXPIRED, CORRUPT, REPLACED -> lost(lockspace, words, holders.apply(lockspace));
       case REMOVED, SHUTDOWN -> {
-        // Somebody asked for it.
+        // The lockspace was left on request, which is no loss.
       }
     }
   }
@@ -218,7 +218,7 @@ public final class LossBook implements LeaseListener {
   /**
    * The losses on this host, oldest first.
    *
-   * @param socket of the daemon
+   * @param socket the daemon's sanlock socket, beside which the file lies
    */
   public static List<LossReport> read(Path socket) {
     return of(socket.resolveSibling(FILE));

@@ -11,12 +11,12 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * A loss of all leases of a lockspace on this host, and what became of those who had them.
+ * A loss of all leases of a lockspace on this host, and what became of their holders.
  *
- * @param path of the lockspace
- * @param member what this host was in it, if that is known
- * @param over when this host had joined the lockspace again
- * @param why in words
+ * @param path the path of the lockspace
+ * @param member this host's id and generation in it, if known
+ * @param over when this host joined the lockspace again
+ * @param why the cause, in words
  */
 public record LossReport(
     String lockspace,
@@ -34,11 +34,11 @@ public record LossReport(
   /**
    * A process that was told to stop.
    *
-   * @param ended when it did; empty if that was not seen
+   * @param ended when the process ended; empty if that was not seen
    */
   public record Stopped(ProcessId process, Optional<Instant> ended, HolderLabel label) {}
 
-  /** Those in the lockspace of a path. */
+  /** Returns the losses of the lockspace at a path. */
   public static List<LossReport> in(String path, List<LossReport> losses) {
     return losses.stream().filter(loss -> loss.path().equals(path)).toList();
   }
@@ -54,7 +54,7 @@ public record LossReport(
         lockspace, path, member, at, over, why, Stream.concat(others, Stream.of(holder)).toList());
   }
 
-  /** The same with some of them alone. */
+  /** Returns a copy with only the matching holders. */
   public LossReport only(Predicate<Stopped> which) {
     return new LossReport(
         lockspace, path, member, at, over, why, holders.stream().filter(which).toList());

@@ -53,9 +53,9 @@ import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
 
 /**
- * The journal of the daemon before this one, written anew when it is missing or cannot be read:
- * guests of that daemon may run still, and their disks would be free for all if this host joined as
- * if it had none. The leases themselves tell who has them (docs/holder-note.md).
+ * Rebuilds the previous daemon's journal if it is missing or unreadable. Guests of that daemon may
+ * still run, and their disks would be free for all if this host joined as if it had no leases. The
+ * leases themselves tell who holds them (docs/holder-note.md).
  *
  * <p>This covers only the cluster's stores: what clients of the sanlock socket have joined is not
  * known.
@@ -72,8 +72,10 @@ public final class LostJournal {
   private final Map<HolderId, Integer> slots = new HashMap<>();
 
   /**
-   * @param leaseDirectory of this host
-   * @param state where it remembers that, and additional stores
+   * Creates the rebuilder, without reading the storage yet.
+   *
+   * @param leaseDirectory the primary store of this host
+   * @param state the state directory, where this host remembers its stores
    */
   public LostJournal(String leaseDirectory, Path state, LinuxPorts ports) {
     this.directory = new LeaseDirectory(leaseDirectory, LeaseDirectory.Origin.NAMED);
@@ -83,13 +85,13 @@ public final class LostJournal {
   }
 
   /**
-   * Sees to it that there is one that can be read, if a daemon of this boot has left anything.
+   * Makes sure that there is a readable journal, if a daemon of this boot has left any leases.
    *
-   * @param leases of the host's own lease directory, if this daemon is in charge of it
-   * @param guarded whether the guard of the daemon before this one still runs: guests have leases
-   * @return what was wrong with it, in words for an administrator
-   * @throws IOException while guests may have leases and nothing tells which. Their guard ends them
-   *     when the leases are lost: a later start succeeds
+   * @param leases the rebuilder for this host's lease directory, if this daemon is in charge of it
+   * @param guarded whether the previous daemon's guard still runs, so that guests have leases
+   * @return what was wrong with the journal, in words for an administrator
+   * @throws IOException if guests may have leases and nothing tells which. Their guard ends them
+   *     when the leases are lost, after which a start succeeds
    */
   public static Optional<String> restore(
       Path journal, Optional<LostJournal> leases, String bootId, BooleanSupplier guarded)
@@ -130,7 +132,9 @@ public final class LostJournal {
         : Optional.empty();
   }
 
-  /** Whether it names lockspaces of which nothing can be read here; or nobody can say. */
+  /**
+   * Whether a damaged journal names lockspaces that cannot be rebuilt, or cannot be read at all.
+   */
   private static boolean tellsMore(Path journal) {
     try {
       return Files.readString(journal, StandardCharsets.ISO_8859_1)
@@ -143,10 +147,10 @@ public final class LostJournal {
   }
 
   /**
-   * Its lines.
+   * The text of the rebuilt journal.
    *
    * @return empty if no daemon of this boot of the host has left anything
-   * @throws IOException if the storage does not tell
+   * @throws IOException if the storage fails
    */
   Optional<String> rebuilt() throws IOException {
     List<OwnLease> held = new ArrayList<>(read(directory));
@@ -209,7 +213,10 @@ public final class LostJournal {
         && record.resourceName().equals(self.signature());
   }
 
-  /** Renewed when the record says, by the clock that a suspend does not stop: then or later. */
+  /**
+   * The journal lines of a lockspace. The record's timestamp is taken as boot time, which is safe:
+   * after a suspend the real renewal was later by that clock.
+   */
   private static String lockspace(LeaseDirectory directory, LeaderRecord record, Member member) {
     long renewed = Duration.ofSeconds(record.timestamp()).toNanos();
     OptionalLong goodUntil =
@@ -229,11 +236,13 @@ public final class LostJournal {
         Optional.empty());
   }
 
-  /** A lease that this host has, as its file tells. */
+  /** A lease that this host holds, according to its file. */
   private record OwnLease(
       LeaseDirectory directory, Member member, LeaseLine lease, HolderLine holder) {}
 
-  /** A damaged lease is nobody's, and can be taken by nobody; but perhaps the storage hung. */
+  /**
+   * Reads a lease. A damaged one has no holder, but the read is repeated in case the storage hung.
+   */
   private static LeaseLine read(LeaseReader leases, String name, LockspaceAreaReader lockspace)
       throws Failure {
     LeaseLine lease = leases.read(name);
@@ -280,7 +289,7 @@ public final class LostJournal {
     }
   }
 
-  /** Of those who share a lease here, its note names one. libvirt knows who else may. */
+  /** Adds all running guests as possible sharers, because a shared lease's note names only one. */
   private void knowGuests() {
     for (RunningGuest guest : RunningGuest.allWriters(DiskLeases.World.GUESTS)) {
       Optional<Processes.Handle> found = processes.find(guest.pid());
@@ -292,8 +301,9 @@ public final class LostJournal {
   }
 
   /**
-   * Who shares a lease here is not known: all that may have it, until the last of them ends. Where
-   * nobody is known it is kept as an orphan's, which is safe.
+   * The journal entry of a lease. Its sharers are not known, so a shared lease goes to all known
+   * holders until the last of them ends. A lease without a known holder is kept as an orphan, which
+   * is safe.
    */
   private LeaseSnapshot snapshot(OwnLease held) {
     LeaseLine lease = held.lease();

@@ -16,19 +16,19 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * What the daemon of this host has noted down, for commands that look from outside: who has leases,
- * by name, also if it does not run.
+ * The journal of this host's daemon as commands read it: who has leases, even if the daemon does
+ * not run.
  *
  * @param running whether that daemon runs
- * @param guarded whether a watchdog resets this host if nobody goes on with its leases
+ * @param guarded whether a watchdog resets this host if no daemon resumes its leases
  */
 public record NotedHolders(boolean running, boolean guarded, Resumption left) {
 
   /**
-   * Reads its journal.
+   * Reads the daemon's journal.
    *
-   * @param socket of that daemon
-   * @return empty if there is none of this boot, or this user may not read it
+   * @param socket the daemon's sanlock socket, beside which the journal lies
+   * @return empty if there is no journal of this boot, or this user may not read it
    */
   public static Optional<NotedHolders> read(Path socket, Processes processes) {
     return journal(socket, processes)
@@ -71,7 +71,10 @@ public record NotedHolders(boolean running, boolean guarded, Resumption left) {
     }
   }
 
-  /** Without lockspaces that it had left, though its host id there is not free. */
+  /**
+   * Drops the lost lockspaces without leases, which the daemon has left without freeing its host
+   * id.
+   */
   private static Resumption inUse(Resumption left) {
     Predicate<Resumption.Joined> hasLeases =
         space ->
@@ -83,25 +86,25 @@ public record NotedHolders(boolean running, boolean guarded, Resumption left) {
         left.resources());
   }
 
-  /** Processes that live and have leases in this lockspace. */
+  /** Returns the live processes that have leases in this lockspace. */
   public List<HolderSnapshot> living(String lockspacePath, Processes processes) {
     return left.resources().holdersOf(heldIn(lockspacePath)).stream()
         .filter(holder -> processes.lives(holder.process()))
         .toList();
   }
 
-  /** Whether anybody lives who has leases. */
+  /** Whether any holder of leases is alive. */
   public boolean anyLives(Processes processes) {
     return left.resources().holdersOf(_ -> true).stream()
         .anyMatch(holder -> processes.lives(holder.process()));
   }
 
-  /** Where the lockspaces are that were joined. */
+  /** Returns the paths of the joined lockspaces. */
   public List<String> lockspacePaths() {
     return left.lockspaces().stream().map(space -> space.spec().path()).toList();
   }
 
-  /** What was held in it. */
+  /** Returns the leases that were held in a lockspace. */
   public List<LeaseSnapshot> leases(String lockspacePath) {
     return left.resources().leases().stream().filter(heldIn(lockspacePath)).toList();
   }
@@ -117,17 +120,18 @@ public record NotedHolders(boolean running, boolean guarded, Resumption left) {
   }
 
   /**
-   * Until its leases in this lockspace are lost if nobody renews them; negative if they are.
+   * Returns the time until the leases in this lockspace are lost if nobody renews them; negative if
+   * they are lost.
    *
-   * @param bootNanos now
+   * @param bootNanos the present time by the boot-time clock
    */
   public Optional<Duration> good(String lockspacePath, long bootNanos) {
     return space(lockspacePath).map(space -> space.left(bootNanos));
   }
 
   /**
-   * Whether its leases should have been renewed long ago: half of the time until they are lost is
-   * over.
+   * Whether the renewal of a lockspace is long overdue: half of the time until its leases are lost
+   * has passed.
    */
   public boolean isOverdue(String lockspacePath, long bootNanos) {
     return space(lockspacePath)

@@ -3,9 +3,9 @@ package dev.leasehold.daemon.journal;
 
 /** What resets this host if the leases of a lockspace are lost and their holders do not end. */
 public enum ResetKind {
-  /** Nothing. */
+  /** No watchdog. */
   NONE,
-  /** wdmd, by the connection that the test belongs to. */
+  /** wdmd, through the connection of the lockspace's test. */
   WDMD,
   /** The watchdog device, which this daemon has opened itself. */
   DEVICE

@@ -22,14 +22,14 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * What the daemon before this one has left, if it ended in this boot of the host, and how this one
- * goes on with it (docs/design.md, "Going on after a crash").
+ * What the previous daemon has left, if it ended in this boot of the host, and how this daemon
+ * resumes it (docs/design.md, "Going on after a crash").
  */
 public final class Restart {
   /** Name of the journal in the directory of the daemon's run-time files. */
   public static final String JOURNAL = "leasehold.holders";
 
-  /** Clients wait for so long that they find everything as it was; storage may hang for longer. */
+  /** How long clients are kept waiting for the resumption. Storage may hang for longer. */
   private static final Duration PATIENCE = Duration.ofSeconds(10);
 
   private static final Duration PATIENCE_WITH_TERMS = Duration.ofSeconds(1);
@@ -45,41 +45,41 @@ public final class Restart {
   private Optional<DaemonJournal> journal = Optional.empty();
 
   /**
-   * This daemon goes on with the leases of the one before it.
+   * The fact that this daemon has resumed the leases of the previous one.
    *
-   * @param away since the last renewal that was noted
+   * @param away the time since the last renewal in the journal
    */
   public record Resumed(Instant at, Duration away) {}
 
   /** Finds the watchdog's tests of the former daemon. */
   public interface FormerTests {
-    /** What resets this host now. No I/O. */
+    /** Returns the kind of watchdog that resets this host now. No I/O. */
     ResetKind guard();
 
-    /** One of wdmd, if its connection was handed over. */
+    /** Returns a test of wdmd, if its connection was handed over. */
     Optional<Watchdog.Test> ofWdmd(String name);
 
     /**
-     * One of the watchdog device.
+     * Returns a test of the watchdog device.
      *
-     * @param expireSeconds CLOCK_MONOTONIC
+     * @param expireSeconds its expiry by CLOCK_MONOTONIC
      * @return empty if no device is configured any more
      */
     Optional<Watchdog.Test> ofDevice(String name, long expireSeconds);
   }
 
   /**
-   * Reads what there is.
+   * Reads the previous daemon's journal, if there is one.
    *
-   * @param path of the journal
+   * @param path the path of the journal
    * @param events takes what becomes of leases and guests
-   * @param said takes lines for the log that nobody may miss
-   * @throws IOException if the journal cannot be read: who knows what is in it
+   * @param said takes important lines for the log
+   * @throws IOException if the journal cannot be read, since it may list running guests
    */
   public Restart(Path path, LinuxPorts ports, EventLog events, Consumer<String> said)
       throws IOException {
     this.file = new JournalFile(path);
-    // Whatever there was before the host was booted ended with that boot.
+    // Everything in the journal of an earlier boot ended with that boot.
     this.before = file.read().filter(found -> found.bootId().equals(ports.processes().bootId()));
     this.ports = ports;
     this.events = events;
@@ -93,20 +93,20 @@ public final class Restart {
     return space.spec().name();
   }
 
-  /** The name with which that daemon signed, if there is a host lease to go on with. */
+  /** Returns the name with which the previous daemon signed, if there is a host lease to resume. */
   public Optional<Name> hostName() {
     return before
         .filter(found -> !found.left().lockspaces().isEmpty())
         .map(JournalText.Content::hostName);
   }
 
-  /** What it had and for whom, for services that go on with its clients. */
+  /** Returns the previous daemon's lockspaces, leases and holders. */
   public Optional<Resumption> left() {
     return before.map(JournalText.Content::left);
   }
 
   /**
-   * The watchdog with what the former daemon has left of it.
+   * Wraps the watchdog so that it continues the former daemon's tests.
    *
    * @param fireTimeout seconds from the expiry of a test to the reset
    */
@@ -119,7 +119,8 @@ public final class Restart {
       ResetKind guard = before.orElseThrow().guards().getOrDefault(name(space), ResetKind.NONE);
       String test = space.spec().watchdogTest();
       long expires = space.expirySeconds(ports.clock());
-      // Of a lost one it is not known what the device was told last: no more is done to it.
+      // For a lost lockspace the device's last deadline is unknown, so the device is not fed for
+      // it.
       long fed = space.lost() ? Math.min(expires, ports.clock().monotonicSeconds()) : expires;
       Optional<Watchdog.Test> found =
           tests
@@ -148,19 +149,19 @@ public final class Restart {
         + " guests; move those that run to another host";
   }
 
-  /** What the engine is to tell; there from {@link #gate} on. */
+  /** Returns the journal for the engine. Call {@link #gate} first. */
   public LeaseJournal journal() {
     return journal.orElseThrow();
   }
 
-  /** Why it cannot be noted who has leases, so that nobody gets one. */
+  /** Returns why the journal cannot be written, so that no lease is granted. */
   public Optional<String> fault() {
     return journal.flatMap(DaemonJournal::fault);
   }
 
   /**
-   * Goes on with all of it. Returns when everything is as it was, or when storage does not answer:
-   * then the rest follows in the background.
+   * Resumes the previous daemon's state. Returns when everything is restored, or when the storage
+   * does not answer; the rest then follows in the background.
    *
    * @param manager the engine that was started with this journal, and has done nothing yet
    */
@@ -210,12 +211,12 @@ public final class Restart {
     }
   }
 
-  /** Whether and when it went on with a lockspace. */
+  /** Returns when this daemon resumed a lockspace, if it did. */
   public Optional<Resumed> resumed() {
     return resumed;
   }
 
-  /** A lockspace is never joined again, and nobody has leases in it: its loss is over. */
+  /** Ends the loss of a lockspace that is never joined again, and in which nobody has leases. */
   public void removed(Name lockspace) {
     losses.over(lockspace);
   }
@@ -225,9 +226,7 @@ public final class Restart {
     return losses.losses();
   }
 
-  /**
-   * Whether it is known of everything that the daemon before this one had if it is gone on with.
-   */
+  /** Whether it is decided, for everything that the previous daemon had, if this one resumes it. */
   public boolean isDecided() {
     return decided;
   }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * What this daemon holds, and for which processes, written down locally; and what a daemon does
- * that finds such a note of one that was killed: its holders may run still, and the engine goes on
- * with them (docs/design.md, "Going on after a crash").
+ * The local journal of the leases that this daemon holds, and for which processes; and the recovery
+ * from the journal of a daemon that was killed. Its holders may still run, and the engine resumes
+ * their leases (docs/design.md, "Going on after a crash").
  */
 @NullMarked
 package dev.leasehold.daemon.journal;

@@ -13,13 +13,13 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * The daemon's log: in memory the newest lines of every level, for {@code log_dump}, and all sinks.
- * Whoever says something never waits for them. Thread-safe.
+ * The daemon's log. It keeps the newest lines of every level in memory, for {@code log_dump}, and
+ * passes all lines to its sinks. A caller never waits for a sink. Thread-safe.
  */
 public final class DaemonLog {
   private static final int WAITING = 4096;
 
-  /** Bytes in memory. */
+  /** The most bytes of lines that are kept in memory. */
   private static final int MOST = 1 << 20;
 
   private final Clock clock;
@@ -29,9 +29,11 @@ public final class DaemonLog {
   private final SlowQueue<LogLine> queue;
 
   /**
-   * @param clock tells what lines are stamped with
-   * @param zone of the times in {@link #dump}
-   * @param sinks where lines go beside the memory; called by one thread, which they may block
+   * Creates the log.
+   *
+   * @param clock gives the times of the lines
+   * @param zone the zone of the times in {@link #dump}
+   * @param sinks where lines go besides the memory; called by one thread, which they may block
    */
   public DaemonLog(Clock clock, ZoneId zone, List<Consumer<LogLine>> sinks) {
     this.clock = clock;
@@ -46,7 +48,7 @@ public final class DaemonLog {
     return new LogLine(level, clock.wallTime(), clock.monotonicSeconds(), thread, words);
   }
 
-  /** Says something; never waits for a reader. One at a time, so that the times are in order. */
+  /** Logs a line without waiting for a sink. It is synchronized, so that the times are in order. */
   public synchronized void say(System.Logger.Level level, String words) {
     LogLine line = line(level, words);
     memory.addLast(line);
@@ -57,22 +59,22 @@ public final class DaemonLog {
     queue.put(line);
   }
 
-  /** An error: something must be done about it. */
+  /** Logs an error that needs action. */
   public void error(String words) {
     say(System.Logger.Level.ERROR, words);
   }
 
-  /** A warning. */
+  /** Logs a warning. */
   public void warn(String words) {
     say(System.Logger.Level.WARNING, words);
   }
 
-  /** Something an administrator may want to know. */
+  /** Logs something that an administrator may want to know. */
   public void info(String words) {
     say(System.Logger.Level.INFO, words);
   }
 
-  /** Something a developer may want to know. */
+  /** Logs a detail for developers. */
   public void debug(String words) {
     say(System.Logger.Level.DEBUG, words);
   }
@@ -89,7 +91,10 @@ public final class DaemonLog {
     return List.copyOf(memory);
   }
 
-  /** What {@code log_dump} prints: oldest first, without a final line break, the newest 1 MiB. */
+  /**
+   * Returns what {@code log_dump} prints: the newest 1 MiB, oldest first, without a final line
+   * break.
+   */
   public byte[] dump() {
     byte[] text =
         all().stream()
@@ -99,7 +104,7 @@ public final class DaemonLog {
     return Arrays.copyOfRange(text, Math.max(0, text.length - MOST), text.length);
   }
 
-  /** Waits until what was said is written, but not longer than {@code limit}. */
+  /** Waits until the sinks have all lines, but no longer than {@code limit}. */
   public void flush(Duration limit) {
     queue.flush(limit);
   }

@@ -9,10 +9,10 @@ import java.util.regex.Pattern;
 /**
  * One line of the log.
  *
- * @param level how urgent
- * @param at time of day
+ * @param level the line's urgency
+ * @param at the wall-clock time
  * @param monotonic CLOCK_MONOTONIC in whole seconds, as on disk
- * @param thread that said it
+ * @param thread the id of the thread that logged it
  * @param words without line breaks or control characters
  */
 public record LogLine(
@@ -20,12 +20,12 @@ public record LogLine(
 
   private static final Pattern CONTROLS = Pattern.compile("[\\x00-\\x1F\\x7F-\\x9F]");
 
-  /** What would end or forge a line becomes a question mark. */
+  /** Replaces control characters, which could end or forge a line. */
   public LogLine {
     words = CONTROLS.matcher(words.replace('\n', ' ')).replaceAll("?");
   }
 
-  /** The number of syslog(3): 3 for errors, 4 warnings, 6 information, 7 the rest. */
+  /** Returns the priority of syslog(3): 3 for errors, 4 for warnings, 6 for information, else 7. */
   public int priority() {
     return switch (level) {
       case ERROR, OFF -> 3;
@@ -37,17 +37,17 @@ public record LogLine(
 
   /** {@code YYYY-MM-DD HH:MM:SS <monotonic> [<thread>]: <words>}, as the original writes. */
   public String text(ZoneId zone) {
-    // With a fraction: else the text of a whole minute has no seconds.
+    // The nanosecond keeps toString from dropping the seconds of a whole minute.
     String time = LocalDateTime.ofInstant(at, zone).withNano(1).toString();
     return time.substring(0, 10) + " " + time.substring(11, 19) + " " + withoutDate();
   }
 
-  /** The same for who has date and time already. */
+  /** Like {@link #text}, without date and time, for a sink that adds its own. */
   public String withoutDate() {
     return monotonic + " [" + thread + "]: " + words;
   }
 
-  /** About how many bytes it takes. */
+  /** The approximate size of the line in bytes. */
   int size() {
     return 48 + words.length();
   }

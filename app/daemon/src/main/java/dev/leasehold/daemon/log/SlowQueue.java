@@ -12,8 +12,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Hands events or lines to somebody who may take long, or for ever, on a thread of its own. Nobody
- * else waits for that: what is too much is left out, the oldest first. Thread-safe.
+ * Hands events or lines, on a separate thread, to a consumer that may be slow or may hang.
+ * Producers never wait: when the queue is full, the oldest item is dropped. Thread-safe.
  */
 public final class SlowQueue<T> {
   private static final long POLL_MILLIS = 10;
@@ -22,29 +22,33 @@ public final class SlowQueue<T> {
   private final Predicate<T> wanted;
   private final AtomicInteger leftOut = new AtomicInteger();
 
-  /** How many wait, or are being taken. */
+  /** How many items are waiting or being consumed. */
   private final AtomicInteger left = new AtomicInteger();
 
-  /** Takes them, one after the other. */
+  /** The consumer of the queue, which gets one item after the other. */
   @FunctionalInterface
   public interface Taker<T> {
     /**
-     * Takes one.
+     * Consumes one item.
      *
-     * @param leftOut how many before it were left out since the last call
+     * @param leftOut how many earlier items were dropped since the last call
      */
     void take(T one, int leftOut);
 
-    /** After how long it wants the last one once more, unless another comes; empty for never. */
+    /**
+     * Returns after how long to deliver the last item again, unless another comes; empty for never.
+     */
     default Optional<Duration> again() {
       return Optional.empty();
     }
   }
 
   /**
-   * @param thread its name
-   * @param most how many may wait
-   * @param wanted which ones
+   * Creates the queue and starts its thread.
+   *
+   * @param thread the name of the thread
+   * @param most how many items may wait
+   * @param wanted which items are queued
    * @param taker may block; must not throw
    */
   public SlowQueue(String thread, int most, Predicate<T> wanted, Taker<T> taker) {
@@ -63,12 +67,15 @@ public final class SlowQueue<T> {
           one = nextAfter(one, taker);
         }
       } catch (InterruptedException e) {
-        // Nobody does that, and it would be no reason to end.
+        // Nothing interrupts this thread, and it would be no reason to end.
       }
     }
   }
 
-  /** Hands the last one on again as long as that is wanted; the next, if one comes meanwhile. */
+  /**
+   * Repeats the last item for as long as the taker wants, and returns any item that comes
+   * meanwhile.
+   */
   private @Nullable T nextAfter(T last, Taker<T> taker) throws InterruptedException {
     Optional<Duration> pause = taker.again();
     while (pause.isPresent()) {
@@ -82,7 +89,7 @@ public final class SlowQueue<T> {
     return null;
   }
 
-  /** Returns at once. */
+  /** Queues an item if it is wanted, and returns at once. */
   public void put(T one) {
     if (!wanted.test(one)) {
       return;
@@ -96,7 +103,7 @@ public final class SlowQueue<T> {
     }
   }
 
-  /** Waits until all were taken, but not longer than {@code limit}. */
+  /** Waits until all items are consumed, but no longer than {@code limit}. */
   public void flush(Duration limit) {
     long end = System.nanoTime() + limit.toNanos();
     while (left.get() > 0 && System.nanoTime() - end < 0) {

@@ -20,13 +20,13 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * How a host stands with all lockspaces of its daemon: guests may have leases in any of them.
+ * The state of a host in all lockspaces of its daemon, since guests may have leases in any of them.
  *
- * @param disks with the lease directory
- * @param others with lockspaces that others have joined, as VDSM does
- * @param losses in all of them, oldest first
- * @param problems what the daemon reports besides
- * @param unasked that libvirt does not ask for leases, if it does not
+ * @param disks the state in the lease directory
+ * @param others the state in the other lockspaces, such as those that VDSM joins
+ * @param losses the losses in all lockspaces, oldest first
+ * @param problems the other problems that the daemon reports
+ * @param unasked the finding that libvirt does not ask for leases, if it does not
  */
 public record DaemonStanding(
     HostStanding disks,
@@ -36,15 +36,15 @@ public record DaemonStanding(
     Optional<Finding> unasked) {
 
   /**
-   * Looks at all lockspaces.
+   * Collects the state of all lockspaces.
    *
-   * @param facts what the daemon says
+   * @param facts the daemon's report
    * @param slow whether the storage of the lease directory answers late
-   * @param path of the lockspace of the lease directory
-   * @param holders who has leases in the lockspace of a path
-   * @param losses in all of them, oldest first
-   * @param outcomes of those who had them
-   * @param unasked that libvirt does not ask for leases, if it does not
+   * @param path the path of the lease directory's lockspace
+   * @param holders gives the holders of leases in the lockspace at a path
+   * @param losses the losses in all lockspaces, oldest first
+   * @param outcomes what became of the holders of lost leases
+   * @param unasked the finding that libvirt does not ask for leases, if it does not
    */
   public static DaemonStanding of(
       DaemonReport facts,
@@ -93,12 +93,12 @@ public record DaemonStanding(
     return new DaemonStanding(disks, List.copyOf(others), losses, facts.problems(), unasked);
   }
 
-  /** Whether nothing is to be said of the lockspaces of others. */
+  /** Whether the daemon reports no problem, and all other lockspaces are healthy. */
   public boolean othersAreWell(Instant now) {
     return problems.isEmpty() && others.stream().allMatch(one -> one.verdict(now).isOk());
   }
 
-  /** The worst of all, with the others that are not well behind it. */
+  /** Returns the worst verdict, followed by the others that are not OK. */
   public StatusVerdict verdict(Instant now) {
     if (disks.watchdog().resetIn().isPresent()) {
       return disks.verdict(now);
@@ -125,7 +125,7 @@ public record DaemonStanding(
     if (unasked.isPresent() && disks.here().isPresent()) {
       String words = unasked.get().words();
       String remedy = unasked.get().remedy();
-      if (disks.holders().isEmpty()) { // who has a lease has asked for it
+      if (disks.holders().isEmpty()) { // a holder would prove that libvirt does ask
         all.add(StatusVerdict.critical(ProblemText.NOT_PROTECTED + words, remedy));
       } else {
         matters.addFirst(StatusVerdict.warning(words, remedy));
@@ -136,7 +136,10 @@ public record DaemonStanding(
     return worst.with(worst.also().stream().filter(one -> !one.isOk()).toList()).amid(matters);
   }
 
-  /** If all is well in the lease directory, guests in additional stores are named with its own. */
+  /**
+   * The verdict on the lease directory. If that is OK, it also names the guests of healthy
+   * additional stores.
+   */
   private StatusVerdict ofDisks(Instant now) {
 
     HolderNames all = new HolderNames();

@@ -17,24 +17,24 @@ import java.time.Instant;
  * @param known how exactly the time of the last renewal is known
  */
 public record HostAge(Heartbeat heartbeat, Known known) {
-  /** Leases that do not expire by time. */
+  /** The age that stands for "never", for leases that do not expire by time. */
   public static final long NEVER = Long.MAX_VALUE;
 
   /** How an age is known. */
   public enum Known {
-    /** By the host's own clock, or because its renewal was seen by who looks. */
+    /** The age is known by the host's own clock, or because this process saw the renewal. */
     EXACTLY,
     /** This host's daemon saw the renewal, up to one of its own renewals later. */
     SEEN,
-    /** No renewal was ever seen: it may be older. */
+    /** No renewal was ever seen, so the real age may be greater. */
     AT_LEAST
   }
 
   /**
-   * The age of a host whose leases expire by time.
+   * Returns the age of a host whose leases expire by time.
    *
-   * @param ioTimeout N of that host in seconds
-   * @param fireTimeout W in seconds, by which that host is waited for
+   * @param ioTimeout the io timeout (N) of that host in seconds
+   * @param fireTimeout the watchdog timeout (W) in seconds that is assumed for that host
    */
   public static HostAge of(Duration age, Known known, int ioTimeout, int fireTimeout) {
     return of(Mark.HELD, age, known, ioTimeout, fireTimeout, Duration.ZERO);
@@ -95,28 +95,29 @@ public record HostAge(Heartbeat heartbeat, Known known) {
     return isFenced() ? 0 : heartbeat.deadAfter().map(Duration::toSeconds).orElse(NEVER);
   }
 
-  /** When it is dead, by what is known. */
+  /** Returns when the host counts as dead, according to the known age. */
   public Instant deadAt(Instant now) {
     return now.plusSeconds(deadAfter() - age());
   }
 
-  /** Whether it has had the time to renew. */
+  /** Whether the host is unresponsive, dead or fenced. */
   public boolean isSilent() {
     return heartbeat.liveness() == Liveness.UNRESPONSIVE || isDead();
   }
 
-  /** Whether it has lost its leases. */
+  /** Whether the host has lost its leases. */
   public boolean isLost() {
     return age() >= lostAfter();
   }
 
-  /** Whether others may take them. */
+  /** Whether the host is dead or fenced, so that others may take its leases. */
   public boolean isDead() {
     return heartbeat.liveness() == Liveness.DEAD || isFenced();
   }
 
   /**
-   * For example {@code lost in 71 s}; of a host that is lost {@code dead at 10:21:52 (45 s)}.
+   * Describes the next deadline: {@code lost in 71 s}, or for a lost host {@code dead at 10:21:52
+   * (45 s)}.
    *
    * @param now the wall clock
    */
@@ -134,7 +135,7 @@ public record HostAge(Heartbeat heartbeat, Known known) {
   }
 
   /**
-   * Of a host that shows no sign of life: since when, and until when.
+   * Says since when a host has been unresponsive, and when its disks become free.
    *
    * @param free for example {@code its disks are free}
    */
@@ -152,7 +153,7 @@ public record HostAge(Heartbeat heartbeat, Known known) {
         + free(free, now);
   }
 
-  /** When others can take its disks. Whoever has watched it for longer finds out sooner. */
+  /** Says when others can take the host's disks. A longer watch may show an earlier time. */
   String free(String free, Instant now) {
     return free
         + (deadAfter() == NEVER

@@ -23,15 +23,15 @@ import java.util.Set;
 import java.util.function.BiPredicate;
 
 /**
- * What is known of a host whose daemon runs, without a look at the storage.
+ * The state of a host in one lockspace, as its running daemon knows it without reading the storage.
  *
- * @param here the lockspace of the lease directory, once it is joined
- * @param obstacle what keeps the host out of it
- * @param joinedBy when it will have joined it at the latest, if it is joining
+ * @param here the lockspace, once it is joined
+ * @param obstacle what keeps the host from joining it
+ * @param joinedBy when the host will have joined at the latest, if it is joining
  * @param slow whether the storage answers late although renewals succeed
- * @param holders who has leases in it
- * @param losses of leases in it, oldest first
- * @param outcomes of those who had them
+ * @param holders the holders of leases in the lockspace
+ * @param losses the losses of leases in it, oldest first
+ * @param outcomes what became of the holders of lost leases
  */
 public record HostStanding(
     DaemonWatchdog watchdog,
@@ -42,7 +42,7 @@ public record HostStanding(
     HolderNames holders,
     List<LossReport> losses,
     StopOutcomes outcomes) {
-  /** After so long nobody waits for a guest that was stopped, or for a host that is gone. */
+  /** For how long a stopped guest or a host that is gone is reported. */
   public static final Duration NEWS = Duration.ofDays(1);
 
   /** Whether a daemon has found out that the storage of its directory does not answer. */
@@ -60,7 +60,7 @@ public record HostStanding(
         && openLoss(losses).isEmpty();
   }
 
-  /** What matters most. */
+  /** Returns the verdict on this lockspace, which names its most urgent problem. */
   public StatusVerdict verdict(Instant now) {
     return verdict(now, "no guest can be started: ");
   }
@@ -121,10 +121,10 @@ public record HostStanding(
   }
 
   /**
-   * The same of a lockspace that is not that of the lease directory, and that others join.
+   * The verdict on another lockspace than the lease directory's, with its name or path.
    *
-   * @param besideFurther whether it is looked at from an additional store: the first is the
-   *     daemon's
+   * @param besideFurther whether the command is about an additional store, so that this lockspace
+   *     may be the primary store's
    */
   StatusVerdict verdictByName(Instant now, boolean besideFurther) {
     StatusVerdict verdict = verdict(now);
@@ -226,7 +226,7 @@ public record HostStanding(
         : StatusVerdict.warning(words, remedy);
   }
 
-  /** That nothing resets a host, although something should. */
+  /** A warning if a watchdog is configured but would not reset the host. */
   static Optional<StatusVerdict> unguarded(DaemonWatchdog watchdog) {
     return watchdog.configured() && !watchdog.isSound()
         ? Optional.of(
@@ -238,8 +238,8 @@ public record HostStanding(
   }
 
   /**
-   * Guests that were stopped here, and that nobody has started since: each loss that is no old
-   * news, the last first, with those of them alone.
+   * Returns the guests that were stopped here and not started since, as the recent losses, newest
+   * first, each with only those guests.
    *
    * @param isBack whether a guest of that name got leases after that time, on any host
    */
@@ -258,7 +258,7 @@ public record HostStanding(
                   holder.label().guest()
                       && known.add(holder.label().name())
                       && !isBack.test(holder.label().name(), loss.at())
-                      // After that it has leases again.
+                      // A guest that runs after the loss is over has leases again.
                       && !(isOver && outcomes.of(holder) == StopOutcome.RUNS));
       if (!left.holders().isEmpty() && isNews(loss, now)) {
         missing.add(left);
@@ -267,7 +267,7 @@ public record HostStanding(
     return missing;
   }
 
-  /** Whether guests were stopped here of which somebody may not know yet. */
+  /** Whether any loss is recent enough to be reported. */
   public static boolean hasNews(List<LossReport> losses, Instant now) {
     return losses.stream().anyMatch(loss -> isNews(loss, now));
   }
@@ -277,9 +277,9 @@ public record HostStanding(
   }
 
   /**
-   * The same in words, without the loss that is not over.
+   * Returns a verdict for the stopped guests of each loss that is over.
    *
-   * @param missing as {@link #missing} has found them
+   * @param missing the result of {@link #missing}
    */
   public static List<StatusVerdict> stopped(
       List<LossReport> missing, StopOutcomes outcomes, Instant now) {
@@ -299,7 +299,7 @@ public record HostStanding(
    * the guest has run on another host since, it must get SIGKILL: on "virsh destroy" a paused QEMU
    * still writes to its images.
    *
-   * @param guest its name for virsh
+   * @param guest the guest's name for virsh
    */
   public static String resume(boolean isOne, String guest) {
     String name = ShellWord.of(guest);

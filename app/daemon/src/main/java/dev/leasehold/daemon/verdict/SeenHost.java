@@ -32,9 +32,9 @@ import java.util.function.Predicate;
  * as commands, the status page and the metrics show it.
  *
  * @param signed the owner name in its record, as it is there
- * @param generation of its delta lease
- * @param timestamp of its last renewal, by its own clock; 0 if it has left
- * @param ioTimeout N of that host in seconds
+ * @param generation the generation of its delta lease
+ * @param timestamp the time of its last renewal, by its own clock; 0 if it has left
+ * @param ioTimeout the io timeout (N) of that host in seconds
  * @param fault what is wrong with its record
  */
 public record SeenHost(
@@ -47,32 +47,32 @@ public record SeenHost(
     HostAge age,
     Optional<String> fault) {
 
-  /** What is known of it. */
+  /** The state of a host. */
   public enum State {
-    /** It renews. */
+    /** The host renews its lease. */
     ALIVE,
-    /** It does not, although it has had the time. */
+    /** The host is unresponsive: it has not renewed, although it has had the time. */
     SILENT,
-    /** It has been silent for so long that its leases may be taken. */
+    /** The host is fenced, or has been unresponsive for so long that its leases may be taken. */
     DEAD,
-    /** It was not watched long enough to say. */
+    /** The host was not watched long enough to tell. */
     UNKNOWN,
-    /** It has given its host id back. */
+    /** The host has released its host id. */
     LEFT,
-    /** Its record fails its checks. */
+    /** The host's record fails its checks. */
     DAMAGED;
 
-    /** In one word. */
+    /** Returns the state as one word. */
     public String text() {
       return name().toLowerCase(Locale.ROOT);
     }
   }
 
   /**
-   * As whoever reads the lockspace sees it.
+   * Describes a host from a direct read of the lockspace.
    *
    * @param unchanged for how long its record has not changed
-   * @param fireTimeout W in seconds
+   * @param fireTimeout the watchdog timeout (W) in seconds
    * @param respite see {@link Heartbeat#respite}
    */
   public static SeenHost of(
@@ -104,10 +104,11 @@ public record SeenHost(
   }
 
   /**
-   * As the daemon's engine has it. Time in which nobody looked makes no host silent or dead.
+   * Describes a host from the engine's view. Time since the engine's last read makes no host
+   * unresponsive or dead.
    *
-   * @param ownIoTimeout that of this host, for hosts that do not tell theirs
-   * @param bootNanos now
+   * @param ownIoTimeout this host's io timeout in seconds, for hosts whose record has none
+   * @param bootNanos the present time by the boot-time clock
    */
   public static SeenHost of(HostView host, int ownIoTimeout, long bootNanos) {
     HostAge now = HostAge.of(Heartbeat.of(host, ownIoTimeout, bootNanos));
@@ -131,9 +132,9 @@ public record SeenHost(
   }
 
   /**
-   * All hosts of a lockspace that this host has joined; none before it was looked at.
+   * Returns all hosts of a lockspace that this host has joined; none before the first read.
    *
-   * @param clock of the engine
+   * @param clock the engine's clock
    */
   public static List<SeenHost> all(LeaseManager manager, LockspaceView lockspace, Clock clock) {
     long boot = clock.bootNanos();
@@ -147,22 +148,24 @@ public record SeenHost(
     }
   }
 
-  /** Which start of the host it is. */
+  /** Returns the host id with its generation. */
   public Member member() {
     return new Member(hostId, generation);
   }
 
-  /** Its name for people. */
+  /** Returns the host's name for people. */
   public String name() {
     return HostNames.shown(signed);
   }
 
-  /** Whether it shows no sign of life. */
+  /** Whether the host is unresponsive or dead. */
   public boolean isSilent() {
     return state == State.SILENT || state == State.DEAD;
   }
 
-  /** When it was last renewed, in words. */
+  /**
+   * Says when the host last renewed. {@code moreThan} precedes an age that is only a lower bound.
+   */
   public String renewed(String moreThan) {
     String ago = age.age() + " s ago";
     return switch (state) {
@@ -178,35 +181,37 @@ public record SeenHost(
   }
 
   /**
-   * Since when, and until when, it shows no sign of life.
+   * Says since when the host has been unresponsive, and when its disks become free.
    *
    * @param free for example {@code its disks are free}
-   * @param hosts all of the lockspace
+   * @param hosts all hosts of the lockspace
    */
   public String silence(String free, List<SeenHost> hosts, Instant now) {
     return age.silence(free, now)
         + successor(hosts).map(one -> "; " + joinedSince(one.hostId)).orElse("");
   }
 
-  /** That there is a {@link #successor}. */
+  /** Returns the words that mention a {@link #successor} with this host id. */
   public static String joinedSince(long hostId) {
     return "one of that name has joined since, as host id " + hostId;
   }
 
-  /** One of the same name that lives: mostly the same one, which has joined again since. */
+  /** Returns a live host with the same name, which is usually this host after a new join. */
   public Optional<SeenHost> successor(List<SeenHost> hosts) {
     return hosts.stream()
         .filter(other -> other.state == State.ALIVE && other.name().equals(name()))
         .findFirst();
   }
 
-  /** When others can take the disks of one that is silent, for a table; else empty. */
+  /**
+   * Says, for a table, when others can take an unresponsive host's disks; empty for other hosts.
+   */
   public String free(Instant now) {
     boolean isByTime = age.deadAfter() != 0 && age.deadAfter() != HostAge.NEVER;
     return isSilent() && isByTime ? " (" + age.free("its disks are free", now) + ")" : "";
   }
 
-  /** What frees the disks of a silent host sooner. */
+  /** Returns the advice to confirm this host as fenced, which frees its disks sooner. */
   public String fenced() {
     return fenced(name(), hostId);
   }
@@ -216,11 +221,11 @@ public record SeenHost(
   }
 
   /**
-   * What to do with the disks of a host that is dead. Time frees its leases, and only its watchdog
+   * Says what to do about the disks of a dead host. Time frees its leases, but only its watchdog
    * ends its guests.
    *
-   * @param start what somebody wants to do
-   * @param hosts all of the lockspace
+   * @param start the advice on how to start the guests; may be empty
+   * @param hosts all hosts of the lockspace
    */
   public String afterDeath(String start, List<SeenHost> hosts) {
     if (age.deadAfter() == 0) {
@@ -240,12 +245,12 @@ public record SeenHost(
   }
 
   /**
-   * What is to be known of silent hosts that had guests.
+   * Returns a verdict for each unresponsive host that had guests.
    *
-   * @param hosts all of a lockspace
-   * @param isOwn whether one is this host, now or before
-   * @param guests whose disks one keeps
-   * @param remedy what frees the disks sooner, while it is not dead
+   * @param hosts all hosts of a lockspace
+   * @param isOwn whether a record is this host's, now or earlier
+   * @param guests the guests whose disks a host keeps
+   * @param remedy the advice that frees the disks sooner, while the host is not dead
    */
   public static List<StatusVerdict> gone(
       List<SeenHost> hosts,
@@ -262,16 +267,16 @@ public record SeenHost(
   }
 
   /**
-   * Whether a lease that it has shows that its holder is down. Nobody takes a shared one from a
-   * dead host: it stays when the guest runs elsewhere.
+   * Whether a lease of this host shows that its holder is down. A shared lease of a dead host does
+   * not, because it stays when the guest runs elsewhere.
    */
   public boolean isDownWith(boolean shared) {
     return !(shared && age.isDead());
   }
 
   /**
-   * What is to be known of a silent host that had guests. Once its leases are lost they are down,
-   * and whoever looks after them has nothing more urgent to do.
+   * The verdict on an unresponsive host that had guests. It is critical once the host's leases are
+   * lost, because the guests are then down.
    */
   private StatusVerdict gone(HolderNames guests, List<SeenHost> hosts, String remedy, Instant now) {
 
@@ -288,7 +293,7 @@ public record SeenHost(
         : StatusVerdict.warning(words, then);
   }
 
-  /** The shape is in docs/cli.md. */
+  /** Returns the host as JSON (docs/cli.md). */
   public Json json(Instant now) {
     boolean isWatched = age.known() != Known.EXACTLY && state != State.ALIVE;
     boolean isByTime = isSilent() && age.deadAfter() != HostAge.NEVER;

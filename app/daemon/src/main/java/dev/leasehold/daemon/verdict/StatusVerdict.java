@@ -9,16 +9,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * How something stands, in one line.
+ * A verdict of {@code status} or {@code why}, in one line.
  *
- * @param words what is wrong, if something is
+ * @param words the state, and what is wrong if something is
  * @param remedy what to do now; empty if nothing is to be done
- * @param also what is less urgent
+ * @param also the less urgent verdicts
  * @param claim what the words assert, for code that combines verdicts
  */
 public record StatusVerdict(
     Level level, String words, String remedy, List<StatusVerdict> also, Claim claim) {
-  /** How {@link #words} begin where guests have their disks for themselves. */
+  /** The beginning of {@link #words} when the guests' disks are protected. */
   public static final String PROTECTED = "protected";
 
   /** What a verdict asserts beyond its level. */
@@ -31,13 +31,13 @@ public record StatusVerdict(
     GUEST_RUNS
   }
 
-  /** How bad it is, the worst last. The numbers are those of Nagios. */
+  /** The severity of a verdict, the worst last. The numbers are those of Nagios. */
   public enum Level {
     /** Nothing is to be done. */
     OK(0),
     /** Guests are protected, and something is to be done. */
     WARNING(1),
-    /** It cannot be found out. */
+    /** It cannot be found out whether guests are protected. */
     UNKNOWN(3),
     /** Guests are in danger, or none can be started. */
     CRITICAL(2);
@@ -48,7 +48,7 @@ public record StatusVerdict(
       this.number = number;
     }
 
-    /** For monitoring. */
+    /** Returns the exit code for a monitoring system. */
     public int number() {
       return number;
     }
@@ -59,22 +59,22 @@ public record StatusVerdict(
     also = List.copyOf(also);
   }
 
-  /** Something is to be done at once. */
+  /** Returns a verdict that calls for action at once. */
   public static StatusVerdict critical(String words, String remedy) {
     return new StatusVerdict(Level.CRITICAL, words, remedy, List.of(), Claim.NONE);
   }
 
-  /** Something is to be done. */
+  /** Returns a verdict that calls for action, but not urgently. */
   public static StatusVerdict warning(String words, String remedy) {
     return new StatusVerdict(Level.WARNING, words, remedy, List.of(), Claim.NONE);
   }
 
-  /** All is well. */
+  /** Returns a verdict that all is well. */
   public static StatusVerdict ok(String words, String remedy) {
     return new StatusVerdict(Level.OK, words, remedy, List.of(), Claim.NONE);
   }
 
-  /** It cannot be found out. */
+  /** Returns a verdict that the state cannot be found out. */
   public static StatusVerdict unknown(String words, String remedy) {
     return new StatusVerdict(Level.UNKNOWN, words, remedy, List.of(), Claim.NONE);
   }
@@ -93,7 +93,7 @@ public record StatusVerdict(
     return new StatusVerdict(level, words, remedy, also, asserted);
   }
 
-  /** In one line. */
+  /** Returns the words and the remedy in one line. */
   public String line() {
     return remedy.isEmpty() ? words : words + "; " + remedy;
   }
@@ -115,21 +115,21 @@ public record StatusVerdict(
     return level == Level.CRITICAL || level == Level.UNKNOWN;
   }
 
-  /** All of them in one, the worst first. */
+  /** Combines at least one verdict: the worst leads, and the others follow it. */
   public static StatusVerdict worstFirst(List<StatusVerdict> matters) {
     List<StatusVerdict> sorted =
         matters.stream().sorted(Comparator.comparing(StatusVerdict::level).reversed()).toList();
     return sorted.getFirst().with(sorted.subList(1, sorted.size()));
   }
 
-  /** The same with other matters behind it. */
+  /** Returns a copy with these less urgent verdicts instead of its own. */
   public StatusVerdict with(List<StatusVerdict> others) {
     return new StatusVerdict(level, words, remedy, others, claim);
   }
 
   /**
-   * The same on a host that is well itself, together with what else is to be done there or on other
-   * hosts: that comes first then.
+   * Combines this verdict with further matters. An alarming matter takes the lead unless this
+   * verdict is alarming too, and any matter turns an OK into a warning.
    */
   public StatusVerdict amid(List<StatusVerdict> matters) {
     List<StatusVerdict> all = new ArrayList<>(also);
@@ -149,7 +149,7 @@ public record StatusVerdict(
         Level.WARNING, brief + ", but " + first.words, first.remedy, all, claim);
   }
 
-  /** The shape is in docs/cli.md. */
+  /** Returns the verdict as JSON (docs/cli.md). */
   public Json json() {
     return new Json()
         .put("level", level)

@@ -3,13 +3,13 @@ package dev.leasehold.daemon.verdict;
 
 import dev.leasehold.console.HolderNames;
 
-/** What became of somebody who was told to stop. The most dangerous comes first. */
+/** What became of a holder that was told to stop. The most dangerous outcome comes first. */
 public enum StopOutcome {
-  /** It has its leases still. */
+  /** The process still runs, and still has its leases. */
   RUNS("is being stopped", "STILL RUNS", "STILL RUN"),
   /** The process lives without leases, as when libvirt's sanlock plugin has paused the guest. */
   PAUSED("is paused, without leases", "is paused", "are paused"),
-  /** It has ended. */
+  /** The process has exited. */
   ENDED("has ended", "was stopped", "were stopped");
 
   private final String text;
@@ -22,7 +22,7 @@ public enum StopOutcome {
     this.more = more;
   }
 
-  /** Behind its name in a table. */
+  /** Returns the words that follow the holder's name in a table. */
   public String text() {
     return text;
   }

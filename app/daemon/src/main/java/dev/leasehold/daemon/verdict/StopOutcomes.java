@@ -11,14 +11,14 @@ import java.util.Map;
 import java.util.function.Predicate;
 
 /**
- * Finds out what became of those who were told to stop.
+ * Finds out what became of the holders that were told to stop.
  *
- * @param lives whether a process has not ended
- * @param holds whether one that lives may have leases
+ * @param lives whether a process is alive
+ * @param holds whether a live process may have leases
  */
 public record StopOutcomes(Predicate<ProcessId> lives, Predicate<ProcessId> holds) {
 
-  /** Of one; ENDED only if that is certain. */
+  /** Returns the outcome of one holder, which is ENDED only if that is certain. */
   public StopOutcome of(Stopped holder) {
     if (holder.ended().isPresent() || !lives.test(holder.process())) {
       return StopOutcome.ENDED;
@@ -26,12 +26,12 @@ public record StopOutcomes(Predicate<ProcessId> lives, Predicate<ProcessId> hold
     return holds.test(holder.process()) ? StopOutcome.RUNS : StopOutcome.PAUSED;
   }
 
-  /** Whether somebody who had leases then has not stopped yet. */
+  /** Whether a holder of this loss has not stopped yet. */
   public boolean stillRuns(LossReport loss) {
     return loss.holders().stream().anyMatch(holder -> of(holder) == StopOutcome.RUNS);
   }
 
-  /** Of several, the most dangerous first. */
+  /** Groups holders by their outcomes, the most dangerous first. */
   public Map<StopOutcome, HolderNames> of(List<Stopped> holders) {
     Map<StopOutcome, HolderNames> outcomes = new EnumMap<>(StopOutcome.class);
     for (Stopped holder : holders) {

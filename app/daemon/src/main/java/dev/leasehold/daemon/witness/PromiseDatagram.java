@@ -29,7 +29,7 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
   /** The length of every datagram, in bytes. */
   static final int SIZE = BODY + MessageTags.BYTES;
 
-  /** "LHP1". */
+  /** The ASCII letters "LHP1". */
   private static final int MAGIC = 0x4C485031;
 
   private static final short QUESTION = 1;
@@ -55,7 +55,9 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
     return ByteBuffer.allocate(SIZE).put(body.array()).put(tags.of(body.array())).array();
   }
 
-  /** The length is rounded down, so no promise seems longer than it is. */
+  /**
+   * Writes the common fields. The length is rounded down, so no promise seems longer than it is.
+   */
   private void put(ByteBuffer body, Member asker, long witness, Duration length, long nonce) {
     body.putLong(store.getMostSignificantBits())
         .putLong(store.getLeastSignificantBits())
@@ -66,7 +68,7 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
         .putLong(nonce);
   }
 
-  /** Empty unless the bytes are a whole datagram that was made with the cluster key. */
+  /** Decodes a datagram; empty unless it is complete and was made with the cluster key. */
   static Optional<PromiseDatagram> decode(byte[] datagram, MessageTags tags) {
     ByteBuffer in = ByteBuffer.wrap(datagram);
     if (datagram.length != SIZE

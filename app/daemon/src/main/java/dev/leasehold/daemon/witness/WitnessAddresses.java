@@ -60,7 +60,7 @@ final class WitnessAddresses {
         .toList();
   }
 
-  /** The scope of an IPv6 address names an interface of this host, and means nothing to others. */
+  /** An address without its IPv6 scope, which names an interface of this host and no other's. */
   private static String text(InetAddress address) {
     String plain = address.getHostAddress().replaceFirst("%.*", "");
     return address instanceof Inet6Address ? "[" + plain + "]" : plain;

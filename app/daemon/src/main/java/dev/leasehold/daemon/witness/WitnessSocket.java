@@ -31,16 +31,19 @@ import java.util.function.Consumer;
  * hangs delays no answer. Thread-safe.
  */
 public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
-  /** A daemon that is restarted during an outage must be heard again soon. */
+  /** Short, because a daemon that is restarted during an outage must be heard again soon. */
   private static final long POLL_MILLIS = 250;
 
-  /** While the socket is open, the key and the addresses are read once in so many polls. */
+  /** While the socket is open, the key is read once in this many polls. */
   private static final int POLLS_FOR_A_READ = 8;
 
-  /** A bridge for each guest makes the list of interfaces long, so it is read more rarely. */
+  /** The addresses are read once in this many polls; a bridge for each guest makes that slow. */
   private static final int POLLS_FOR_ADDRESSES = 120;
 
-  /** A flood must not take the processors from the renewals. It then counts as a lost network. */
+  /**
+   * The rate limit, so that a flood cannot starve the renewals. A flood then acts like a lost
+   * network.
+   */
   private static final int DATAGRAMS_PER_SECOND = 5000;
 
   /** Takes the messages that arrive. */
@@ -62,7 +65,7 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
   private volatile boolean closed;
 
   /**
-   * Opens nothing before {@link #start}.
+   * Creates the socket, which is not opened before {@link #start}.
    *
    * @param listen the value of {@code witness_listen}; empty if this host is not to listen
    */
@@ -110,7 +113,7 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
       }
       fault = Optional.empty();
     } catch (IOException e) {
-      // An open socket goes on with the key that was read last: guests may depend on it just now.
+      // An open socket keeps the key that was read last, because guests may depend on it now.
       Optional<String> cause = Optional.of(String.valueOf(e.getMessage()));
       if (!cause.equals(fault) && channel.isEmpty()) {
         warning.accept("this host cannot talk to its witnesses: " + cause.get());
@@ -149,7 +152,7 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
   }
 
   private void serve(DatagramChannel open, Receiver receiver) {
-    // One byte more than a message has, by which a longer datagram is known.
+    // One byte more than a message has, so that a longer datagram is detected.
     ByteBuffer buffer = ByteBuffer.allocate(PromiseDatagram.SIZE + 1);
     try (Selector selector = Selector.open()) {
       SelectionKey _ = open.register(selector, SelectionKey.OP_READ);
