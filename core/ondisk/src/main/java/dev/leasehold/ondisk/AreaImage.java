@@ -23,7 +23,7 @@ public record AreaImage(Geometry geometry, SortedMap<Long, byte[]> pieces) {
                 MemorySegment.ofArray(piece), 0, segment, offset + at, piece.length));
   }
 
-  /** The same with one more sector. */
+  /** Adds one sector to this image, and returns the image. */
   AreaImage with(long offset, Consumer<MemorySegment> content) {
     byte[] sector = new byte[geometry.sectorSize()];
     content.accept(MemorySegment.ofArray(sector));

@@ -21,7 +21,7 @@ public final class AreaImages {
     return lockspace(geometry, LeaderRecord.freshDelta(space, geometry, ioTimeout));
   }
 
-  /** The same with an identity. */
+  /** A fresh lockspace like the one above, with an identity. */
   public static AreaImage lockspace(
       Name space, Geometry geometry, int ioTimeout, LockspaceIdentity identity) {
     return lockspace(space, geometry, ioTimeout)
@@ -62,7 +62,7 @@ public final class AreaImages {
         .with(geometry.requestOffset(), sector -> RequestRecord.fresh().encode(sector, 0));
   }
 
-  /** A resource that was taken away; {@code now} is CLOCK_MONOTONIC seconds of the writer. */
+  /** A resource that was cleared; {@code now} is CLOCK_MONOTONIC seconds of the writer. */
   public static AreaImage clearedResource(
       Name space, Name resource, Geometry geometry, long numHosts, long now) {
     return resource(

@@ -5,11 +5,11 @@ import java.lang.foreign.MemorySegment;
 import java.util.stream.LongStream;
 
 /**
- * What a ballot read brought in: a view of the first sectors of a resource area, up to and with the
+ * A view of the sectors that a ballot reads: the start of a resource area, up to and including the
  * host sector of the last host (docs/spec/ondisk.md 6.9). Sectors of hosts that never used the
  * lease cost a few loads each and make no object, so that scanning 2000 of them stays cheap.
  *
- * <p>A view: it changes when the segment does. As safe for use by threads as the segment is.
+ * <p>The view changes when the segment does, and is as thread-safe as the segment.
  */
 public final class BallotArea {
   private static final MemorySegment ZEROS = MemorySegment.ofArray(new byte[1 << 16]);
@@ -18,10 +18,10 @@ public final class BallotArea {
   private final Geometry geometry;
   private final int numHosts;
 
-  /** Is told of host sectors. */
+  /** Receives host sectors. */
   @FunctionalInterface
   public interface Visitor {
-    /** A host's sector; its dblock is not checked. */
+    /** Receives one host's sector, whose dblock has not been checked. */
     void visit(long hostId, HostSector sector);
   }
 
@@ -126,8 +126,8 @@ public final class BallotArea {
   }
 
   /**
-   * What the first read of an acquire brought, in one pass: a pass over 2000 sectors is a good part
-   * of its cost.
+   * A summary of the first read of an acquisition. It is gathered in one pass, because a pass over
+   * 2000 sectors is a large part of the cost.
    *
    * @param maxMbal the largest mbal, unsigned; 0 if there is none
    * @param highestUsed the highest host whose dblock was used or that is a shared holder, else 0
@@ -135,7 +135,7 @@ public final class BallotArea {
   public record Survey(long maxMbal, long highestUsed) {}
 
   /**
-   * Checks every dblock, as the first read of an acquire must (6.9), and looks at the whole.
+   * Checks every dblock, as the first read of an acquire must (6.9), and summarises them.
    *
    * @throws LeaseException DBLOCK_CHECKSUM, naming the first host whose dblock is invalid
    */

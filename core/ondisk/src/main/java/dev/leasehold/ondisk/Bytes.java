@@ -42,7 +42,10 @@ final class Bytes {
     segment.set(U64, offset, value);
   }
 
-  /** Empty if it is zero. Its bytes are in the order that it is printed in, unlike all others. */
+  /**
+   * Reads a UUID; empty if it is all zero. Unlike all other fields it is big-endian, in printing
+   * order.
+   */
   static Optional<UUID> uuid(MemorySegment segment, long offset) {
     long most = Long.reverseBytes(u64(segment, offset));
     long least = Long.reverseBytes(u64(segment, offset + 8));

@@ -20,7 +20,7 @@ public record Dblock(
   /** Bytes of the record. */
   public static final int SIZE = 56;
 
-  /** How many of them the checksum covers. */
+  /** How many bytes of the record the checksum covers. */
   public static final int CHECKSUM_LENGTH = 48;
 
   /** The host has given up what it won in this ballot. */
@@ -127,9 +127,9 @@ public record Dblock(
   }
 
   /**
-   * Whether it proves that its host does not hold version {@code leaseVersion}: it has released
-   * that version or a later one, or retracted without ever having had one; or it has gone on to a
-   * ballot for a later version, which no host does while it holds one.
+   * Whether this dblock proves that its host does not hold version {@code leaseVersion}. That is so
+   * if the host has released that version or a later one, has retracted without ever having had
+   * one, or has started a ballot for a later version, which no host does while it holds the lease.
    */
   public boolean provesGivenUp(long leaseVersion) {
     int age = Long.compareUnsigned(lver, leaseVersion);

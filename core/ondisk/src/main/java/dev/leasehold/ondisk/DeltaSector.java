@@ -4,7 +4,7 @@ package dev.leasehold.ondisk;
 import java.lang.foreign.MemorySegment;
 
 /**
- * A host's sector in a lockspace: its delta lease and the hosts it has something for
+ * A host's sector in a lockspace: its delta lease and the bitmap of the hosts that it notifies
  * (docs/spec/ondisk.md 5.1). It is always written whole.
  */
 public record DeltaSector(LeaderRecord leader, HostBitmap bitmap) {

@@ -2,9 +2,9 @@
 package dev.leasehold.ondisk;
 
 /**
- * Where everything is on a lease device (docs/decisions/0080): areas of 1 MiB. The lockspace is the
- * first. Then comes a resource index with its private lease and its slots; one that has all 16,000
- * entries is followed by another. Offsets are bytes from the start of the device.
+ * The layout of a lease device (docs/decisions/0080): areas of 1 MiB. The first area is the
+ * lockspace. Then comes a resource index with its private lease and its slots; an index that has
+ * all 16,000 entries is followed by another. Offsets are bytes from the start of the device.
  *
  * @param lockspace the name in all records
  * @param slots for how many leases there is room; they are numbered from 0, through all indexes
@@ -17,7 +17,7 @@ public record DeviceLayout(Name lockspace, Geometry geometry, int slots) {
   /** The most entries that sanlock reads of an index of that size. */
   public static final int PER_INDEX = 16_000;
 
-  /** More than these are not used, however large the device is. */
+  /** The most slots that are used, however large the device is. */
   public static final int MOST_SLOTS = 4 * PER_INDEX - 1;
 
   /**
@@ -26,33 +26,33 @@ public record DeviceLayout(Name lockspace, Geometry geometry, int slots) {
    */
   public static final int HOSTS = 250;
 
-  /** An index and its private lease. */
+  /** The areas before the slots of an index: the index itself and its private lease. */
   private static final int HEAD = 2;
 
   /**
-   * For a new device.
+   * Computes the layout of a new device.
    *
-   * @param ioUnit its smallest transfer, 512 or 4096 bytes
-   * @param bytes its size; if that is too small, there are no slots
+   * @param ioUnit the device's smallest transfer, 512 or 4096 bytes
+   * @param bytes the device's size; if it is too small, there are no slots
    */
   public static DeviceLayout of(Name lockspace, int ioUnit, long bytes) {
     long areas = Math.max(0, bytes / AREA - 1);
     long whole = areas / (HEAD + PER_INDEX);
     long rest = Math.max(0, areas % (HEAD + PER_INDEX) - HEAD);
     int slots = (int) Math.min(MOST_SLOTS, whole * PER_INDEX + rest);
-    // The last index is known by not having all entries.
+    // The last index is recognised by not being full.
     return new DeviceLayout(
         lockspace,
         ioUnit == Geometry.SECTOR_512.sectorSize() ? Geometry.SECTOR_512 : Geometry.SECTOR_4K_1M,
         slots > 0 && slots % PER_INDEX == 0 ? slots - 1 : slots);
   }
 
-  /** Where an index is; they count from 0. */
+  /** The offset of an index; indexes are numbered from 0. */
   public static long indexOffset(int index) {
     return (1 + (long) index * (HEAD + PER_INDEX)) * AREA;
   }
 
-  /** Where the private lease of an index is. That of the first one guards all. */
+  /** The offset of an index's private lease. The lease of the first index guards all indexes. */
   public static long guardOffset(int index) {
     return indexOffset(index) + AREA;
   }
@@ -80,7 +80,9 @@ public record DeviceLayout(Name lockspace, Geometry geometry, int slots) {
         + (long) (slot % PER_INDEX) * RindexEntry.SIZE;
   }
 
-  /** The slot that a name has if that is free; else it has the next free one, as a rule. */
+  /**
+   * The preferred slot of a name. If that slot is taken, the name normally gets the next free one.
+   */
   public int home(Name lease) {
     int hash = 0;
     for (byte letter : lease.withoutResidue().bytes()) {

@@ -329,7 +329,7 @@ public enum ErrorCode {
   public static Optional<ErrorCode> ofNumber(int number) {
     return Optional.ofNullable(
         switch (number) {
-          // What sanlock 5 has made of two numbers (docs/spec/sanlock-5.md 6).
+          // sanlock 5 has new numbers for these two codes (docs/spec/sanlock-5.md 6).
           case -252 -> RELEASE_LVER;
           case -253 -> RELEASE_OWNER;
           default -> BY_NUMBER.get(number);
@@ -361,12 +361,12 @@ public enum ErrorCode {
     };
   }
 
-  /** A fault of this kind, with what was found, for people. */
+  /** Creates an exception with this code and a human-readable detail. */
   public LeaseException fault(String detail) {
     return new LeaseException(this, detail);
   }
 
-  /** The same with the lower-level exception that led to it. */
+  /** Creates an exception with this code, a human-readable detail, and its cause. */
   public LeaseException fault(String detail, Throwable cause) {
     return new LeaseException(this, detail, cause);
   }

@@ -147,7 +147,7 @@ public record Geometry(int sectorSize, int alignSize) {
     return sectorSize;
   }
 
-  /** Whether the area has room for a lock value block; only areas of 2048 sectors have. */
+  /** Whether the area has room for a lock value block; only areas of 2048 sectors do. */
   public boolean lvbFits() {
     return LVB_SECTOR < sectors();
   }

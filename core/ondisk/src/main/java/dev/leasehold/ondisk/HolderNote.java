@@ -17,13 +17,13 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * Who holds a lease, in words for people: Leasehold's own record, in a sector of the resource area
- * that sanlock neither reads nor writes ({@link Geometry#noteOffset}). Its bytes are described in
- * {@code docs/holder-note.md}.
+ * A human-readable description of a lease's holder. It is Leasehold's own record, in a sector of
+ * the resource area that sanlock neither reads nor writes ({@link Geometry#noteOffset}). Its bytes
+ * are described in {@code docs/holder-note.md}.
  *
- * <p>Never needed for safety, and never believed by itself: a note is shown only if it is bound to
- * what the lease says now ({@link #describes}). Texts that are too long for 512 bytes are cut when
- * the record is made, so what was encoded is what is decoded; control characters become U+FFFD.
+ * <p>Safety never depends on a note, and a note is shown only if it matches the current state of
+ * the lease ({@link #describes}). Texts that are too long for 512 bytes are cut when the record is
+ * made, so what was encoded is what is decoded; control characters become U+FFFD.
  *
  * @param shared whether the lease is held shared
  * @param guest whether {@code holderName} is the name of a guest, else it is that of a command
@@ -83,7 +83,7 @@ public record HolderNote(
   /**
    * Cuts the texts to what fits.
    *
-   * @throws IllegalArgumentException if host id, time or pid cannot be one
+   * @throws IllegalArgumentException if host id, time or pid is out of range
    */
   public HolderNote {
     if (hostId < 1 || acquiredAt < 0 || acquiredAt > LAST_SECOND || pid < 0) {
@@ -151,7 +151,7 @@ public record HolderNote(
     }
   }
 
-  /** The next of the texts, each behind its length. */
+  /** Reads the next text, which is preceded by its length. */
   static String nextText(ByteBuffer in) throws CharacterCodingException {
     byte[] text = new byte[Short.toUnsignedInt(in.getShort())];
     in.get(text);
@@ -178,7 +178,8 @@ public record HolderNote(
   }
 
   /**
-   * In words, such as {@code guest web1 (pid 4242) on host kvm3 (host id 3) since 10:21:07}.
+   * Describes the holder, for example {@code guest web1 (pid 4242) on host kvm3 (host id 3) since
+   * 10:21:07}.
    *
    * @param now the wall clock: the date is left out if it is today's
    * @param zone the time zone to tell the time in

@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.stream.LongStream;
 
 /**
- * The hosts that a host has something for: 256 bytes at 256 of its delta sector, least significant
- * bit first (docs/spec/ondisk.md 5.5). Immutable.
+ * A set of host ids. On disk it names the hosts that a host notifies: 256 bytes at offset 256 of
+ * its delta sector, least significant bit first (docs/spec/ondisk.md 5.5). Immutable.
  */
 public final class HostBitmap {
 
@@ -24,7 +24,7 @@ public final class HostBitmap {
   /** The highest host id there is a bit for. No area has room for more than 2000 hosts. */
   public static final int MAX_HOST_ID = SIZE * Byte.SIZE;
 
-  /** Nothing for anybody. */
+  /** The empty set. */
   public static final HostBitmap EMPTY = new HostBitmap(new BitSet());
 
   /** Bit 0 is host id 1. */
@@ -79,14 +79,14 @@ public final class HostBitmap {
     return and(of(List.of(hostId)));
   }
 
-  /** The hosts of both sets. */
+  /** The union of this set and {@code others}. */
   public HostBitmap and(HostBitmap others) {
     BitSet both = (BitSet) bits.clone();
     both.or(others.bits);
     return new HostBitmap(both);
   }
 
-  /** Those whose host id is above {@code hostId}. */
+  /** The subset of host ids above {@code hostId}. */
   public HostBitmap above(long hostId) {
     return of(hostIds().filter(id -> id > hostId).boxed().toList());
   }

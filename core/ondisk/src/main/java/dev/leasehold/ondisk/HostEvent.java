@@ -6,14 +6,14 @@ package dev.leasehold.ondisk;
  * fields of the delta leader.
  *
  * @param generation the generation of the host it is meant for
- * @param event what is told; 0 means that there is no event
- * @param data more about it
+ * @param event the event code; 0 means that there is no event
+ * @param data a value that goes with the event
  */
 public record HostEvent(long generation, long event, long data) {
   /** No event. */
   public static final HostEvent NONE = new HostEvent(0, 0, 0);
 
-  /** Whether there is nothing to tell: the event code is 0. */
+  /** Whether there is no event: the event code is 0. */
   public boolean isNone() {
     return event == 0;
   }

@@ -9,11 +9,12 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * Host names for people. A delta record is mostly signed with a name that nobody has twice. Daemons
- * have something random, a dot and as much of the host's name as fits: sanlock's a UUID
- * (docs/spec/ondisk.md 4.1), ours 16 digits. A {@code leasehold run} has its host's name, a dot and
- * 12 random digits. What is random tells people nothing. Never compare what these methods return:
- * two hosts, or two starts of one, may have the same.
+ * Derives human-readable host names from the owner names in delta records. An owner name is usually
+ * unique. A daemon uses a random part, a dot, and as much of the host name as fits; the random part
+ * is a UUID in sanlock (docs/spec/ondisk.md 4.1) and 16 digits in Leasehold. {@code leasehold run}
+ * uses the host name, a dot and 12 random digits. The random part is left out for display. Never
+ * compare the names that these methods return: two hosts, or two starts of one host, may have the
+ * same.
  */
 public final class HostNames {
   private static final String UUID = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
@@ -24,12 +25,15 @@ public final class HostNames {
 
   private HostNames() {}
 
-  /** What the record of a host is signed with when somebody has said that it is off. */
+  /**
+   * The owner name for the record of a fenced host; {@code host} is where the fencing was
+   * confirmed.
+   */
   public static Name fencedBy(String host) {
     return Name.ofOwner(FENCED_BY + host);
   }
 
-  /** The host on which somebody has said so, if that is what a record is signed with. */
+  /** The host on which the fencing was confirmed, if the name was made by {@link #fencedBy}. */
   public static Optional<String> fencer(Name name) {
     String text = name.toString();
     return text.startsWith(FENCED_BY)
@@ -37,12 +41,12 @@ public final class HostNames {
         : Optional.empty();
   }
 
-  /** A name from a delta record or a note without what is random in it. */
+  /** A name from a delta record or a note, without its random part. */
   public static String shown(String name) {
     return host(name).orElse(name);
   }
 
-  /** The hosts that records are signed with, for people, each once. */
+  /** The distinct, printable host names in these owner names. */
   public static List<String> ofHosts(Stream<Name> signed) {
     return signed
         .map(HostNames::shown)
@@ -52,14 +56,14 @@ public final class HostNames {
         .toList();
   }
 
-  /** A name from a delta record without what is random in it. */
+  /** A name from a delta record, without its random part. */
   public static String shown(Name name) {
     return shown(name.toString());
   }
 
   /**
-   * What tells people most of a host: the name that somebody gave it in its configuration, else the
-   * one in its note, which is not cut, else what its delta record has left of it.
+   * Picks the most informative name of a host: the name from its configuration, else the name in
+   * its holder note, which is not truncated, else the possibly truncated name in its delta record.
    *
    * @param signed its name in the delta record, if that is known
    * @param noted its name in its note, if that is known
@@ -73,11 +77,11 @@ public final class HostNames {
   }
 
   /**
-   * Whether a record may be that of the host with this name: as long as it is, or as much of it as
-   * was left. Then it is not certain that it is another one.
+   * Whether a delta record may belong to the host with this name: the names are equal, or the
+   * record's name is truncated and is a prefix of it.
    *
-   * @param signed the name in the record
-   * @param host as the host calls itself
+   * @param signed the owner name in the record
+   * @param host the name that the host calls itself
    */
   public static boolean mayBeOf(String signed, String host) {
     String part = shown(signed);
@@ -85,7 +89,7 @@ public final class HostNames {
         || (isCut(signed) && host.regionMatches(true, 0, part, 0, part.length()));
   }
 
-  /** Whether there was no room for all of it, so that hosts with longer names may share it. */
+  /** Whether the name fills its field and may be truncated, so that several hosts may match it. */
   public static boolean isCut(Name signed) {
     return isCut(signed.toString());
   }
@@ -94,24 +98,26 @@ public final class HostNames {
     return signed.getBytes(StandardCharsets.UTF_8).length >= Name.SIZE - 1;
   }
 
-  /** Whether a run signed so, of which a host may have several at a time. */
+  /**
+   * Whether this is the owner name of a {@code leasehold run}. A host may have several at a time.
+   */
   public static boolean isRun(String signed) {
     int last = signed.lastIndexOf('.');
     return last > 0 && isRandom(signed.substring(last + 1), RUN);
   }
 
-  /** Whether a daemon of ours signed so; one whose host was given a name does not. */
+  /** Whether a Leasehold daemon generated this owner name. False for a configured name. */
   public static boolean isOfOurs(Name signed) {
     String text = signed.toString();
     return isRandom(text.substring(0, Math.max(0, text.indexOf('.'))), OURS);
   }
 
-  /** Whether people gave it: a bare UUID, such as VDSM signs with, tells them nothing either. */
+  /** Whether a person chose the name. A bare UUID, such as VDSM uses, does not count. */
   private static boolean isGiven(String name) {
     return host(name).isEmpty() && !isRandom(name, UUID) && !isRandom(name, UUID + ".");
   }
 
-  /** The host's part of a name that has a random one too. */
+  /** The host part of a name that also has a random part. */
   private static Optional<String> host(String name) {
     int first = name.indexOf('.');
     int last = name.lastIndexOf('.');
@@ -126,7 +132,7 @@ public final class HostNames {
         : Optional.empty();
   }
 
-  /** Whether it is of the pattern, in which x stands for a hexadecimal digit. */
+  /** Whether the text matches the pattern, in which x stands for a hexadecimal digit. */
   private static boolean isRandom(String text, String pattern) {
     boolean fits = text.length() == pattern.length();
     for (int i = 0; fits && i < pattern.length(); i++) {

@@ -5,7 +5,8 @@ import java.lang.foreign.MemorySegment;
 
 /**
  * Changes single fields of a leader record. Not safe for use by several threads at once. The
- * methods of {@link LeaderRecord} that derive a record know the rules; this one knows none.
+ * methods of {@link LeaderRecord} that derive a record keep the record consistent; this builder
+ * does not.
  */
 public final class LeaderBuilder {
   private final MemorySegment bytes = MemorySegment.ofArray(new byte[LeaderRecord.SIZE]);

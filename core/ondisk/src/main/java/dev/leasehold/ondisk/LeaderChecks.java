@@ -11,21 +11,21 @@ final class LeaderChecks {
   private static final String NEWER =
       ": it was written by a newer sanlock and must not be touched by this version; ";
 
-  /** What brings hosts with sanlock 5 back to areas that everybody can use. */
+  /** Advice on making hosts with sanlock 5 create areas that every host can use. */
   private static final String OLD_FORMAT =
       "set create_old_delta_disk_version = 3.4 and create_old_paxos_disk_version = 6.4 in"
           + " /etc/sanlock/sanlock.conf of each host with sanlock 5, then have the area made anew";
 
   private LeaderChecks() {}
 
-  /** docs/spec/ondisk.md 5.7, first table. */
+  /** Checks a delta record (docs/spec/ondisk.md 5.7, first table). */
   static void delta(LeaderRecord leader, Name space) throws LeaseException {
     deltaHead(leader);
     name(ErrorCode.LEADER_LOCKSPACE, "lockspace", leader.spaceName(), space);
     checksum(leader);
   }
 
-  /** docs/spec/ondisk.md 5.7, second table. */
+  /** Checks and returns the sizes of a lockspace (docs/spec/ondisk.md 5.7, second table). */
   static Geometry lockspaceSizes(LeaderRecord leader, long ownHostId) throws LeaseException {
     deltaHead(leader);
     Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());
@@ -37,7 +37,7 @@ final class LeaderChecks {
     return geometry;
   }
 
-  /** docs/spec/ondisk.md 6.9, then 11.4. */
+  /** Checks the leader record of a Paxos lease (docs/spec/ondisk.md 6.9, then 11.4). */
   static void paxos(LeaderRecord leader, Name space, Name resource, long ownHostId)
       throws LeaseException {
     if (leader.isCleared()) {
@@ -58,7 +58,7 @@ final class LeaderChecks {
     paxosSizes(leader);
   }
 
-  // Last, so that a flipped bit in these fields is still reported as a wrong checksum.
+  // Checked last, so that a flipped bit in these fields is still reported as a wrong checksum.
   private static void paxosSizes(LeaderRecord leader) throws LeaseException {
     Geometry geometry;
     try {

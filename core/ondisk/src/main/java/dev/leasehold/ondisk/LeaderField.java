@@ -3,7 +3,7 @@ package dev.leasehold.ondisk;
 
 import java.lang.foreign.MemorySegment;
 
-/** The fields of a leader record, in their order and at their places (docs/spec/ondisk.md 4). */
+/** The fields of a leader record, in their order and with their offsets (docs/spec/ondisk.md 4). */
 public enum LeaderField {
   MAGIC(0, 4),
   VERSION(4, 4),

@@ -45,7 +45,7 @@ public record LeaderRecord(
   /** Bytes of the record. */
   public static final int SIZE = 200;
 
-  /** How many of them the checksum covers. */
+  /** How many bytes of the record the checksum covers. */
   public static final int CHECKSUM_LENGTH = 168;
 
   private static final int COPY_LENGTH = 152;
@@ -56,13 +56,13 @@ public record LeaderRecord(
   /** First four bytes of a Paxos lease. */
   public static final int PAXOS_MAGIC = 0x06152010;
 
-  /** First four bytes of a Paxos lease that was taken away. */
+  /** First four bytes of a Paxos lease that was cleared. */
   public static final int CLEARED_MAGIC = 0x11282016;
 
-  /** What a delta lease is written with, unless {@link LeaseFormat} says otherwise. */
+  /** The version of new delta leases, unless {@link LeaseFormat} says otherwise. */
   public static final int DELTA_VERSION = 0x00030004;
 
-  /** What a Paxos lease is written with, unless {@link LeaseFormat} says otherwise. */
+  /** The version of new Paxos leases, unless {@link LeaseFormat} says otherwise. */
   public static final int PAXOS_VERSION = 0x00060004;
 
   /** The owner holds the lease only while it becomes a shared one. */
@@ -71,13 +71,13 @@ public record LeaderRecord(
   /** Delta lease: the leases of the lockspace never expire by time (docs/spec/sanlock-5.md 3). */
   public static final int NO_TIMEOUT = 0x2;
 
-  /** Delta lease: another host was told that this one is off, and its leases are free. */
+  /** Delta lease: another host has declared this host dead, and its leases are free. */
   public static final int DECLARED_DEAD = 0x4;
 
   /** Leader records of the area are written by SCSI COMPARE AND WRITE only; since sanlock 5. */
   public static final int COMPARE_AND_WRITE = 0x8;
 
-  /** The flags that a delta lease may have, none of them in each version. */
+  /** The flags that a delta lease may have. Older versions allow only some of them. */
   public static final int KNOWN_DELTA_FLAGS =
       Geometry.ALIGN_FLAGS | NO_TIMEOUT | DECLARED_DEAD | COMPARE_AND_WRITE;
 
@@ -95,7 +95,7 @@ public record LeaderRecord(
   private static final int FIRST_DELTA_WITH_SWAPS = 5;
   private static final int FIRST_PAXOS_WITH_SWAPS = 7;
 
-  /** The flags that a Paxos lease may have; the last since version 7. */
+  /** The flags that a Paxos lease may have; COMPARE_AND_WRITE only since version 7. */
   public static final int KNOWN_PAXOS_FLAGS = Geometry.ALIGN_FLAGS | SHORT_HOLD | COMPARE_AND_WRITE;
 
   /** Reads only the owner id of the record at {@code offset}, to pass over unused records. */
@@ -162,12 +162,12 @@ public record LeaderRecord(
     encode(segment, offset);
   }
 
-  /** A field that is a number, unsigned. */
+  /** The unsigned value of a numeric field. */
   public long get(LeaderField field) {
     return field.read(bytes(), 0);
   }
 
-  /** This record to be changed field by field. Rules of who may change what are the caller's. */
+  /** Returns a builder that starts with this record. The caller must keep the fields consistent. */
   public LeaderBuilder toBuilder() {
     return new LeaderBuilder(this);
   }
@@ -183,12 +183,15 @@ public record LeaderRecord(
     return bytes;
   }
 
-  /** Whether nobody holds it: timestamp 0. A Paxos lease may still be held shared (6.2). */
+  /**
+   * Whether the record has no owner: its timestamp is 0. A Paxos lease may still be held shared
+   * (6.2).
+   */
   public boolean isFree() {
     return timestamp == 0;
   }
 
-  /** Whether the lease was taken away and its file or area is to be let go of. */
+  /** Whether the lease was cleared, so that its file or area must no longer be used. */
   public boolean isCleared() {
     return magic == CLEARED_MAGIC;
   }
@@ -199,8 +202,8 @@ public record LeaderRecord(
   }
 
   /**
-   * The flag bits under whose rules we cannot act. Not 0 means that the record must not be written
-   * to, and that its owner must not be taken for dead.
+   * The flag bits that we do not know for this record's version. If there are any, the record must
+   * not be written to, and its owner must not be taken for dead.
    */
   public int unknownFlags() {
     boolean delta = magic == DELTA_MAGIC;
@@ -250,7 +253,7 @@ public record LeaderRecord(
   /**
    * This delta lease in Leasehold's format.
    *
-   * @param terms what it is to state; witnesses for which it has no room are left out
+   * @param terms the terms to state; witnesses for which the record has no room are left out
    */
   public LeaderRecord inLeaseholdFormat(Optional<OutageTerms> terms) {
     int original = sanlockVersion();
@@ -268,7 +271,7 @@ public record LeaderRecord(
         : this;
   }
 
-  /** The sizes that the record tells, or empty if no such area exists. */
+  /** The sizes that the record states, or empty if they are not a valid pair. */
   public Optional<Geometry> geometry() {
     try {
       return Optional.of(Geometry.ofLeader(flags, sectorSize));
@@ -310,7 +313,7 @@ public record LeaderRecord(
 
   /**
    * Checks a Paxos lease in the order of docs/spec/ondisk.md 6.9, then that its sizes exist and its
-   * host counts fit them (11.4), so that what passed can be computed with.
+   * host counts fit them (11.4), so that offsets can safely be computed from a record that passes.
    *
    * @param space the lockspace expected; an empty name skips that check
    * @param resource the resource expected; an empty name skips that check
@@ -336,7 +339,7 @@ public record LeaderRecord(
   }
 
   /**
-   * A delta lease as a lockspace is initialised with (5.2).
+   * The delta record of a freshly initialised lockspace (5.2).
    *
    * @param ioTimeout seconds, 16 bits; 1 to 255 is what every reader understands (11.7)
    */
@@ -353,7 +356,7 @@ public record LeaderRecord(
   }
 
   /**
-   * A Paxos lease as a resource is initialised with (6.6).
+   * The leader record of a freshly initialised resource (6.6).
    *
    * @param numHosts unsigned; 0 or more than the area holds gives what the area holds (6.2)
    */
@@ -397,8 +400,8 @@ public record LeaderRecord(
   }
 
   /**
-   * What somebody says of a host whose record is to be made; all else is zero, magic and checksum
-   * too.
+   * A partial record that only carries a host's id, generation and name, to request a new record
+   * for it. All other fields are zero, including magic and checksum.
    */
   public static LeaderRecord ofHost(long hostId, long generation, Name ownerName) {
     return new LeaderBuilder()
@@ -409,7 +412,7 @@ public record LeaderRecord(
   }
 
   /**
-   * The record of a host that has left, made anew in the place of this one, in its format.
+   * A new, free delta record for a host, to replace this record. It has the same format.
    *
    * @param ioTimeout seconds, 1 to 255 (11.7)
    */
@@ -442,10 +445,10 @@ public record LeaderRecord(
   }
 
   /**
-   * This delta lease of a host that another one declares dead; all else stays, so that the host
-   * finds out if it lives (docs/spec/sanlock-5.md 3).
+   * This delta lease, marked as declared dead by another host. The other fields stay, so that the
+   * host finds the mark if it is alive (docs/spec/sanlock-5.md 3).
    *
-   * @param generation of the host; the record gets it if it has a lower one
+   * @param generation the generation that is declared dead; it replaces a lower one in the record
    */
   public LeaderRecord deltaDeclaredDead(long generation, long byHostId, long byGeneration) {
     return toBuilder()
@@ -522,8 +525,8 @@ public record LeaderRecord(
   }
 
   /**
-   * What replaces this Paxos lease when it is taken away for good: what an initialised lease of the
-   * same names and sizes has, under the cleared magic (6.6). {@code now} is CLOCK_MONOTONIC
+   * The record that replaces this Paxos lease when it is removed: a freshly initialised record with
+   * the same names and sizes, but with the cleared magic (6.6). {@code now} is CLOCK_MONOTONIC
    * seconds.
    */
   public LeaderRecord cleared(long now) {

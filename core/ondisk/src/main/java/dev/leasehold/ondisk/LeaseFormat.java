@@ -10,7 +10,7 @@ public enum LeaseFormat {
   SANLOCK_3(LeaderRecord.DELTA_VERSION, LeaderRecord.PAXOS_VERSION, 0),
   /** 5.0 and 7.0: refused by hosts with sanlock 3. */
   SANLOCK_5(0x00050000, 0x00070000, 0),
-  /** The same for devices with SCSI COMPARE AND WRITE, which the area needs from then on. */
+  /** 5.0 and 7.0 for devices with SCSI COMPARE AND WRITE, which the area needs from then on. */
   COMPARE_AND_WRITE(0x00050000, 0x00070000, LeaderRecord.COMPARE_AND_WRITE);
 
   private final int delta;
@@ -23,7 +23,7 @@ public enum LeaseFormat {
     this.flag = flag;
   }
 
-  /** A record as an area is initialised with, in this format. */
+  /** Converts the record of a freshly initialised area to this format. */
   public LeaderRecord of(LeaderRecord fresh) {
     int version = fresh.magic() == LeaderRecord.DELTA_MAGIC ? delta : paxos;
     return fresh.toBuilder().version(version).flags(fresh.flags() | flag).build();

@@ -12,11 +12,11 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * By what a host knows a lockspace again that it has joined before: Leasehold's own record, in a
- * sector of the lockspace area that sanlock neither reads nor writes ({@link
+ * The identity by which a host recognises a lockspace that it has joined before. It is Leasehold's
+ * own record, in a sector of the lockspace area that sanlock neither reads nor writes ({@link
  * Geometry#identityOffset}). Its bytes are described in {@code docs/holder-note.md}.
  *
- * @param id random
+ * @param id a random identifier
  * @param madeAt wall-clock time in seconds since 1970
  */
 public record LockspaceIdentity(UUID id, long madeAt) {
@@ -27,13 +27,13 @@ public record LockspaceIdentity(UUID id, long madeAt) {
   private static final int AT_VERSION = 8;
   private static final int AT_MADE = 16;
 
-  // Where a host's record has its owner, bytes 32 to 39, there is nothing: so "sanlock direct dump"
-  // does not show it.
+  // Bytes 32 to 39, where a host's record has its owner id, stay zero, so that "sanlock direct
+  // dump" does not show this record.
   private static final int AT_ID = 48;
   private static final int AT_CHECKSUM = 64;
   private static final int SIZE = 68;
 
-  /** So many hosts are named. */
+  /** The most host names that a description lists. */
   private static final int MOST_NAMES = 5;
 
   /** Writes the whole sector at {@code offset}, everything after the record zero. */
@@ -65,10 +65,10 @@ public record LockspaceIdentity(UUID id, long madeAt) {
   }
 
   /**
-   * In words, such as {@code cluster of kvm1, kvm2 and kvm3 since 3 May}.
+   * Describes the cluster, for example {@code cluster of kvm1, kvm2 and kvm3 since 3 May}.
    *
-   * @param hosts their names, for people
-   * @param now the wall clock: the year is left out if it is this one
+   * @param hosts the display names of its hosts
+   * @param now the wall clock: the year is left out if it is the current year
    */
   public String inWords(List<String> hosts, Instant now, ZoneId zone) {
     ZonedDateTime made = Instant.ofEpochSecond(madeAt).atZone(zone);

@@ -41,7 +41,7 @@ public record ModeBlock(int flags, long generation) {
     return (flags & SHARED) != 0;
   }
 
-  /** Whether it stands in the way of an exclusive holder: shared with a generation (6.5). */
+  /** Whether this block excludes an exclusive holder: it is shared and has a generation (6.5). */
   public boolean blocksExclusive() {
     return isShared() && generation != 0;
   }

@@ -105,7 +105,7 @@ public final class Name {
     return length;
   }
 
-  /** The name alone, so that equal names are equal. */
+  /** This name with the residue zeroed, so that {@link #equals} compares only the name. */
   public Name withoutResidue() {
     return ofBytes(Arrays.copyOf(raw, length()));
   }
@@ -132,7 +132,7 @@ public final class Name {
     return length == SIZE || segment.get(ValueLayout.JAVA_BYTE, offset + length) == 0;
   }
 
-  /** In quotes, with anything that could upset a terminal or a log line made visible. */
+  /** The name in quotes, with characters escaped that could disturb a terminal or a log. */
   String quoted() {
     return "\"" + SafeText.escaped(toString()) + "\"";
   }

@@ -18,7 +18,7 @@ public record RequestRecord(int magic, int version, long lver, int forceMode) {
   /** First four bytes of every request record. */
   public static final int MAGIC = 0x08292011;
 
-  /** What is written today. */
+  /** The version that is written. */
   public static final int VERSION = 0x00010001;
 
   /** Nothing is asked for. */

@@ -41,7 +41,7 @@ public final class ResourceIndex {
     this.capacity = wanted == 0 || Integer.compareUnsigned(wanted, limit) > 0 ? limit : wanted;
   }
 
-  /** Its bytes, which change with it. */
+  /** The bytes of the index area; {@link #put} changes them. */
   public MemorySegment area() {
     return area;
   }
@@ -71,7 +71,7 @@ public final class ResourceIndex {
     return geometry.sectorSize() + (long) checked(entry) * RindexEntry.SIZE;
   }
 
-  /** Where in the index area the one sector is that holds an entry: what is to be written. */
+  /** The offset in the index area of the sector that holds an entry, in bytes. */
   public long entrySectorOffset(int entry) {
     long offset = entryOffset(entry);
     return offset - offset % geometry.sectorSize();
@@ -84,7 +84,7 @@ public final class ResourceIndex {
     return entry;
   }
 
-  /** An entry. */
+  /** Reads the entry with this number. */
   public RindexEntry entry(int entry) {
     return RindexEntry.decode(area, entryOffset(entry));
   }
@@ -129,7 +129,7 @@ public final class ResourceIndex {
     long distance = resOffset - header.rxOffset();
     long entry = distance / geometry.alignSize() - 2;
     if (distance < 0 || entry < 0 || entry >= capacity) {
-      // Sanlock goes outside of the index then; for clients it is one kind of mistake.
+      // sanlock would access bytes outside the index here. Clients get the same code as above.
       throw ErrorCode.RINDEX_OFFSET.fault(
           "offset " + resOffset + " is not one of the index's " + capacity + " resources");
     }

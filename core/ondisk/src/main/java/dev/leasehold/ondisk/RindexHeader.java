@@ -26,13 +26,13 @@ public record RindexHeader(
   /** First four bytes of every resource index. */
   public static final int MAGIC = 0x01042018;
 
-  /** What is written today; only the high 16 bits are compared. */
+  /** The version that is written; only the high 16 bits are compared. */
   public static final int VERSION = 0x00010002;
 
   /** The flags that a header may have: align sizes of 1, 2, 4 and 8 MiB. */
   public static final int KNOWN_FLAGS = 0xF;
 
-  /** How many resources an index has if nobody says. */
+  /** The default number of resources in an index. */
   public static final int DEFAULT_RESOURCES = 4096;
 
   private static final int MAJOR_MASK = 0xFFFF0000;
@@ -130,7 +130,7 @@ public record RindexHeader(
 
   /**
    * The sizes of the index area, its private lease and its resources. A header without an align
-   * size is refused: sanlock computes wrong places from it (11.8).
+   * size is refused: sanlock computes wrong offsets from it (11.8).
    *
    * @throws LeaseException EINVAL if the sizes are missing or do not exist
    */

@@ -6,19 +6,21 @@ import java.nio.CharBuffer;
 import java.nio.charset.CoderResult;
 import java.nio.charset.StandardCharsets;
 
-/** Texts that others have chosen: made harmless for a terminal, and cut to a number of bytes. */
+/** Makes untrusted text safe for a terminal, and truncates it to a number of bytes. */
 public final class SafeText {
   private static final String ELLIPSIS = "\u2026";
   private static final int REPLACEMENT = 0xFFFD;
 
   private SafeText() {}
 
-  /** Bytes of UTF-8. */
+  /** The length of the text in bytes of UTF-8. */
   static int size(String text) {
     return text.getBytes(StandardCharsets.UTF_8).length;
   }
 
-  /** Replaces what is no character, and what could move a terminal's cursor or reverse its text. */
+  /**
+   * Replaces invalid characters, and those that could move a terminal's cursor or reverse its text.
+   */
   static String clean(String text) {
     return text.codePoints()
         .map(c -> isHarmless(c) ? c : REPLACEMENT)
@@ -26,7 +28,7 @@ public final class SafeText {
         .toString();
   }
 
-  /** With what could upset a terminal or a line of a log made visible, as Java writes it. */
+  /** Replaces control and format characters by Java's Unicode escapes, for terminals and logs. */
   public static String escaped(String text) {
     StringBuilder shown = new StringBuilder();
     for (int c : text.codePoints().toArray()) {
@@ -53,12 +55,15 @@ public final class SafeText {
     return size(text) <= bytes ? text : start(text, bytes - size(ELLIPSIS)) + ELLIPSIS;
   }
 
-  /** The text, or as much of its end as fits after an ellipsis: a path's end tells most. */
+  /**
+   * The text, or as much of its end as fits after an ellipsis. The end of a path is its most
+   * informative part.
+   */
   static String cutStart(String text, int bytes) {
     return size(text) <= bytes ? text : reversed(cutEnd(reversed(text), bytes));
   }
 
-  /** As many whole characters as fit into so many bytes of UTF-8. */
+  /** The longest prefix of whole characters that fits into {@code bytes} bytes of UTF-8. */
   public static String start(String text, int bytes) {
     CharBuffer characters = CharBuffer.wrap(text);
     ByteBuffer room = ByteBuffer.allocate(bytes);
