@@ -24,20 +24,20 @@ public interface BlockStore extends AutoCloseable {
   /** Smallest transfer in bytes that the file or device takes: 512 or 4096. */
   int ioUnit();
 
-  /** Whether it is a block device; else it is a regular file. */
+  /** Whether the store is a block device and not a regular file. */
   default boolean blockDevice() {
     return false;
   }
 
   /**
-   * Tells the file from others, in this boot of the host: a copy of it is another one. Empty for a
-   * device, and where nobody can tell.
+   * Identifies the file during this boot of the host; a copy of the file has another id. Empty for
+   * a device, and where the file cannot be identified.
    */
   default String fileId() {
     return "";
   }
 
-  /** Where it begins in its file or device, in bytes: 0, unless it is one area of a device. */
+  /** The store's offset in its file or device, in bytes: 0, unless it is one area of a device. */
   default long origin() {
     return 0;
   }
@@ -60,11 +60,10 @@ public interface BlockStore extends AutoCloseable {
   Outcome write(long offset, Block from, Duration timeout);
 
   /**
-   * Writes sectors if they have the expected content, and nobody can write in between (SCSI COMPARE
-   * AND WRITE).
+   * Atomically writes sectors if they have the expected content (SCSI COMPARE AND WRITE).
    *
-   * @param pair the expected content, followed by the new one, both as long
-   * @return {@code Failed} with {@link Outcome.Failed#MISCOMPARE} if the content is another, with
+   * @param pair the expected content, followed by the new content of the same length
+   * @return {@code Failed} with {@link Outcome.Failed#MISCOMPARE} if the content differs, with
    *     {@link Outcome.Failed#UNSUPPORTED} if this storage has no such command
    */
   default Outcome compareAndWrite(long offset, Block pair, Duration timeout) {
@@ -72,18 +71,18 @@ public interface BlockStore extends AutoCloseable {
   }
 
   /**
-   * Does work that makes several transfers on this store, one after the other, for hardly more than
-   * the price of one: a store may do it all on the thread that makes the transfers.
+   * Runs work that makes several transfers on this store in sequence. A store may run all of it on
+   * the thread that makes the transfers, which costs little more than a single transfer.
    *
-   * <p>So the work must not hold a lock of the caller's, nor need one that he holds. If a transfer
-   * misses its deadline the work ends there by {@link BrokenOffException}: nothing that comes after
-   * is done but its {@code finally} blocks, at any later time, and those must not touch what the
-   * caller can see. What it has changed until then can be seen. A store that makes each transfer by
-   * itself returns {@link Outcome.Unknown} instead, as ever.
+   * <p>The work must therefore neither rely on a lock that the caller holds, nor need to take one.
+   * If a transfer misses its deadline, the work ends there with {@link BrokenOffException}. Only
+   * its {@code finally} blocks still run, at any later time, and they must not touch what the
+   * caller can see. Changes that the work made before are visible. A store that makes each transfer
+   * separately returns {@link Outcome.Unknown} to the work instead, as usual.
    *
-   * @param timeout not longer than that of any transfer in it
+   * @param timeout must not be longer than the timeout of any transfer in the work
    * @return what the work returned
-   * @throws BrokenOffException a transfer missed its deadline, and may still land
+   * @throws BrokenOffException if a transfer missed its deadline; it may still land
    */
   default <T> T series(Supplier<T> work, Duration timeout) {
     return work.get();
@@ -95,11 +94,12 @@ public interface BlockStore extends AutoCloseable {
   /**
    * Waits until no write of this store is in flight any more.
    *
-   * @return whether that is so now. A lease must not be written again before (algorithms.md 8, 27).
+   * @return whether all writes have settled. Until then the lease must not be written again
+   *     (algorithms.md 8, 27).
    */
   boolean awaitWritesSettled(Duration timeout);
 
-  /** Waits for the same, however long that takes. */
+  /** Waits without a timeout until no write of this store is in flight. */
   default void awaitWritesSettled() {
     while (unsettledWrites() > 0) {
       boolean _ = awaitWritesSettled(Duration.ofMinutes(10));

@@ -2,14 +2,14 @@
 package dev.leasehold.storage;
 
 /**
- * A transfer of a {@link BlockStore#series} missed its deadline, and that was the end of the
- * series. Nobody but who began the series may catch it.
+ * A transfer of a {@link BlockStore#series} missed its deadline, which ended the series. Only the
+ * code that began the series may catch this exception.
  */
 public final class BrokenOffException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
   /**
-   * A transfer that is still in flight.
+   * Reports a transfer that is still in flight.
    *
    * @param operation as in {@link Outcome.Failed}
    */

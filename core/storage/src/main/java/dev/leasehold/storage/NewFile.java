@@ -50,12 +50,12 @@ public record NewFile(
     return new NewFile(image.geometry().alignSize(), image.pieces(), mode, uid, gid);
   }
 
-  /** A file that is one area, for its owner alone. */
+  /** A file of one area, with mode 0600. */
   public static NewFile of(AreaImage image) {
     return of(image, OWNER_ONLY, OptionalInt.empty(), OptionalInt.empty());
   }
 
-  /** A file of {@code size} zeros, for its owner alone. */
+  /** A file of {@code size} zero bytes, with mode 0600. */
   public static NewFile zeros(long size) {
     return new NewFile(size, new TreeMap<>(), OWNER_ONLY, OptionalInt.empty(), OptionalInt.empty());
   }

@@ -29,7 +29,7 @@ public sealed interface Outcome {
     /** EILSEQ: the sector did not have the expected content, and has not changed. */
     public static final int MISCOMPARE = 84;
 
-    /** EOPNOTSUPP: this storage cannot do that. */
+    /** EOPNOTSUPP: this storage does not support the operation. */
     public static final int UNSUPPORTED = 95;
   }
 

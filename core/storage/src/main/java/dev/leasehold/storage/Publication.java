@@ -17,7 +17,7 @@ public sealed interface Publication {
   record NameTaken() implements Publication {}
 
   /**
-   * It did not get its name and will not get it.
+   * The file did not get its name and will not get it.
    *
    * @param error what went wrong
    */
@@ -26,11 +26,14 @@ public sealed interface Publication {
   /**
    * The deadline passed, or the answer was lost: the file may have its name.
    *
-   * @param underWay whether the kernel still works on it: then the file may get its name at any
-   *     later time. An NFS server lets a host wait 90 s for the delegation of one that vanished
+   * @param underWay whether the kernel is still working on the request; if so, the file may get its
+   *     name at any later time. An NFS server lets a host wait 90 s for the delegation of another
+   *     host that has vanished
    */
   record Unknown(BooleanSupplier underWay) implements Publication {
-    /** Nothing works on it any more; what a server got will show soon. */
+    /**
+     * An unknown outcome on which the kernel no longer works; what the server received shows soon.
+     */
     public static Unknown ended() {
       return new Unknown(() -> false);
     }

@@ -22,7 +22,10 @@ public final class Reason {
 
   private Reason() {}
 
-  /** Without the path, which the caller names. A fault of ours is told by its place in the code. */
+  /**
+   * The reason for a failure, without the path, which the caller adds. For a bug in our code it
+   * gives the source location.
+   */
   public static String of(Throwable why) {
     return switch (why) {
       case UncheckedIOException wrapped -> of(Objects.requireNonNull(wrapped.getCause()));
@@ -43,7 +46,7 @@ public final class Reason {
     };
   }
 
-  /** Where in our code it happened, for a report. */
+  /** The source location in our code at which the exception was thrown, for a bug report. */
   private static String place(Throwable why) {
     StackTraceElement[] trace = why.getStackTrace();
     return Stream.of(trace)

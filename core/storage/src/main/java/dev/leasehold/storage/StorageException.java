@@ -32,7 +32,7 @@ public final class StorageException extends Exception {
     return errno;
   }
 
-  /** As clients of a lease are told; AIO_TIMEOUT if the deadline passed. */
+  /** Converts this to the fault that lease clients see; AIO_TIMEOUT if the deadline passed. */
   public LeaseException toLeaseException() {
     ErrorCode code = errno == TIMED_OUT ? ErrorCode.AIO_TIMEOUT : ErrorCode.ofErrno(errno);
     return new LeaseException(code, String.valueOf(getMessage()), this);

@@ -5,8 +5,8 @@ import java.util.Locale;
 
 /**
  * Names of files that are being made and have not got their own name yet ({@link Storage#publish}).
- * One is left behind when its maker crashes; it is no lease file, and may be removed once its maker
- * is surely gone.
+ * Such a file is left behind if its creator crashes. It is not a lease file, and may be removed
+ * once its creator is certainly gone.
  */
 public final class TemporaryName {
 
@@ -16,15 +16,15 @@ public final class TemporaryName {
   private TemporaryName() {}
 
   /**
-   * A name, without directory.
+   * Builds a temporary file name, without a directory.
    *
-   * @param random makes it unlike all others
+   * @param random a random number that makes the name unique
    */
   public static String of(long random) {
     return PREFIX + String.format(Locale.ROOT, "%016x", random) + SUFFIX;
   }
 
-  /** Whether an entry of a directory has such a name. */
+  /** Whether a directory entry is such a temporary name. */
   public static boolean is(String name) {
     return name.startsWith(PREFIX) && name.endsWith(SUFFIX);
   }
