@@ -12,25 +12,25 @@ import java.util.List;
 import java.util.OptionalLong;
 
 /**
- * Gives back the host id of a member that died without doing so, in its stead: the write that its
- * clean leave would have been (docs/spec/algorithms.md 2.4).
+ * Releases the host id of a member that died without leaving, by making the write that its clean
+ * leave would have made (docs/spec/algorithms.md 2.4).
  *
- * <p>Only for whoever <em>knows</em> that the member and every holder it served is dead and that
- * nothing they wrote is still in flight: with this write all leases of that host id are free for
- * everybody at once (1.3). Other hosts must wait, because they can only guess.
+ * <p>The caller must <em>know</em> that the member and every holder it served are dead, and that
+ * none of their writes is still in flight: this write frees all leases of that host id at once
+ * (1.3). Other hosts cannot know that, so they must wait for the timeout.
  */
 public final class AbandonedHostId {
-  /** Seconds by which whole-second clock values may mislead, twice. */
+  /** Seconds that allow for the rounding of two whole-second clock values. */
   private static final long MARGIN = 2;
 
   private AbandonedHostId() {}
 
   /**
-   * The host ids whose records bear this owner name and are not free. A record that fails its
-   * checks is nobody's.
+   * The host ids whose records bear this owner name and are not free. Records that fail their
+   * checks are skipped.
    *
    * @param owner a name that no other member has or ever had
-   * @throws LeaseException I/O
+   * @throws LeaseException on an I/O error
    */
   public static List<Long> heldBy(LeaseArea area, Name lockspace, Name owner, Duration timeout)
       throws LeaseException {
@@ -51,8 +51,8 @@ public final class AbandonedHostId {
   }
 
   /**
-   * Reads the record once more and sets it free if it is still that member's. Blocks for a read and
-   * a write, each at most the member's io timeout.
+   * Reads the host id's record again, and frees it if it still bears the name {@code owner}. Blocks
+   * for a read and a write, each at most the member's io timeout.
    *
    * <p>The write may land as late as its deadline. So it is not begun when another host could have
    * taken the host id by then: that host's record must not be overwritten.
@@ -61,7 +61,7 @@ public final class AbandonedHostId {
    *     CLOCK_MONOTONIC tells, because the host was suspended; empty if no other host can take the
    *     host id, so that its age does not matter
    * @param watchdogFire W in seconds
-   * @return whether it is free now by this write; false if it was not that member's any more
+   * @return true if this call freed the record; false if it no longer belonged to that member
    * @throws LeaseException ESTALE if too much time has passed; LEADER_MAGIC, LEADER_VERSION,
    *     LEADER_LOCKSPACE, LEADER_CHECKSUM; I/O, and then it is not known what was written
    */

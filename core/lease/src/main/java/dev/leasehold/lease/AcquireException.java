@@ -34,10 +34,10 @@ public final class AcquireException extends LeaseException {
   }
 
   /**
-   * Present if other hosts might still make us the owner and our attempt to prevent that has not
-   * completed (docs/spec/algorithms.md 3.6): go on with {@link PendingRelease#attempt} in the
-   * background, at once, then N later, then every 2N, and do not acquire this lease before it is
-   * done.
+   * The unfinished retraction of our proposal, if other hosts might still make us the owner
+   * (docs/spec/algorithms.md 3.6). The caller must run {@link PendingRelease#attempt} in the
+   * background (at once, then N later, then every 2N), and must not acquire this lease before the
+   * retraction is done.
    */
   public Optional<PendingRelease> retract() {
     return retract;

@@ -8,10 +8,12 @@ import java.util.Map;
  * How a Paxos lease is to be acquired.
  *
  * @param mode exclusive or shared
- * @param set what is said beside that
+ * @param set the further conditions and options, with their values
  */
 public record AcquireTerms(HoldMode mode, Map<Term, Long> set) {
-  /** One of the terms. What nobody has set is 0, and no condition. */
+  /**
+   * A condition or option of an acquisition. A term that is not set has the value 0 and no effect.
+   */
   public enum Term {
     /** Refuse with ACQUIRE_LVER unless the lease has this version. */
     WANTED_LVER,
@@ -22,7 +24,10 @@ public record AcquireTerms(HoldMode mode, Map<Term, Long> set) {
      * lease.
      */
     NEW_NUM_HOSTS,
-    /** Fail with ACQUIRE_OWNED_RETRY instead of waiting until a silent owner is provably dead. */
+    /**
+     * Fail with ACQUIRE_OWNED_RETRY instead of waiting until an unresponsive owner is provably
+     * dead.
+     */
     OWNER_NO_WAIT,
     /**
      * The lock value block will be used: refuse with EINVAL, before anything is written, where the
@@ -40,8 +45,8 @@ public record AcquireTerms(HoldMode mode, Map<Term, Long> set) {
      */
     EXPECTED_NUM_HOSTS,
     /**
-     * Ballots scan only hosts that there are, see {@link HostViews#census}. Only speed depends on
-     * it: worth its while where many leases are taken at once.
+     * Ballots scan only the sectors of hosts that exist, see {@link HostViews#census}. This affects
+     * only speed, and pays off where many leases are taken at once.
      */
     CENSUS
   }
@@ -51,19 +56,19 @@ public record AcquireTerms(HoldMode mode, Map<Term, Long> set) {
     set = Map.copyOf(set);
   }
 
-  /** Unconditional; a shared acquire is repeated 8 times. */
+  /** Returns terms without conditions, under which a shared acquire is retried 8 times. */
   public static AcquireTerms of(HoldMode mode) {
     return new AcquireTerms(mode, Map.of(Term.SHARED_RETRIES, 8L));
   }
 
-  /** With another value of one term. */
+  /** Returns a copy in which {@code term} has this value. */
   public AcquireTerms with(Term term, long value) {
     Map<Term, Long> more = new HashMap<>(set);
     more.put(term, value);
     return new AcquireTerms(mode, more);
   }
 
-  /** With a term that has no value. */
+  /** Returns a copy in which {@code term}, a flag without a value, is switched on. */
   public AcquireTerms with(Term term) {
     return with(term, 1);
   }

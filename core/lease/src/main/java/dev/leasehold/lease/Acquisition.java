@@ -13,9 +13,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * An acquisition as a whole: the core ({@link PaxosAcquire}), and then what makes an exclusive or a
- * shared lease of it (docs/spec/algorithms.md 3.7). If it fails, it takes back what would let
- * others make us the owner (3.6).
+ * An acquisition as a whole: the core ({@link PaxosAcquire}), and then the steps that turn the won
+ * ballot into an exclusive or a shared lease (docs/spec/algorithms.md 3.7). A failed acquisition
+ * retracts whatever would let other hosts make us the owner (3.6).
  */
 record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.Listener listener) {
 
@@ -31,7 +31,10 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
     return taken;
   }
 
-  /** If not, it is too late to take anything back: the leases of this host are void as a whole. */
+  /**
+   * Throws if our host lease has expired. Nothing is retracted then, because all leases of this
+   * host are void.
+   */
   static void ensureStillValid(LeaseEnvironment env) throws AcquireException {
     try {
       env.validity().ensureValid();
@@ -41,13 +44,13 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
   }
 
   /**
-   * Also the first half of a conversion. If it fails, a proposal of ours that may still win is
-   * taken back.
+   * Runs {@link PaxosAcquire}; this is also the first half of a conversion. On failure, a proposal
+   * of ours that may still win is retracted.
    *
-   * @param ownMode what our sector is to say beside the dblock
+   * @param ownMode the mode block to write beside our dblock
    */
   Won core(AcquireTerms terms, ModeBlock ownMode, Footprint footprint) throws AcquireException {
-    BackOff backOff = new BackOff(env.random(), Duration.ZERO); // as long as the first try takes
+    BackOff backOff = new BackOff(env.random(), Duration.ZERO); // grows with the tries
     try {
       return new PaxosAcquire(disks, env, terms, ownMode, footprint, pause, listener, backOff)
           .run();
@@ -70,7 +73,10 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
         HoldMode.EXCLUSIVE, won.leader(), won.dblock(), disks.geometry(), won.maxMbal());
   }
 
-  /** Also the second half of a conversion. */
+  /**
+   * Throws EAGAIN if hosts that may be alive share the lease. This is also the second half of a
+   * conversion.
+   */
   void requireUnshared(Won won) throws LeaseException {
     List<Long> living = new SharedHolders(disks, env).living(won.sharers());
     if (!living.isEmpty()) {
@@ -78,7 +84,7 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
     }
   }
 
-  /** Others hold it shared and live. */
+  /** The refusal for a lease that is shared by hosts that may be alive. */
   static AcquireException sharedBy(List<Long> living, LeaderRecord leader, DiskSet disks) {
     return disks.refused(
         ErrorCode.EAGAIN, "it is held shared by hosts that may be alive: " + living, leader);
@@ -86,7 +92,10 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
 
   // --- shared ----------------------------------------------------------------------------------
 
-  /** Several tries, because every other shared acquisition is an exclusive owner for a moment. */
+  /**
+   * Acquires the lease shared. This may take several tries, because every other shared acquisition
+   * owns the lease exclusively for a moment.
+   */
   private PaxosHold shared(AcquireTerms terms) throws AcquireException {
     BackOff backOff = new BackOff(env.random(), FIRST_WAIT);
     int retries = 0;
@@ -108,7 +117,10 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
     }
   }
 
-  /** A lost ballot says nothing of how long the winner will stay (8, item 17): look again. */
+  /**
+   * Whether the refusal is worth a retry. A lost ballot does not tell how long the winner will keep
+   * the lease (8, item 17).
+   */
   private static boolean mayBeMomentary(AcquireException e) {
     return e.retract().isEmpty()
         && switch (e.code()) {
@@ -124,7 +136,10 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
         .isPresent();
   }
 
-  /** Who commits another host's value does not know whether that host only wants to share it. */
+  /**
+   * Whether a third host wrote the leader record. That host cannot know whether the owner only
+   * wants to share the lease, so the record may lack SHORT_HOLD.
+   */
   private static boolean isWrittenForAnother(AcquireException e) {
     return e.leader().filter(leader -> leader.writeId() != leader.ownerId()).isPresent();
   }
@@ -151,7 +166,7 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
     return PaxosRelease.of(disks, won.dblock(), mode, free, ReleaseTerms.PLAIN);
   }
 
-  /** A record that another host wrote for us, as it would be if we had freed it. */
+  /** Returns a leader record that another host wrote for us, as it would be if we had freed it. */
   static LeaderRecord asFreed(LeaderRecord leader, LeaseEnvironment env) {
     return PaxosRelease.asFreed(leader, env, Optional.empty());
   }
@@ -164,8 +179,8 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
   }
 
   /**
-   * Something failed: makes one attempt of {@code release}. The caller is told of the first fault,
-   * and of the release if it is not done yet.
+   * Makes one attempt of {@code release} after a failure. The returned exception has the original
+   * fault, and the release if that is still pending.
    */
   static AcquireException takeBack(LeaseException cause, PaxosRelease release) {
     if (cause instanceof NotValidException) {

@@ -13,8 +13,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Initialises areas (docs/spec/algorithms.md 2.5 and 3.4, docs/spec/ondisk.md 5.2 and 6.6).
- * Whatever was there is overwritten without a look: that nobody uses it is the caller's to know.
+ * Initialises areas (docs/spec/algorithms.md 2.5 and 3.4, docs/spec/ondisk.md 5.2 and 6.6). The old
+ * content is overwritten without being read, so the caller must know that nobody uses the area.
  */
 public final class AreaFormat {
   private AreaFormat() {}
@@ -34,11 +34,11 @@ public final class AreaFormat {
   }
 
   /**
-   * Writes a resource that was never acquired, or one that is taken away, on each disk.
+   * Writes a fresh or a cleared resource area on each disk.
    *
    * @param leader its leader record
    * @param timeout deadline of each write
-   * @throws LeaseException I/O; the first disk that fails ends it
+   * @throws LeaseException on an I/O error; the disks after the one that failed are not written
    */
   public static void resource(
       List<LeaseDisk> disks, Geometry geometry, LeaderRecord leader, Duration timeout)
@@ -50,10 +50,10 @@ public final class AreaFormat {
   }
 
   /**
-   * Writes the record of a host anew, as of one that has left, in the format that it is in.
+   * Rewrites the delta record of a host as if that host had left. The record keeps its format.
    *
    * @param area the lockspace
-   * @param host its id and generation
+   * @param host the host's id and generation
    * @param hostName see {@link Name#ofOwner}; may be empty
    * @param ioTimeout seconds to record
    * @param timeout deadline of each transfer
@@ -90,16 +90,18 @@ public final class AreaFormat {
   }
 
   /**
-   * Has the leases of a lockspace never expire by time, or expire again: every record gets the
-   * flag, and keeps owner and generation. Nobody may use the lockspace.
+   * Sets or clears the flag NO_TIMEOUT in every record of a lockspace. With that flag, leases never
+   * expire by time. Owners and generations are kept. No host may be using the lockspace.
    *
-   * @throws LeaseException EBUSY a host has joined and not left; EINVAL the lockspace has a format
-   *     without that; what {@link DeltaRecords#read} throws; I/O, and then some records may have it
+   * @throws LeaseException EBUSY if a host has joined and not left; EINVAL if the lockspace's
+   *     format has no such flag; what {@link DeltaRecords#read} throws; an I/O error, after which
+   *     only some records may be changed
    */
   public static void neverExpires(
       LeaseArea area, Name lockspace, boolean on, Duration timeout, Clock clock)
       throws LeaseException {
-    // All are looked at before one is changed: half a lockspace that expires helps nobody.
+    // Check all records before changing any: a lockspace in which only some have the flag is
+    // useless.
     List<LeaderRecord> before = new ArrayList<>();
     for (long hostId = 1; hostId <= area.geometry().maxHosts(); hostId++) {
       LeaderRecord found = DeltaRecords.read(area, lockspace, hostId, timeout);
@@ -141,7 +143,10 @@ public final class AreaFormat {
     }
   }
 
-  /** Reads, compares and writes without a pause: somebody may have joined. */
+  /**
+   * Changes the flag of one record. Reads it again just before the write, because a host may have
+   * joined meanwhile.
+   */
   private static void neverExpires(
       LeaseArea area, Name lockspace, long hostId, boolean on, Duration timeout, Clock clock)
       throws LeaseException {

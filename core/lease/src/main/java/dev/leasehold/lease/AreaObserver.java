@@ -3,11 +3,13 @@ package dev.leasehold.lease;
 
 import java.lang.foreign.MemorySegment;
 
-/** Is shown every complete read of the lockspace area, for the host status evaluation (4.4). */
+/**
+ * Receives every complete read of the lockspace area, to evaluate the status of the hosts (4.4).
+ */
 @FunctionalInterface
 public interface AreaObserver {
 
-  /** Does not look. With it a join reads no more than sanlock does. */
+  /** An observer that ignores all reads. With it, a join reads no more than sanlock does. */
   AreaObserver NONE = (area, started, ended) -> {};
 
   /**

@@ -5,9 +5,9 @@ import java.time.Duration;
 import java.util.random.RandomGenerator;
 
 /**
- * Waits between tries that other hosts stood in the way of: random, so that two hosts do not meet
- * again, and growing from about the length of one try up to a second (docs/spec/algorithms.md 8,
- * item 16; sanlock waits 0 to 1 s each time).
+ * Computes the waits between tries that collided with other hosts. The waits are random, so that
+ * two hosts do not collide again, and grow from about the length of one try up to a second
+ * (docs/spec/algorithms.md 8, item 16; sanlock waits 0 to 1 s each time).
  */
 final class BackOff {
   private static final long LEAST = 1_000_000L;
@@ -16,7 +16,7 @@ final class BackOff {
   private final RandomGenerator random;
   private long bound;
 
-  /** Begins with about {@code first}. */
+  /** Creates a back-off whose first wait is about {@code first}. */
   BackOff(RandomGenerator random, Duration first) {
     this.random = random;
     this.bound = Math.clamp(first.toNanos(), LEAST, MOST);

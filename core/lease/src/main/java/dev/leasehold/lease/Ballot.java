@@ -19,7 +19,7 @@ import java.util.Optional;
  *
  * @param ownMode what our sector says beside the dblock: NONE, or our shared mode during a
  *     conversion
- * @param footprint learns what is written
+ * @param footprint records each dblock that the ballot writes
  * @param lver the version that is decided
  * @param range the hosts whose dblocks count
  */
@@ -37,13 +37,15 @@ record Ballot(
     /**
      * The version has its owner.
      *
-     * @param dblock our own as written last; names the owner
+     * @param dblock our dblock as last written, which names the owner
      * @param ownerReleased whether that owner has given the version up already
-     * @param scan what was seen on the way
+     * @param scan what the reads of both phases found
      */
     record Chosen(Dblock dblock, boolean ownerReleased, Scan scan) implements Result {}
 
-    /** Somebody else is further: try again with a higher number. */
+    /**
+     * The ballot was aborted, usually by a higher one of another host. Retry with a higher number.
+     */
     record Aborted(Scan scan) implements Result {}
   }
 
@@ -55,7 +57,7 @@ record Ballot(
   }
 
   /**
-   * Runs it.
+   * Runs both phases of the ballot.
    *
    * @param mbal our ballot number, higher than all of ours before
    * @param proposal what we would like to be chosen
@@ -88,7 +90,7 @@ record Ballot(
     }
     disks.ifItHangs(ErrorCode.DBLOCK_READ);
     DiskSet.Results<Scan> read = disks.each(written.results(), area -> scan(area, mine));
-    // Only disks that were written and read count: any two majorities must share one of those.
+    // Only disks that were both written and read count: any two majorities must share such a disk.
     if (read.results().size() < disks.majority()) {
       throw disks.as(ErrorCode.DBLOCK_READ, read.faults().getFirst());
     }

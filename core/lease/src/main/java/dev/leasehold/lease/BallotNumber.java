@@ -32,7 +32,10 @@ final class BallotNumber {
     return next;
   }
 
-  /** The number of the next try: one step above our own, and above every number seen. */
+  /**
+   * The ballot number for a retry: at least one step above our last number, and above every number
+   * seen.
+   */
   static long retry(long own, long highest, long maxHosts, long hostId) throws LeaseException {
     long step = own + maxHosts;
     long above = above(highest, maxHosts, hostId);

@@ -25,11 +25,11 @@ import java.util.SortedMap;
 public record BornHeld(SortedMap<Long, byte[]> pieces, PaxosHold hold) {
 
   /**
-   * Makes the content.
+   * Builds the content of the lease file.
    *
    * @param mode exclusive or shared
    * @param numHosts how many hosts the lease is for; 0 for as many as the area holds
-   * @param member we; our host id is not above {@code numHosts}
+   * @param member this host, whose id must not be above {@code numHosts}
    * @param now CLOCK_MONOTONIC seconds, not 0
    * @throws IllegalArgumentException if the host id is above {@code numHosts}, or now is 0
    */

@@ -22,7 +22,7 @@ public interface Clock {
 
   /**
    * Whether this machine may stand still without any of its clocks counting that: a virtual machine
-   * that its hypervisor pauses or saves, or runs twice. In doubt true.
+   * that its hypervisor pauses or saves, or runs twice. Returns true if that is not known.
    */
   default boolean mayStandStill() {
     return true;

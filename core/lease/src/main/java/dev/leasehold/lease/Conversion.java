@@ -13,8 +13,8 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Changing the mode of a lease without letting go of it (docs/spec/algorithms.md 3.8). What is held
- * afterwards is asked with {@link #hold}, also after a failure.
+ * Changes the mode of a lease without releasing it (docs/spec/algorithms.md 3.8). {@link #hold}
+ * tells what is held afterwards, also after a failure.
  */
 final class Conversion {
   private final DiskSet disks;
@@ -30,8 +30,8 @@ final class Conversion {
   }
 
   /**
-   * What is held now. A shared lease whose leader record is not free may still be named ours there:
-   * its release has to look.
+   * What is held now. If the lease is shared and its leader record is not free, that record may
+   * still name us on the disk, so the release has to check it.
    */
   PaxosHold hold() {
     return hold;
@@ -59,15 +59,18 @@ final class Conversion {
     clearOwnMode(won.dblock());
   }
 
-  /** We own it, but may not: the leader is freed, our sector stays as it is, we share again. */
+  /**
+   * Returns to shared mode after we won the ballot but may not keep the lease exclusively. Frees
+   * the leader record, and keeps our shared mark.
+   */
   private AcquireException backToShared(Won won, LeaseException cause) {
     hold =
         held(HoldMode.SHARED, Acquisition.asFreed(won.leader(), env), won.dblock(), won.maxMbal());
     PaxosRelease release = PaxosRelease.ofLeader(disks, won.leader());
     AcquireException failure = Acquisition.takeBack(cause, release);
     if (release.skipped()) {
-      // Another host wrote the leader for us, and we must not: then RELEASED must say that the
-      // lease is not ours alone (8, item 11).
+      // Another host wrote the leader record for us, so we must not free it. RELEASED in our dblock
+      // must then say that we do not own the lease exclusively (8, item 11).
       PaxosRelease mark =
           PaxosRelease.of(disks, won.dblock(), shared, new LeaderPart.Leave(), ReleaseTerms.PLAIN);
       failure = Acquisition.takeBack(cause, mark);
@@ -78,7 +81,10 @@ final class Conversion {
     return failure;
   }
 
-  /** Exclusive already; a mode block that stays does no harm as long as the leader names us. */
+  /**
+   * Clears our shared mark once the lease is exclusive. A failure is only logged: the mark does no
+   * harm as long as the leader record names us.
+   */
   private void clearOwnMode(Dblock dblock) {
     HostSector own = new HostSector(dblock, ModeBlock.NONE);
     try {
@@ -99,7 +105,7 @@ final class Conversion {
     PaxosRelease release =
         PaxosRelease.of(disks, dblock, shared, new LeaderPart.Free(leader), terms);
     patiently(() -> release.requireNoSuccessor(leader), pause);
-    // From the first write on others may share the lease, whatever we get to know of it.
+    // From the first write on, other hosts may share the lease, even if that write seems to fail.
     hold = held(HoldMode.SHARED, leader, dblock, hold.maxMbal());
     patiently(release::run, pause);
     LeaderRecord freed = release.freed().orElseGet(() -> Acquisition.asFreed(leader, env));
@@ -110,7 +116,7 @@ final class Conversion {
     void run() throws LeaseException;
   }
 
-  /** Up to N more times after a time-out, after 1, 2, 3 … seconds. */
+  /** Runs a step, and retries it up to N times after a timeout, with waits of 1, 2, 3 … seconds. */
   private void patiently(Step step, Pause pause) throws AcquireException {
     for (int tries = 1; ; tries++) {
       try {
@@ -131,7 +137,9 @@ final class Conversion {
     return new PaxosHold(mode, leader, dblock, disks.geometry(), maxMbal);
   }
 
-  /** Marks that the leader record may name us. */
+  /**
+   * Gives a free leader record a timestamp, to remember that the record on the disk may name us.
+   */
   private LeaderRecord asOwned(LeaderRecord leader) {
     return leader.isFree()
         ? leader.toBuilder().timestamp(Math.max(1, env.clock().monotonicSeconds())).build()

@@ -76,12 +76,12 @@ public final class DeltaLease {
    * another host; in that wait the record is polled, so that a live owner is found out early.
    *
    * @param policy what to make of a record that bears our own name
-   * @param predecessor whose record is watched for a renewal's length only, or not at all if it is
-   *     known to be its last
-   * @param observer shown the area when the join begins and during its waits, so that the hosts'
-   *     signs of life are known when it ends
-   * @param left told what is on the disk when nobody else can have the host id any more: if the
-   *     join is not finished, that stays
+   * @param predecessor a former instance on this host: its record is watched for one renewal only,
+   *     or not at all if it is known to be the last that it wrote
+   * @param observer receives the area when the join begins and during its waits, so that the other
+   *     hosts' renewals are known when the join ends
+   * @param left receives the record on the disk once nobody else can have the host id; that record
+   *     stays there if the join does not finish
    * @throws LeaseException HOSTID_BUSY; ERROR (-201) if {@code pause} was called off, and a record
    *     that was written by then stays; LEADER_MAGIC, _VERSION, _LOCKSPACE, _CHECKSUM; I/O
    */
@@ -97,22 +97,22 @@ public final class DeltaLease {
     return hold();
   }
 
-  /** The same without a predecessor. */
+  /** Takes the host id like the method above, without a predecessor. */
   public DeltaHold acquire(ReacquirePolicy policy, Pause pause, AreaObserver observer)
       throws LeaseException {
     return acquire(policy, Optional.empty(), pause, observer, _ -> {});
   }
 
   /**
-   * Goes on with the host lease that a program before this one had, in this boot of the host: one
-   * that has ended, and of which no write is in flight any more. Reads our record and writes
-   * nothing; a renewal is to follow at once.
+   * Resumes the host lease of a previous process from this boot of the host. That process must have
+   * exited, and none of its writes may be in flight. Reads our record and writes nothing; the
+   * caller must renew at once.
    *
-   * @param noted a renewal of that program that reached the disk; later ones may have followed
-   * @param timeout of the read
-   * @return what is held, as old as it may be at most
-   * @throws LeaseException RENEW_OWNER if the record is not that program's any more, was given
-   *     back, or is older than what was noted; faults of the record; I/O
+   * @param noted a renewal of that process that reached the disk; later ones may have followed
+   * @param timeout the deadline of the read
+   * @return the lease, with the earliest time at which it can have been renewed
+   * @throws LeaseException RENEW_OWNER if the record has another owner, was released, or is older
+   *     than {@code noted}; a failed check of the record; an I/O error
    */
   public DeltaHold resume(DeltaHold noted, Duration timeout) throws LeaseException {
     LeaderRecord found = DeltaRecords.read(own.area(), own.lockspace(), own.hostId(), timeout);
@@ -131,32 +131,32 @@ public final class DeltaLease {
               + own.hostId()
               + (found.isFree() ? " was given back" : " is older than the last renewal"));
     }
-    // At most as young as that: the seconds on the disk are cut off, and the clock that counts
-    // suspended time is never behind them.
+    // A lower bound for the time of that renewal: the seconds on the disk are truncated, and the
+    // boot clock never advances less than they do.
     long later = Math.max(0, found.timestamp() - noted.timestamp() - 1);
     last = Optional.of(new Written(found, noted.bootNanos() + later * 1_000_000_000L));
-    // Not known to have been the last write: it is enough that the record is ours.
+    // The record may not be the last write, so the next self-check compares only its owner.
     lastAttemptSucceeded = false;
     return hold();
   }
 
   /**
-   * Renews (2.3): one read of the whole area, the self-check, one write. The pace is the caller's:
-   * 2N after a success, soon after a failure.
+   * Renews (2.3): one read of the whole area, the self-check, one write. The caller decides when to
+   * renew: 2N after a success, soon after a failure.
    *
-   * <p>The whole area in one read, as sanlock has it, also where the own sector alone would prove
-   * the ownership sooner (docs/spec/algorithms.md 8, item 21): one rule, one read, and host status
-   * that is as fresh as the renewal.
+   * <p>Like sanlock, it reads the whole area at once, even where the own sector alone would prove
+   * the ownership sooner (docs/spec/algorithms.md 8, item 21). That is simpler, and keeps the
+   * status of the hosts as fresh as the renewal.
    *
    * @param event what to tell the hosts in {@code bitmap}
    * @param bitmap the hosts to tell that there is something for them
-   * @param observer shown the area before the self-check
+   * @param observer receives the area before the self-check
    */
   public RenewalResult renew(HostEvent event, HostBitmap bitmap, AreaObserver observer) {
     return renew(event, bitmap, observer, new WithoutTerms(written(), own.timing()));
   }
 
-  /** For a delta lease that is good for 8N, and keeps its format. */
+  /** The renewal terms of a delta lease that is valid for 8N and keeps its format. */
   private record WithoutTerms(Written last, Timing timing) implements RenewalTerms {
     @Override
     public long runsOut() {
@@ -169,7 +169,7 @@ public final class DeltaLease {
     }
   }
 
-  /** Renews a delta lease that may state {@link OutageTerms}; else like the method above. */
+  /** Renews like the method above, for a delta lease that may state {@link OutageTerms}. */
   public RenewalResult renew(
       HostEvent event, HostBitmap bitmap, AreaObserver observer, RenewalTerms terms) {
     RenewalResult result = tryToRenew(written(), event, bitmap, observer, terms);
@@ -195,7 +195,7 @@ public final class DeltaLease {
         return new RenewalResult.Corrupt(overwritten.get());
       }
       if (found.hasLeaseholdFormat()) {
-        // Witnesses rely on it that only one renewal at a time has stated its terms and may land.
+        // Witnesses rely on this: at most one renewal that has stated its terms is in flight.
         own.area().awaitSettled(timing.io(), own.offset());
       }
       long runsOut = terms.runsOut();
@@ -221,7 +221,7 @@ public final class DeltaLease {
     return Duration.ofMillis((own.clock().bootNanos() - bootNanos) / 1_000_000);
   }
 
-  /** Why our record is not what we left on the disk; empty if it is. */
+  /** Checks that our record is as we left it on the disk. Returns the fault if it is not. */
   private Optional<LeaseException> selfCheck(LeaderRecord found, LeaderRecord before) {
     try {
       found.verifyDelta(own.lockspace());
@@ -231,7 +231,7 @@ public final class DeltaLease {
     if (found.hasFlag(LeaderRecord.DECLARED_DEAD)) {
       return changed(ErrorCode.RENEW_DEAD_EXT, "a mark by which a host declares us dead", found);
     }
-    // All 48 bytes of the name, residue included.
+    // Compare all 48 bytes of the name, including those after its terminator.
     if (found.ownerId() != before.ownerId()
         || found.ownerGeneration() != before.ownerGeneration()
         || !found.resourceName().equals(before.resourceName())) {
@@ -257,9 +257,10 @@ public final class DeltaLease {
   }
 
   /**
-   * Gives the host id back (2.4). Unlike the original it reads first: a host that stood still may
-   * not know yet that another has its id, whose record it would free. Before this nobody may use
-   * any lease of the lockspace any more, and no write to any of its leases may be in flight.
+   * Gives the host id back (2.4). Unlike sanlock it reads the record first: a host that was paused
+   * may not know yet that another host has its id, and would free that host's record. Before this
+   * nobody may use any lease of the lockspace any more, and no write to any of its leases may be in
+   * flight.
    *
    * <p>Only the first call writes: once the record may be free on disk another host may have taken
    * it.
@@ -267,7 +268,8 @@ public final class DeltaLease {
    * @return whether the record is free now. False if it had to be left as it is, because the last
    *     attempt did not succeed, our lease has run out or the record is not ours any more: others
    *     then wait 8N + W
-   * @throws LeaseException AIO_TIMEOUT or another I/O error: not known
+   * @throws LeaseException AIO_TIMEOUT or another I/O error; it is then unknown whether the record
+   *     is free
    */
   public boolean release() throws LeaseException {
     own.reader().abandon();

@@ -10,10 +10,7 @@ import dev.leasehold.storage.Block;
 import dev.leasehold.storage.BlockStore;
 import java.time.Duration;
 
-/**
- * Delta records of other hosts: a lockspace's sizes, and one host's record (docs/spec/ondisk.md
- * 5.7).
- */
+/** Reads a lockspace's sizes and the delta records of other hosts (docs/spec/ondisk.md 5.7). */
 public final class DeltaRecords {
   // Always 4096 bytes, whatever the sector size turns out to be.
   private static final int PROBE_LENGTH = 4096;
@@ -65,15 +62,16 @@ public final class DeltaRecords {
   }
 
   /**
-   * Declares a host dead in its own record (docs/spec/sanlock-5.md 3), where it finds that itself
-   * if it lives. A renewal of it that is on its way wipes that out again: only for a host that is
-   * off.
+   * Declares a host dead by marking its delta record (docs/spec/sanlock-5.md 3). If the host is
+   * alive, it finds the mark there. A renewal that is in flight would overwrite the mark, so use
+   * this only for a host that is powered off.
    *
-   * @param dead the host, and the generation in which it is off
-   * @param by who says so
-   * @return whether it was not declared dead yet
-   * @throws LeaseException VERSION_INCOMPAT the lockspace has no room for that; WRONG_GENERATION
-   *     the host has joined again since; what {@link #read} throws; I/O
+   * @param dead the host, and the generation that is declared dead
+   * @param by the member that makes the declaration
+   * @return false if the host was already declared dead
+   * @throws LeaseException VERSION_INCOMPAT if the lockspace's format has no such mark;
+   *     WRONG_GENERATION if the host has joined again since; what {@link #read} throws; an I/O
+   *     error
    */
   public static boolean declareDead(
       LeaseArea area, Name lockspace, Member dead, Member by, Duration timeout, Clock clock)
@@ -99,7 +97,9 @@ public final class DeltaRecords {
     return true;
   }
 
-  /** The same fault, naming the file and the remedy; faults of the transfer do so already. */
+  /**
+   * Adds the path and the remedy to a fault. I/O faults name the path already and stay as they are.
+   */
   private static LeaseException about(BlockStore store, LeaseException e) {
     String path = store.path() + ": ";
     return e.detail().startsWith(path)

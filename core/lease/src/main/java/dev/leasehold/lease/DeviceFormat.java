@@ -19,16 +19,16 @@ import java.util.TreeMap;
 import java.util.function.LongConsumer;
 
 /**
- * Makes a lease device of one that is all zero (docs/decisions/0080).
+ * Formats an all-zero device as a lease device (docs/decisions/0080).
  *
- * <p>Several hosts may do it at once, and one may finish what another began: all write the same,
- * but for identity and io timeout. The first sector comes last, and each write follows closely on a
- * look that found it missing. So it lands before a host that joins reads its record back, as the
- * write of a rival for a host id does.
+ * <p>Several hosts may format it at once, and one may finish what another began: all write the same
+ * bytes, except for identity and io timeout. The first sector is written last, and each write
+ * closely follows a read that found that sector missing. So the write lands before a joining host
+ * reads its record back, just like the write of a competitor for a host id.
  *
  * @param store the whole device; not closed by this object
- * @param bytes its size
- * @param timing of the hosts that will use it
+ * @param bytes the size of the device
+ * @param timing the timeouts of the hosts that will use the device
  */
 public record DeviceFormat(
     BlockStore store, long bytes, DeviceLayout layout, Timing timing, Clock clock) {
@@ -36,10 +36,10 @@ public record DeviceFormat(
   private static final Duration READ = Duration.ofSeconds(60);
 
   /**
-   * Reads all of it.
+   * Reads the whole device and looks for foreign data.
    *
-   * @param progress told how many bytes were read
-   * @return where it first has something that is neither zero nor of an unfinished format
+   * @param progress receives the number of bytes read so far
+   * @return the offset of the first sector that is neither zero nor left by an unfinished format
    */
   public OptionalLong firstForeign(LongConsumer progress) throws LeaseException {
     int size = layout.geometry().sectorSize();
@@ -65,7 +65,10 @@ public record DeviceFormat(
     return OptionalLong.empty();
   }
 
-  /** A record that a host has ever had is not: hosts may be using the device. */
+  /**
+   * Whether the sector belongs to a lockspace that was never used. A record that ever had an owner
+   * does not count, because hosts may be using the device.
+   */
   private boolean isOfNewLockspace(long offset, MemorySegment sector) {
     long identity = layout.geometry().identityOffset();
     if (offset == identity) {
@@ -79,7 +82,8 @@ public record DeviceFormat(
   }
 
   /**
-   * Formats it, unless another host is faster. The caller has found nothing foreign there.
+   * Formats the device, unless another host is faster. The caller must have found no foreign data
+   * on it.
    *
    * @throws LeaseException I/O. After AIO_TIMEOUT a write may still land, and nobody must use the
    *     device before it has
@@ -97,7 +101,7 @@ public record DeviceFormat(
   }
 
   private void write(long offset, MemorySegment content) throws LeaseException {
-    // Look and write together take less than the 2N for which a host waits when it joins.
+    // The check and the write together take less than the 2N for which a joining host waits.
     ValidityCheck fresh =
         new ValidityDeadline(clock, clock.bootNanos() + timing.io().toNanos() / 2);
     if (LeaseDevice.on(store, timing.io()).isEmpty()) {

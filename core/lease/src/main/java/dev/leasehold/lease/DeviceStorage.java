@@ -26,16 +26,18 @@ import java.util.function.Supplier;
 
 /**
  * Storage in which a {@link LeaseDevice} can be read like a lease directory: {@code DEVICE/NAME} is
- * the area of that name, as if it were a file. So all that opens, lists and checks leases works
- * there as it is. It looks for a device only where the system says "not a directory"; then the
- * timeout of a call is that of each of its few transfers.
+ * the area of that name, as if it were a file. So the code that opens, lists and checks leases
+ * works on a device unchanged. It looks for a device only where the system says "not a directory";
+ * then the timeout of a call is that of each of its few transfers.
  *
- * <p>Nothing is made or removed there through this port (ENOTDIR), since that takes the guard: see
- * {@link LeaseDevice#add} and {@link LeaseDevice#remove}. Thread-safe.
+ * <p>Leases on a device cannot be created or removed through this port (ENOTDIR), because that
+ * needs the guard lease: see {@link LeaseDevice#add} and {@link LeaseDevice#remove}. Thread-safe.
  */
 public final class DeviceStorage implements Storage {
 
-  /** What the lockspace is called in a device, as in a directory, whatever its records say. */
+  /**
+   * The file name of the lockspace on a device, as in a directory, whatever name its records have.
+   */
   public static final String LOCKSPACE = "__LIBVIRT__DISKS__";
 
   private static final int ENOENT = 2;
@@ -48,17 +50,17 @@ public final class DeviceStorage implements Storage {
   /** The slots that are open for writing, or were, with writes still in flight. */
   private final Map<Slot, List<Area>> writers = new HashMap<>();
 
-  /** By its lockspace, since a device may have several paths. */
+  /** Identifies a slot. The device is named by its lockspace, because it may have several paths. */
   private record Slot(Name lockspace, int number) {}
 
   /**
-   * @param files the storage that has the devices, and all else
+   * @param files the underlying storage, which opens both devices and ordinary files
    */
   public DeviceStorage(Storage files) {
     this.files = files;
   }
 
-  /** What is wrong with a device that is no lease device, and what to do. */
+  /** The error message, with advice, for a device that is not formatted as a lease device. */
   public static String unformatted(String device) {
     return ("%s is no lease device; check the name. If it is a new volume for leases: leasehold"
             + " setup %s")
@@ -112,9 +114,9 @@ public final class DeviceStorage implements Storage {
   }
 
   /**
-   * Opens what is no directory.
+   * Opens a path that turned out not to be a directory as a lease device.
    *
-   * @param asFile what the system has said; it stands, unless this is a device
+   * @param asFile the error of the first attempt; it is rethrown unless the path is a device
    */
   private LeaseDevice device(
       String path, boolean writing, Duration timeout, StorageException asFile)
@@ -156,8 +158,9 @@ public final class DeviceStorage implements Storage {
   }
 
   /**
-   * A host has one sector in a slot, for its ballots and its shared mark. Who has looked the slot
-   * up before it got another name must not write there beside who has the new name.
+   * Registers a writer of a slot, and refuses it while this host uses the slot under another name.
+   * A host has only one sector in a slot for its ballots and its shared mark, so users of the old
+   * and the new name must not write there at the same time.
    */
   private Area enter(Area area) throws StorageException {
     if (area.slot == NO_SLOT) {

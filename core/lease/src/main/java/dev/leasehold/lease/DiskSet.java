@@ -21,8 +21,8 @@ import java.util.function.Consumer;
 
 /**
  * The disks of one Paxos lease: what they agree on, and writes that count only if a majority took
- * them (docs/spec/algorithms.md 3.10). Nearly every lease has one disk; then its fault is the
- * fault.
+ * them (docs/spec/algorithms.md 3.10). Nearly every lease has one disk; then that disk's fault is
+ * reported unchanged.
  */
 final class DiskSet {
   private final List<LeaseDisk> disks;
@@ -42,7 +42,7 @@ final class DiskSet {
     this.geometry = firstGuess;
   }
 
-  /** Of the lockspace that the lease belongs to. */
+  /** The environment of the lockspace that the lease belongs to. */
   LeaseEnvironment env() {
     return env;
   }
@@ -51,18 +51,18 @@ final class DiskSet {
     return geometry;
   }
 
-  /** Goes by what a leader record says of the area. */
+  /** Takes the area's sizes, and whether it uses compare-and-write, from a leader record. */
   void adopt(LeaderRecord leader) throws LeaseException {
     adopt(Geometry.ofLeader(leader.flags(), leader.sectorSize()), leader);
   }
 
-  /** The same, when its sizes are known. */
+  /** Like {@link #adopt(LeaderRecord)}, where the sizes are already known. */
   void adopt(Geometry found, LeaderRecord leader) {
     geometry = found;
     swaps = leader.hasFlag(LeaderRecord.COMPARE_AND_WRITE);
   }
 
-  /** Goes by what another set of the same lease knows. */
+  /** Copies the sizes and the write method from another disk set of the same lease. */
   void adopt(DiskSet same) {
     geometry = same.geometry;
     swaps = same.swaps;
@@ -77,7 +77,7 @@ final class DiskSet {
     return hint;
   }
 
-  /** What is remembered; whatever comes of the acquisition that asks, it is history then. */
+  /** Returns the hint and forgets it: it is stale after the acquisition, whatever the outcome. */
   Optional<AcquireHint> takeHint() {
     Optional<AcquireHint> taken = hint;
     hint = Optional.empty();
@@ -85,9 +85,9 @@ final class DiskSet {
   }
 
   /**
-   * Whether the leader record alone says who has the lease, because the storage lets nobody write
-   * it who has not seen it (docs/spec/sanlock-5.md 4). Then there are no ballots, and dblocks stay
-   * empty.
+   * Whether the lease uses compare-and-write (docs/spec/sanlock-5.md 4). The storage then lets only
+   * a host that has seen the current leader record replace it, so that record alone decides the
+   * owner. There are no ballots, and dblocks stay empty.
    */
   boolean swaps() {
     return swaps;
@@ -103,29 +103,29 @@ final class DiskSet {
         .toList();
   }
 
-  /** The disk that alone has request record and lock value block. */
+  /** The area on the first disk, the only one with a request record and a lock value block. */
   LeaseArea firstArea() {
     return areas().getFirst();
   }
 
-  /** More than half. */
+  /** The smallest number of disks that is more than half. */
   int majority() {
     return disks.size() / 2 + 1;
   }
 
-  /** For messages. */
+  /** The name of the lease, for messages. */
   String name() {
     return "lease " + resource + " of lockspace " + env.lockspace();
   }
 
-  /** Why it cannot be had, and the leader record that stands in the way. */
+  /** Builds a refusal with its reason and the leader record that stands in the way. */
   AcquireException refused(ErrorCode code, String why, LeaderRecord leader) {
     return new AcquireException(code, name() + ": " + why, Optional.of(leader));
   }
 
   // --- many transfers --------------------------------------------------------------------------
 
-  /** Transfers of this lease and what is decided between them. */
+  /** A sequence of transfers on this lease, with the decisions between them. */
   @FunctionalInterface
   interface Steps<T> {
     T take() throws LeaseException;
@@ -142,12 +142,12 @@ final class DiskSet {
   }
 
   /**
-   * Takes steps that belong together as a {@link dev.leasehold.storage.BlockStore#series}, if there
-   * is one disk. So a transfer that hangs is the end of them: nothing in them may have to learn of
-   * that, by a {@code catch} for instance.
+   * Runs steps that belong together as a {@link dev.leasehold.storage.BlockStore#series}, if there
+   * is only one disk. A transfer that hangs then ends the steps without an exception inside them,
+   * so they must not rely on catching a timeout.
    *
-   * @throws LeaseException what the steps throw; AIO_TIMEOUT, or what was said with {@link
-   *     #ifItHangs}, of a transfer that missed its deadline
+   * @throws LeaseException what the steps throw; for a transfer that missed its deadline,
+   *     AIO_TIMEOUT or the code that was set with {@link #ifItHangs}
    */
   <T> T series(Steps<T> steps) throws LeaseException {
     if (disks.size() > 1) {
@@ -168,20 +168,20 @@ final class DiskSet {
     return ended.result().orElseThrow();
   }
 
-  /** What a client is told should a transfer of a series hang from now on. */
+  /** Sets the error code to report if a later transfer of the current series hangs. */
   void ifItHangs(ErrorCode code) {
     ifItHangs = code;
   }
 
   // --- reading ---------------------------------------------------------------------------------
 
-  /** Something read from one disk. */
+  /** A read from one disk. */
   @FunctionalInterface
   interface DiskRead<T> {
     T from(LeaseArea area) throws LeaseException;
   }
 
-  /** What the disks gave, and the faults of those that gave nothing. */
+  /** The results of the disks that succeeded, and the faults of the others. */
   record Results<T>(List<T> results, List<LeaseException> faults) {}
 
   <T> Results<T> each(List<LeaseArea> areas, DiskRead<T> read) {
@@ -197,7 +197,7 @@ final class DiskSet {
     return new Results<>(results, faults);
   }
 
-  /** One sector as each disk has it; for a majority of disks at least. */
+  /** Reads one sector from each disk. Fails unless a majority of the disks can be read. */
   private <T> List<T> readCopies(long at, LeaseArea.Decoder<T> decoder, ErrorCode general)
       throws LeaseException {
     Results<T> read = each(areas(), area -> area.readRecord(at, timeout(), decoder));
@@ -234,9 +234,9 @@ final class DiskSet {
   }
 
   /**
-   * The leader that a majority agrees on. Copies agree if they differ in timestamp and writer at
-   * most; among those the one that most disks have in full, and where that is not clear, one that
-   * is owned: in doubt the lease is taken.
+   * Returns the leader record that a majority of disks agree on. Copies agree if they differ at
+   * most in timestamp and writer. Of those, the copy that a majority has in full is chosen. If
+   * there is none, an owned copy is preferred, so that in doubt the lease counts as taken.
    */
   LeaderRecord agreed(List<LeaderRecord> copies) throws LeaseException {
     for (LeaderRecord copy : copies) {
@@ -253,7 +253,10 @@ final class DiskSet {
         name() + ": no leader record is the same on a majority of disks");
   }
 
-  /** The fault of the only disk; the fault they all have in common; else {@code general}. */
+  /**
+   * Picks the fault to report: that of the only disk, or one whose code all disks have in common,
+   * or else {@code general}.
+   */
   LeaseException fault(List<LeaseException> faults, ErrorCode general) {
     LeaseException first = faults.getFirst();
     boolean common =
@@ -261,20 +264,20 @@ final class DiskSet {
     return disks.size() == 1 || common ? first : as(general, first);
   }
 
-  /** What the fault of a disk means for the lease. */
+  /** Wraps the fault of one disk as a fault of the lease, with another code. */
   LeaseException as(ErrorCode code, LeaseException fault) {
     return code.fault(name() + ": " + fault.detail(), fault);
   }
 
-  /** A host's sector as each disk has it; for a majority of disks at least. */
+  /** Reads a host's sector from each disk. Fails unless a majority of the disks can be read. */
   List<HostSector> readHostSectors(long hostId) throws LeaseException {
     return readCopies(geometry.hostSectorOffset(hostId), HostSector::decode, ErrorCode.DBLOCK_READ);
   }
 
   /**
-   * The hosts that say they hold it shared; only for a lease on one disk.
+   * Reads which hosts have marked the lease as shared. Only for a lease on one disk.
    *
-   * @param numHosts how many are looked at
+   * @param numHosts how many host sectors to read
    */
   HostBitmap sharers(long numHosts) throws LeaseException {
     LeaseArea area = firstArea();
@@ -287,10 +290,10 @@ final class DiskSet {
   // --- writing ---------------------------------------------------------------------------------
 
   /**
-   * Writes a host's sector everywhere.
+   * Writes a host's sector on every disk.
    *
    * @return where it was written, and the faults of the other disks
-   * @throws NotValidException our host lease is not good; nothing more was written
+   * @throws NotValidException if our host lease is no longer valid; nothing more was written
    */
   Results<LeaseArea> writeHostSector(long hostId, HostSector content) throws NotValidException {
     return writeEach(
@@ -317,10 +320,10 @@ final class DiskSet {
   }
 
   /**
-   * Writes the leader record in the place of the one found.
+   * Replaces the leader record {@code found} with {@code leader}.
    *
-   * @throws LeaseException CAW_MISCOMPARE it is another by now, where {@link #swaps}; else as
-   *     {@link #writeLeader}
+   * @throws LeaseException CAW_MISCOMPARE if the lease {@link #swaps} and the record has changed;
+   *     otherwise as {@link #writeLeader}
    */
   void replaceLeader(LeaderRecord found, LeaderRecord leader) throws LeaseException {
     if (!swaps) {

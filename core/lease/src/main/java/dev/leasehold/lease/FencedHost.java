@@ -13,21 +13,22 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Sets the leases of a host free that somebody knows to be switched off, so that nobody has to wait
- * for 8N + W (docs/spec/handover.md 6).
+ * Frees the leases of a host that is confirmed as fenced, so that nobody has to wait for 8N + W
+ * (docs/spec/handover.md 6).
  *
- * <p>Not in one step: a renewal that is on its way when the record is written puts the old record
- * back, and then the host would go on while others have its leases. So first the record gets
- * another name, which gives nothing away: a host that lives wipes it out, or finds it and ends its
- * guests. Only if it is still there after a whole renewal's time, the record is set free.
+ * <p>This takes two steps, because a renewal that is in flight would restore the old record, and
+ * the host would then keep running while others have its leases. First the record is marked with
+ * another name, which frees nothing: a live host overwrites the mark, or finds it and stops its
+ * guests. The record is freed only if the mark is still there after a whole renewal interval.
  *
- * <p>It proves that nobody renews. That the host cannot write to a disk any more is for whoever
- * says that it is off. Used once, by one task.
+ * <p>This proves only that nobody renews the record. Whoever confirms the fencing must make sure
+ * that the host can no longer write to a disk. An object is used once, by one task.
  *
  * @param area the lockspace
- * @param by who does it, if he has joined the lockspace
- * @param host where it is said, which the records tell from then on
- * @param timeout of each transfer
+ * @param by the member that frees the leases, if this host has joined the lockspace
+ * @param host the name of the host on which the fencing is confirmed; it is written into the
+ *     records
+ * @param timeout the deadline of each transfer
  */
 public record FencedHost(
     LeaseArea area,
@@ -41,38 +42,41 @@ public record FencedHost(
   private static final Duration LOOK = Duration.ofSeconds(1);
   private static final int MOST_REVIVALS = 5;
 
-  /** Within which what a host had sent before its power went has reached the storage or is lost. */
+  /** The time within which a write that a host sent before it lost power has landed or is lost. */
   private static final Duration UNDER_WAY = Duration.ofSeconds(5);
 
-  /** How far it is. */
+  /** The progress of {@link #run}. */
   public enum Step {
-    /** Its records bear the mark; it is seen whether it wipes that out. */
+    /**
+     * The host's records are marked, and are watched to see whether the host overwrites the mark.
+     */
     MARKED,
-    /** Everybody may have its leases. */
+    /** The host's records are freed, so any host may take its leases. */
     FREE,
-    /** A late write had restored a record after that; it was set free again. */
+    /** A late write restored a freed record, and the record was freed again. */
     REVIVED
   }
 
   /**
-   * How long a record must stay as it is for nobody to be renewing it: from one renewal's write to
-   * the next, with slow transfers.
+   * How long a record must stay unchanged to prove that nobody renews it: the time from one
+   * renewal's write to the next, with slow transfers.
    *
-   * @param ioTimeout of that host; 0 if it is not recorded
+   * @param ioTimeout that host's io timeout in seconds; 0 if it is not recorded
    */
   public static Duration interval(int ioTimeout) {
     return Timing.DEFAULT.renewedWithin(ioTimeout);
   }
 
   /**
-   * Does all of it; blocks for three intervals, the last after the leases are free.
+   * Marks the host's records, frees them, and watches for late writes. Blocks for up to three
+   * intervals, the last one after the leases are free.
    *
-   * @param shown the records of the host, as whoever says that it is off was shown them: it may
-   *     have several host ids, with none free
-   * @param watched for how long they have not changed
-   * @param told of each step
-   * @throws LeaseException HOSTID_BUSY the host lives: nothing was given away before {@link
-   *     Step#FREE}; ERROR it was called off; faults of the records; I/O
+   * @param shown the host's records as they were shown to whoever confirmed the fencing; the host
+   *     may have several host ids, and none of the records is free
+   * @param watched for how long the records are already known to be unchanged
+   * @param told receives each step
+   * @throws LeaseException HOSTID_BUSY if the host is alive (nothing is freed before {@link
+   *     Step#FREE}); ERROR if the pause was called off; a failed check of a record; an I/O error
    */
   public void run(List<LeaderRecord> shown, Duration watched, Consumer<Step> told)
       throws LeaseException {
@@ -80,8 +84,8 @@ public record FencedHost(
   }
 
   /**
-   * The same of a host whose power is known to be off: no renewal of it is waited for, only what it
-   * had sent before.
+   * Like {@link #run}, for a host whose power is known to be off. Waits only for writes that the
+   * host has already sent, not for a renewal.
    */
   public void runOff(List<LeaderRecord> shown, Consumer<Step> told) throws LeaseException {
     run(shown, Duration.ofDays(1), Optional.of(UNDER_WAY), told);
@@ -135,7 +139,7 @@ public record FencedHost(
     }
   }
 
-  /** A record as it was when the host had it, and as it is free. */
+  /** A host's record before and after it was freed. */
   private record Freed(LeaderRecord before, LeaderRecord after) {}
 
   private LeaderRecord freed(LeaderRecord record) {
@@ -151,7 +155,10 @@ public record FencedHost(
     return DeltaRecords.read(area, lockspace, of.ownerId(), timeout);
   }
 
-  /** Also the last look is at a moment when all the time has passed. */
+  /**
+   * Polls the records for {@code time}, and throws if one changes. The last poll begins after all
+   * of that time has passed.
+   */
   private void awaitUnchanged(List<LeaderRecord> records, Duration time) throws LeaseException {
     long end = clock.bootNanos() + time.toNanos();
     boolean last;
@@ -179,7 +186,9 @@ public record FencedHost(
     }
   }
 
-  /** Reads, compares and writes without a pause: it may have joined again since. */
+  /**
+   * Replaces a record. Reads it again just before the write, because the host may have rejoined.
+   */
   private LeaderRecord replace(LeaderRecord expected, LeaderRecord record) throws LeaseException {
     ValidityDeadline fresh = fresh(expected);
     LeaderRecord found = read(expected);
@@ -188,7 +197,10 @@ public record FencedHost(
     return record;
   }
 
-  /** What was read counts for one io timeout of that host: a joiner reads back after two. */
+  /**
+   * The deadline for a write that follows a read: at most one io timeout of that host, because a
+   * joining host reads its record back after two.
+   */
   private ValidityDeadline fresh(LeaderRecord of) {
     Duration least = Duration.ofSeconds(Math.max(1, of.ioTimeout()));
     Duration time = least.compareTo(timeout) < 0 ? least : timeout;
@@ -196,9 +208,9 @@ public record FencedHost(
   }
 
   /**
-   * Whether no late write of the host has restored a record within that time. One that has is
-   * overwritten at once. A record that somebody has taken since is his: what arrives there he finds
-   * out himself.
+   * Watches the freed records for {@code time}, and returns false if a late write of the host has
+   * restored one. Such a record is freed again at once. A record that another host has taken since
+   * is no longer watched: its new owner detects a late write itself.
    */
   private boolean stayFree(List<Freed> free, Duration time) throws LeaseException {
     long end = clock.bootNanos() + time.toNanos();
@@ -222,7 +234,9 @@ public record FencedHost(
     return true;
   }
 
-  /** Whether the host wrote it that had the record before, or it is its marked one. */
+  /**
+   * Whether {@code found} is a live record of the fenced host, with its own name or with the mark.
+   */
   private boolean isOf(LeaderRecord before, LeaderRecord found) {
     return !found.isFree()
         && !found.hasFlag(LeaderRecord.DECLARED_DEAD)

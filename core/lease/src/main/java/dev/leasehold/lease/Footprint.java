@@ -17,22 +17,23 @@ final class Footprint {
   private long latestProposal;
   private boolean namedByLeader;
 
-  /** Nothing left yet. */
+  /** Creates the footprint of an acquisition that has written nothing yet. */
   Footprint(Member member) {
     this.member = member;
   }
 
-  /** Our dblock was found on the disk like this. */
+  /** Records our dblock as it was found on the disk. */
   void found(Dblock dblock) {
     own = dblock;
     remember(dblock);
   }
 
-  /** Our dblock is about to be written; whether it arrives or not, this is what may be there. */
+  /** Records a dblock that we are about to write. It may be on the disk even if the write fails. */
   void wrote(Dblock dblock) {
     own = dblock;
     wroteOwn = true;
-    // Stays true when another value is adopted later: who has read this one may still commit it.
+    // Stays true when another value is adopted later: a host that has read ours may still commit
+    // it.
     proposedUs |= proposesUs(dblock);
     remember(dblock);
   }
@@ -47,12 +48,14 @@ final class Footprint {
     }
   }
 
-  /** The leader record names us or is about to, though nobody here holds the lease. */
+  /**
+   * Records that the leader record names us, or is about to, though nobody here holds the lease.
+   */
   void namedByLeader() {
     namedByLeader = true;
   }
 
-  /** The leader record was written with our name, and without a ballot. */
+  /** Records that we wrote our name into the leader record without a ballot. */
   void tookLeader() {
     wroteOwn = true;
     namedByLeader = true;
@@ -73,15 +76,16 @@ final class Footprint {
     return own;
   }
 
-  /** Whether anything was written that others may go by. */
+  /** Whether we wrote anything that other hosts may act on. */
   boolean wroteOwn() {
     return wroteOwn;
   }
 
   /**
-   * Whether others may take us for the owner, now or after a slow host has set the leader record
-   * back to a version that we once proposed ourselves for. Not only when nobody has won that
-   * version yet, as in sanlock (3.6): a lost proposal without RELEASED could block the lease.
+   * Whether other hosts may take us for the owner, now or after a slow host has set the leader
+   * record back to a version for which we once proposed ourselves. sanlock retracts only while
+   * nobody has won that version (3.6). We always retract, because a lost proposal without RELEASED
+   * could block the lease.
    */
   boolean needsRetract() {
     boolean proposesUs = proposedUs || proposesUs(own);
@@ -89,8 +93,8 @@ final class Footprint {
   }
 
   /**
-   * We as the owner, by a timestamp that none of our earlier proposals has that this footprint
-   * knows of: a value that an earlier attempt proposed and gave up must never be mistaken for a new
+   * Proposes us as the owner, with a timestamp later than that of every earlier proposal known
+   * here. A value that an earlier attempt proposed and gave up must never be mistaken for a new
    * one, because others may have gone on to the next version on the strength of its RELEASED flag.
    *
    * @param now CLOCK_MONOTONIC seconds

@@ -3,8 +3,8 @@ package dev.leasehold.lease;
 
 /** How a Paxos lease is held. */
 public enum HoldMode {
-  /** By one host alone; the leader record names it. */
+  /** Held by one host alone, which the leader record names. */
   EXCLUSIVE,
-  /** Together with other hosts; the mode block in each host's sector says so. */
+  /** Held together with other hosts; the mode block in each holder's sector says so. */
   SHARED
 }

@@ -21,7 +21,7 @@ public final class HolderRequests {
   private final DiskSet disks;
 
   /**
-   * The requests of one lease.
+   * Gives access to the request record of one lease.
    *
    * @param disk the lease's first disk
    * @param firstGuess the lockspace's sizes

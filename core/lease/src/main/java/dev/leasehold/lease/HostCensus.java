@@ -2,19 +2,20 @@
 package dev.leasehold.lease;
 
 /**
- * Which hosts a lockspace can have had until a moment shortly after a look at it. A new host writes
- * its delta record at least two seconds before it may write to any lease (the 2No of
+ * The highest host id that a lockspace can have had until shortly after it was read. A new host
+ * writes its delta record at least two seconds before it may write to any lease (the 2No of
  * docs/spec/algorithms.md 2.2, with an io timeout of at least 1 s), and no record ever returns to
- * what the lockspace was formatted with. So whoever has no record in a look has written to no lease
- * until two seconds after that look began, and a scan that ended before need not cover its sector.
+ * its freshly formatted state. So a host without a record in a read of the lockspace writes to no
+ * lease until two seconds after that read began, and a ballot scan that ends earlier can skip its
+ * sector.
  *
  * @param highest the highest host id with a record, 0 if there is none
- * @param goodUntil bootNanos; scans that have ended by then may rely on it
+ * @param goodUntil boot-time nanoseconds; scans that have ended by then may rely on this census
  */
 public record HostCensus(long highest, long goodUntil) {
   /**
-   * How long after the beginning of a look it is good: less than two seconds, for clocks that
-   * differ.
+   * How long a census is valid after its read began: less than two seconds, to allow for clock
+   * drift.
    */
   public static final long GOOD_NANOS = 1_500_000_000L;
 }

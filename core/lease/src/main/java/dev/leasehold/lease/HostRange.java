@@ -9,21 +9,22 @@ import java.util.OptionalLong;
  * The hosts whose sectors a ballot must scan: all that the lease has room for, or fewer if a census
  * shows that the others cannot have written (docs/spec/algorithms.md 8, item 15).
  *
- * @param numHosts that may have written
+ * @param numHosts how many hosts may have written
  * @param highestSeen the highest host whose sector held anything in the first read, which covered
- *     all: what hosts of a former lockspace left counts too. Empty: no census
+ *     all sectors, including those left by hosts of a former lockspace; empty if no census is to be
+ *     used
  */
 record HostRange(LeaseEnvironment env, long numHosts, OptionalLong highestSeen) {
 
   /**
-   * The hosts that may take part in ballots for a version, going by a leader record: its num_hosts
-   * says so for the version after its own. A late write may have brought the record back, and
-   * num_hosts been raised since; and who writes a record for somebody else does not know what
-   * num_hosts that one has set (docs/spec/algorithms.md 3.13). Then all that the area has room for
-   * are scanned.
+   * The hosts that may take part in ballots for version {@code lver}. A leader record's num_hosts
+   * is reliable only for the version after its own: a late write may have restored the record after
+   * num_hosts was raised. It is also unreliable if a third host wrote the record, because that host
+   * cannot know which num_hosts the owner has set (docs/spec/algorithms.md 3.13). In both cases all
+   * hosts that the area has room for are scanned.
    *
    * @param room how many hosts the area has sectors for
-   * @param census the highest host seen in a first read of all that num_hosts asks for
+   * @param census the highest host seen in a first read that covered num_hosts sectors
    */
   static HostRange of(
       LeaseEnvironment env, LeaderRecord leader, int room, long lver, OptionalLong census) {
@@ -34,7 +35,7 @@ record HostRange(LeaseEnvironment env, long numHosts, OptionalLong highestSeen) 
         : new HostRange(env, all, OptionalLong.empty());
   }
 
-  /** One that is good now and saves something. */
+  /** Returns a census if one is valid now and would shorten the scan. */
   Optional<HostCensus> census() {
     if (highestSeen.isEmpty()) {
       return Optional.empty();
@@ -42,13 +43,13 @@ record HostRange(LeaseEnvironment env, long numHosts, OptionalLong highestSeen) 
     return env.hosts().census().filter(this::isGood).filter(census -> hostsBy(census) < numHosts);
   }
 
-  /** How many hosts are to be scanned by it. */
+  /** How many hosts must be scanned according to the census. */
   long hostsBy(HostCensus census) {
     long used = Math.max(census.highest(), highestSeen.orElse(numHosts));
     return Math.max(used, env.member().hostId());
   }
 
-  /** Asked when the scan has ended. */
+  /** Whether the census is still valid. Must be checked again after the scan has ended. */
   boolean isGood(HostCensus census) {
     return env.clock().bootNanos() < census.goodUntil();
   }

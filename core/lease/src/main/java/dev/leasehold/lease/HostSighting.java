@@ -9,23 +9,23 @@ import java.util.OptionalLong;
  * Updated only from successful reads of the lockspace area.
  *
  * <p>The three times are of our own {@link Clock#bootNanos()}, taken when the read had
- * <em>ended</em>: the sign of life is older than that, never younger.
+ * <em>ended</em>: the renewal happened before that time, never after it.
  *
- * @param record as it was last read, and passed its checks
- * @param firstCheck when the record was looked at for the first time
- * @param lastCheck when it was looked at last
+ * @param record the last record read that passed its checks
+ * @param firstCheck when the record was first read
+ * @param lastCheck when it was last read
  * @param lastLive when its owner, generation or timestamp was last seen to have changed (the first
- *     look counts, unless the record was all zero); empty if never
+ *     read counts, unless the record was all zero); empty if never
  */
 public record HostSighting(
     LeaderRecord record, long firstCheck, long lastCheck, OptionalLong lastLive) {
 
-  /** Whether its leases never expire by time, however long it is silent. */
+  /** Whether the host's leases never expire by time, however long it does not renew. */
   public boolean neverExpires() {
     return record.hasFlag(LeaderRecord.NO_TIMEOUT);
   }
 
-  /** Whether at the last look the record had just changed: the host is alive. */
+  /** Whether the last read found the record changed, which shows that the host is alive. */
   public boolean changedAtLastLook() {
     return lastLive.isPresent() && lastLive.getAsLong() == lastCheck;
   }

@@ -32,9 +32,9 @@ public interface HostViews {
   LeaderRecord readDelta(long hostId) throws LeaseException;
 
   /**
-   * Which hosts there can be; may read the lockspace, not more often than once a second.
+   * Returns the highest host id that can exist. May read the lockspace, at most once a second.
    *
-   * @return empty if that is not known now: then each host that a lease has room for may write to
+   * @return empty if that is not known now; then every host that a lease has room for may write to
    *     it
    */
   default Optional<HostCensus> census() {

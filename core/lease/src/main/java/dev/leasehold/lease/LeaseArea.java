@@ -61,15 +61,15 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
     return read(at, geometry.sectorSize(), timeout);
   }
 
-  /** Makes a record of its bytes. */
+  /** Decodes a record from bytes. */
   @FunctionalInterface
   public interface Decoder<T> {
-    /** The record that begins so many bytes into them; it must not keep the bytes. */
+    /** Decodes the record that starts at {@code offset}. Must not keep a reference to the bytes. */
     T decode(MemorySegment bytes, long offset) throws LeaseException;
   }
 
   /**
-   * Reads one sector, and tells what it says.
+   * Reads one sector and decodes it.
    *
    * @param at bytes from the start of the area
    * @throws LeaseException AIO_TIMEOUT or the errno; what the decoder throws
@@ -103,13 +103,13 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
   }
 
   /**
-   * Writes a sector in the place of one that was read: what every change of a leader record is. In
-   * an area with {@link LeaderRecord#COMPARE_AND_WRITE} it is written only if the storage itself
-   * finds it unchanged.
+   * Replaces a sector that was read before. Every change of a leader record is made this way. In an
+   * area with {@link LeaderRecord#COMPARE_AND_WRITE} it is written only if the storage itself finds
+   * it unchanged.
    *
-   * @param found its leader record, on which the new one was decided
-   * @throws LeaseException as {@link #writeSector}; CAW_MISCOMPARE somebody has changed it since,
-   *     and nothing was written; CAW_IOCTL the device has no COMPARE AND WRITE
+   * @param found the leader record that was read, and on which the new content is based
+   * @throws LeaseException as {@link #writeSector}; CAW_MISCOMPARE if the sector has changed since,
+   *     and nothing was written; CAW_IOCTL if the device has no COMPARE AND WRITE
    */
   public void replaceSector(
       long at,
@@ -149,7 +149,9 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
     }
   }
 
-  /** As {@link #replaceSector}, of a host in a lockspace, with nothing for other hosts in it. */
+  /**
+   * Replaces a host's delta record like {@link #replaceSector}, with an empty notification bitmap.
+   */
   void replaceDelta(
       long hostId,
       LeaderRecord found,
@@ -166,7 +168,7 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
         store.path() + ": another host has changed the sector at " + (offset + at) + " just now");
   }
 
-  /** As {@link #writeSector}, of any length. */
+  /** Writes like {@link #writeSector}, but any number of bytes. */
   public void write(
       long at,
       int length,
@@ -186,8 +188,8 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
   /**
    * Waits until every earlier write of this store has settled.
    *
-   * @param at what is to be written then, for words
-   * @throws LeaseException AIO_TIMEOUT: one has not
+   * @param at the offset of the next write, for the error message
+   * @throws LeaseException AIO_TIMEOUT if a write is still in flight
    */
   void awaitSettled(Duration settle, long at) throws LeaseException {
     if (store.unsettledWrites() > 0 && !store.awaitWritesSettled(settle)) {

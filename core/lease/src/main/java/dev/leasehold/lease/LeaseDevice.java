@@ -23,28 +23,29 @@ import java.util.OptionalInt;
 import java.util.function.Consumer;
 
 /**
- * An open device with a lockspace, and leases that are found by name. Why no disk gets two owners
- * there (docs/decisions/0080):
+ * An open device with a lockspace, and leases that are found by name. Three rules keep a disk from
+ * getting two owners (docs/decisions/0080):
  *
  * <ol>
  *   <li><b>A slot is one lease for ever.</b> Its ballots are never wiped, and its version goes on
- *       counting when it gets another name. So whatever a slow host still writes there is what slow
- *       hosts write to any lease, and Disk Paxos stands that.
- *   <li><b>A name has one slot.</b> Entries are written only by who holds the private lease of the
- *       first index, the guard, and he keeps it until his writes have landed.
- *   <li><b>A slot that is held keeps its name.</b> An entry is freed only by who holds the slot's
- *       lease, too. Whoever has acquired a slot looks at its entry afterwards ({@link #isAt}).
+ *       counting when it gets another name. So a late write of a slow host is no different from one
+ *       to any other lease, and Disk Paxos tolerates it.
+ *   <li><b>A name has one slot.</b> Entries are written only by the holder of the guard (the
+ *       private lease of the first index), which keeps the guard until its writes have landed.
+ *   <li><b>A slot that is held keeps its name.</b> An entry is freed only by a host that also holds
+ *       the slot's lease. A host that has acquired a slot checks its entry afterwards ({@link
+ *       #isAt}).
  * </ol>
  *
  * @param store the whole device; not closed by this object
- * @param timeout of each transfer
+ * @param timeout the deadline of each transfer
  */
 public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeout) {
 
   /** A transfer of this size fits every device. */
   private static final int PAGE = 4096;
 
-  /** Behind so many slots that were given up a lease without an entry is not looked for. */
+  /** The search for a lease without an index entry stops after this many cleared slots. */
   private static final int MOST_PASSED = 32;
 
   /**
@@ -76,7 +77,10 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
     return Optional.of(new LeaseDevice(store, layout, timeout));
   }
 
-  /** A format writes the first sector last. If that was wiped since, the others tell. */
+  /**
+   * Whether formatting was completed. The first sector is written last; if it was wiped since, a
+   * used host record proves the same.
+   */
   private static boolean isFinished(BlockStore store, Duration timeout) throws LeaseException {
     if (LeaderRecord.decode(read(store, 0, PAGE, timeout), 0).magic() == LeaderRecord.DELTA_MAGIC) {
       return true;
@@ -91,7 +95,7 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
     return false;
   }
 
-  /** As {@link #on}, of what must be a lease device; else ENOTDIR. */
+  /** Like {@link #on}, but throws ENOTDIR if the store is not a lease device. */
   public static LeaseDevice required(BlockStore store, Duration timeout) throws LeaseException {
     return on(store, timeout)
         .orElseThrow(() -> ErrorCode.ENOTDIR.fault(store.path() + " is no lease device"));
@@ -132,7 +136,9 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
     return names;
   }
 
-  /** Of at most so many slots, and not beyond the end of their index. */
+  /**
+   * The names in at most {@code most} slots, starting at {@code from} and ending with its index.
+   */
   private List<Name> names(int from, int most) throws LeaseException {
     int inIndex = DeviceLayout.PER_INDEX - from % DeviceLayout.PER_INDEX;
     int count = Math.min(most, Math.min(inIndex, layout.slots() - from));
@@ -147,7 +153,9 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
     return names;
   }
 
-  /** The slot of a name. Without the guard that may be over at any moment. */
+  /**
+   * Finds the slot of a name. Unless the caller holds the guard, the result may be stale at once.
+   */
   public OptionalInt find(Name lease) throws LeaseException {
     int home = layout.home(lease);
     OptionalInt near = slotOf(lease, names(home, PAGE / RindexEntry.SIZE), home);
@@ -163,7 +171,7 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
     return OptionalInt.empty();
   }
 
-  /** Whether a slot has this name now. It keeps it for as long as its lease is held. */
+  /** Whether a slot has this name now. A slot keeps its name for as long as its lease is held. */
   public boolean isAt(Name lease, int slot) throws LeaseException {
     return names(slot, 1).getFirst().sameName(lease);
   }
@@ -201,11 +209,11 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
   // ---- changing ----
 
   /**
-   * Sees to it that there is a lease of this name; nobody holds a new one. The caller holds the
-   * guard, and gives it up only when no write of the store is in flight.
+   * Creates a lease of this name unless it exists; a new lease is free. The caller must hold the
+   * guard, and may release it only when no write of the store is in flight.
    *
-   * @param validity whether he still does
-   * @throws LeaseException ENOSPC the device is full; I/O
+   * @param validity checks that the caller still holds the guard
+   * @throws LeaseException ENOSPC if the device is full; an I/O error
    */
   public void add(Name lease, ValidityCheck validity) throws LeaseException {
     List<Name> names = names();
@@ -221,14 +229,14 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
       return;
     }
     int slot = slotFor(lease, names);
-    // The lease is whole before the index leads to it.
+    // Write the whole lease before the index points to it.
     prepare(slot, lease, validity);
     writeEntry(slot, RindexEntry.of(DeviceLayout.slotOffset(slot), lease), validity);
   }
 
   /**
-   * The first slot from its home on that was never used, or was given up. But one that has its
-   * lease already comes first: its making was interrupted, or the index has lost its entry.
+   * Picks the first unused or cleared slot, starting at the name's home slot. A slot that already
+   * has this lease is preferred: its creation was interrupted, or the index has lost its entry.
    */
   private int slotFor(Name lease, List<Name> names) throws LeaseException {
     int home = layout.home(lease);
@@ -244,7 +252,7 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
           requireUnheld(slot, lease, names.get(slot));
         }
       } else if (leader.magic() == 0) {
-        return cleared.isEmpty() ? slot : cleared.getFirst(); // it has never been further on
+        return cleared.isEmpty() ? slot : cleared.getFirst(); // it was never put further on
       } else if (isOwn) {
         return slot;
       } else if (isSound(leader) && leader.isCleared()) {
@@ -260,7 +268,10 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
     return cleared.getFirst();
   }
 
-  /** A late write has set back the leader record, or the entry: then the lease may be in use. */
+  /**
+   * Throws if the slot's lease is held. It may be, if a late write has set back the leader record
+   * or the index entry.
+   */
   private void requireUnheld(int slot, Name lease, Name entry) throws LeaseException {
     LeaseDisk area = new LeaseDisk(store, DeviceLayout.slotOffset(slot));
     LeaseOwners owners =
@@ -274,10 +285,10 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
   }
 
   /**
-   * Makes a lease whose removal was interrupted one that can be taken, and removed, again. The
-   * caller holds the guard, until this has returned: that is when its write has landed.
+   * Restores a lease whose removal was interrupted, so that it can be acquired and removed again.
+   * The caller must hold the guard until this returns, which is after the write has landed.
    *
-   * @return false if its slot has the lease of another name, which is left alone
+   * @return false if the slot has the lease of another name, which is left alone
    */
   public boolean revive(Name lease, ValidityCheck validity) throws LeaseException {
     OptionalInt slot = find(lease);
@@ -307,25 +318,28 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
           LeaderRecord.freshPaxos(layout.lockspace(), lease, sizes, DeviceLayout.HOSTS),
           validity);
     } else if (isUnready(lease, leader)) {
-      // Nothing depends on the notes of former holders, but they tell of another disk.
+      // Erase the notes of former holders: nothing depends on them, but they describe another disk.
       new LeaseArea(store, DeviceLayout.slotOffset(slot), sizes)
           .write(sizes.noteOffset(), sizes.noteAreaLength(), _ -> {}, timeout, timeout, validity);
       writeLeader(slot, renamed(leader, lease), validity);
     }
   }
 
-  /** Version and owner stay. If they have changed since, this is one more late write. */
+  /**
+   * Renames a leader record, keeping version and owner. If those have changed since it was read,
+   * writing it is like any other late write.
+   */
   private static LeaderRecord renamed(LeaderRecord leader, Name lease) {
     return revived(leader).toBuilder().resourceName(lease).build();
   }
 
   /**
-   * Removes a lease. The caller holds it exclusively, and the guard, and gives them up only after
-   * this has returned: that is when its writes have landed, however long it takes.
+   * Removes a lease. The caller must hold both the lease (exclusively) and the guard until this
+   * returns, which is after the writes have landed, however long that takes.
    *
-   * @param hostId that the leader record names
-   * @param validity whether both are still held
-   * @throws LeaseException EAGAIN it is not the caller's; I/O
+   * @param hostId the owner that the leader record must name
+   * @param validity checks that both are still held
+   * @throws LeaseException EAGAIN if the caller does not own the lease; an I/O error
    */
   public void remove(Name lease, long hostId, ValidityCheck validity) throws LeaseException {
     OptionalInt slot = find(lease);

@@ -16,7 +16,8 @@ import java.util.random.RandomGenerator;
  * @param validity asked before every write
  * @param clock the clocks
  * @param random for back-offs; need not be secure
- * @param log one-line remarks for people: what need not be reported as a fault. Must not block
+ * @param log receives one-line log messages about events that are not reported as faults. Must not
+ *     block
  */
 public record LeaseEnvironment(
     Name lockspace,

@@ -20,7 +20,8 @@ import java.util.stream.Stream;
  * @param leader the leader record
  * @param geometry sizes of the lease area
  * @param exclusive the owner that the leader names, if any
- * @param givenBack whether that one has given it back all the same ({@link BallotArea#isGivenBack})
+ * @param givenBack whether that owner has released the lease although it is still named ({@link
+ *     BallotArea#isGivenBack})
  * @param sharers the hosts whose mode block says SHARED, except that owner, by ascending host id
  */
 public record LeaseOwners(
@@ -45,13 +46,13 @@ public record LeaseOwners(
     sharers = List.copyOf(sharers);
   }
 
-  /** All of them, whoever holds it alone first. */
+  /** All owners, the exclusive one first. */
   public List<Owner> owners() {
     return Stream.concat(exclusive.stream(), sharers.stream()).toList();
   }
 
   /**
-   * Reads them. No lockspace need be joined; nothing is written.
+   * Reads the owners of a lease from its disk. No lockspace need be joined; nothing is written.
    *
    * @param lockspace expected name; an empty name skips that check
    * @param resource expected name; an empty name skips that check

@@ -13,23 +13,25 @@ import dev.leasehold.storage.StorageException;
 import java.time.Duration;
 
 /**
- * Clears a lease that is held, and removes its file. Whoever opened the file before finds the
- * cleared mark and starts afresh (ours) or is refused (a C host: "Lease does not exist on
- * storage"); nobody can hold a lease on a file that has no name any more.
+ * Clears a lease that is held, and removes its file. A host that opened the file earlier finds the
+ * cleared mark: Leasehold then starts afresh, and sanlock refuses with "Lease does not exist on
+ * storage". So nobody can hold a lease on a file that has no name any more.
  *
- * @param timeout of each transfer
+ * @param timeout the deadline of each transfer
  */
 public record LeaseRemoval(Storage storage, Name lockspace, Duration timeout) {
 
   /**
-   * Does it. The caller holds the lease exclusively, and gives it up only after this has returned.
+   * Clears the lease and removes its file. The caller must hold the lease exclusively until this
+   * returns.
    *
-   * @param path of the file, which holds nothing else
-   * @param name of the lease
-   * @param hostId that the leader record names
-   * @param validity whether the lease is still held
-   * @throws LeaseException what went wrong; the file is still there, cleared or not
-   * @throws StorageException the same
+   * @param path the lease file, which holds nothing else
+   * @param name the name of the lease
+   * @param hostId the owner that the leader record must name
+   * @param validity checks that the lease is still held
+   * @throws LeaseException if the lease cannot be read or cleared; the file may still be there,
+   *     cleared or not
+   * @throws StorageException if the file cannot be opened or removed; it may be cleared already
    */
   public void remove(String path, Name name, long hostId, ValidityCheck validity)
       throws LeaseException, StorageException {
@@ -42,7 +44,7 @@ public record LeaseRemoval(Storage storage, Name lockspace, Duration timeout) {
         unlink(path, store, validity);
         try (Block head = area.read(0, 4096, timeout)) {
           if (!LeaderRecord.decode(head.bytes(), 0).isCleared()) {
-            // A host that stood for election beside us wrote our own victory once more.
+            // A host that competed in our ballot wrote our leader record again, over the mark.
             clear(area, leader, validity);
           }
         }
@@ -55,8 +57,8 @@ public record LeaseRemoval(Storage storage, Name lockspace, Duration timeout) {
   }
 
   /**
-   * The leader of the lease that is held. The name may lead to another file by now, if somebody
-   * removed files without holding their leases: that one is not ours to clear.
+   * Reads the leader record, and checks that we own it. If somebody removed files without holding
+   * their leases, the name may lead to another file by now, which we must not clear.
    */
   private LeaderRecord ours(BlockStore store, Name name, long hostId) throws LeaseException {
     LeaderRecord leader = LeaseOwners.readLeader(new LeaseDisk(store, 0), lockspace, name, timeout);
@@ -76,9 +78,10 @@ public record LeaseRemoval(Storage storage, Name lockspace, Duration timeout) {
   }
 
   /**
-   * A removal that hangs happens some day. The lease must not be given up before: a late write of a
-   * former owner may have made it valid again, and its next holder would lose the file. One that
-   * ends tells that those before it have ended, since a directory changes once at a time.
+   * Unlinks the file, and retries after each timeout. An unlink that hangs may still happen later,
+   * so the lease must be held until then: a late write of a former owner may have made the lease
+   * valid again, and its next holder would lose the file. Once one unlink returns, the earlier ones
+   * have ended too, because changes to a directory are serialised.
    */
   private void unlink(String path, BlockStore store, ValidityCheck validity)
       throws LeaseException, StorageException {

@@ -26,8 +26,8 @@ record LeaseStart(LeaderRecord leader, long maxMbal, Dblock own, OptionalLong hi
   private static final int FIRST_READ = 32 * 1024;
 
   /**
-   * Reads the lease, only as far as num_hosts asks for; of one that is as this host left it, the
-   * leader sector alone.
+   * Reads the sectors of the lease up to num_hosts. If the lease is as this host left it, only the
+   * leader sector is read.
    */
   static LeaseStart read(DiskSet disks, long hostId, long expectedNumHosts) throws LeaseException {
     Optional<AcquireHint> hint = disks.takeHint();

@@ -6,21 +6,24 @@ import dev.leasehold.ondisk.Name;
 import java.util.Optional;
 
 /**
- * Another host that owned a lease, and never gave it back, until it was taken over.
+ * A host that owned a lease and never released it, until the lease was taken over.
  *
- * @param leader names it: host id, generation, version of the lease, since when (its own clock)
- * @param name its host name in its delta record; empty if that was another's by then
- * @param end how it is known to be gone
+ * @param leader the leader record that named the host: host id, generation, lver, and timestamp (by
+ *     that host's clock)
+ * @param name the host name in its delta record; empty if another host had that record by then
+ * @param end how the host is known to be gone
  */
 public record LostOwner(LeaderRecord leader, Optional<Name> name, End end) {
 
   /** How an owner can be known to be gone (docs/spec/algorithms.md 3.2). */
   public enum End {
-    /** It showed no sign of life for so long that it has been reset or has stopped all holders. */
+    /**
+     * The owner did not renew for so long that it has been reset or has stopped all its holders.
+     */
     DEAD,
-    /** It has given back its host id since. */
+    /** The owner has since released its host id. */
     LEFT,
-    /** Its host id is in use again, with a newer generation. */
+    /** The owner's host id is in use again, with a newer generation. */
     JOINED_ANEW
   }
 }

@@ -4,8 +4,8 @@ package dev.leasehold.lease;
 import dev.leasehold.ondisk.LeaseException;
 
 /**
- * Our host lease is not good any more: nothing at all may be written, not even to undo something.
- * The sectors of our host id may belong to another host by now.
+ * Our host lease is no longer valid: nothing at all may be written, not even to undo something. The
+ * sectors of our host id may belong to another host by now.
  */
 final class NotValidException extends LeaseException {
   private static final long serialVersionUID = 1L;
@@ -14,7 +14,7 @@ final class NotValidException extends LeaseException {
     super(cause.code(), cause.detail(), cause);
   }
 
-  /** Makes the refusals of a check recognisable. */
+  /** Wraps a check so that it throws its refusals as {@code NotValidException}. */
   static ValidityCheck marking(ValidityCheck check) {
     return () -> {
       try {

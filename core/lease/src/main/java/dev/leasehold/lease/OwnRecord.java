@@ -10,10 +10,10 @@ import java.lang.foreign.MemorySegment;
 import java.util.function.Consumer;
 
 /**
- * The record of our host id in a lockspace: where it is, and by what clock and times it is kept.
+ * The delta record of our host id: its location, and the clock and timeouts by which it is renewed.
  *
- * @param name as it is signed
- * @param reader reads the whole area
+ * @param name the host name that we write into the record
+ * @param reader reads the whole lockspace area
  */
 record OwnRecord(
     LeaseArea area,
@@ -28,25 +28,25 @@ record OwnRecord(
     return DeltaRecords.read(area, lockspace, hostId, timing.io());
   }
 
-  /** Writes it in the place of what was found, if that is still allowed at that moment. */
+  /** Replaces {@code found} with {@code record}, if {@code validity} still allows the write. */
   void replace(LeaderRecord found, LeaderRecord record, ValidityCheck validity)
       throws LeaseException {
     area.replaceDelta(hostId, found, record, timing.io(), validity);
   }
 
-  /** The same for a renewal, whose write has a long deadline. */
+  /** Like {@link #replace}, for a renewal, whose write has a longer deadline. */
   void renew(LeaderRecord found, DeltaSector sector, ValidityCheck validity) throws LeaseException {
     Consumer<MemorySegment> content =
         bytes -> sector.encode(bytes, 0, area.geometry().sectorSize());
     area.replaceSector(offset(), found, content, timing.io(), timing.renewalWrite(), validity);
   }
 
-  /** Bytes from the start of the area. */
+  /** The offset of our record, in bytes from the start of the area. */
   long offset() {
     return area.geometry().deltaOffset(hostId);
   }
 
-  /** Until when what was written then keeps others away. */
+  /** The deadline until which a record that we wrote keeps other hosts from taking our host id. */
   ValidityDeadline validity(Written written) {
     return new ValidityDeadline(clock, written.bootNanos() + timing.renewalFail().toNanos());
   }

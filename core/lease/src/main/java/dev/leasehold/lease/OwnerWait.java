@@ -5,12 +5,12 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
 
 /**
- * An acquire is waiting because the lease's owner shows no sign of life but is not provably dead.
+ * An acquire is waiting because the lease's owner does not renew but is not provably dead.
  *
  * @param leader names the owner: host id, generation, since when (its own clock)
  * @param delta the delta lease of the owner's host id
- * @param sinceBootNanos {@link Clock#bootNanos()} of the last sign of life, or when we first looked
- * @param untilBootNanos when the owner counts as dead at the latest, unless it shows up again
+ * @param sinceBootNanos {@link Clock#bootNanos()} of the last renewal seen, or of our first read
+ * @param untilBootNanos when the owner counts as dead at the latest, unless it renews again
  */
 public record OwnerWait(
     LeaderRecord leader, LeaderRecord delta, long sinceBootNanos, long untilBootNanos) {
@@ -20,22 +20,21 @@ public record OwnerWait(
     return delta.resourceName();
   }
 
-  /** Is told of waits. */
+  /** Receives notifications while an acquisition waits for an owner. */
   @FunctionalInterface
   public interface Listener {
-    /** Does not listen. */
+    /** A listener that ignores all notifications. */
     Listener SILENT = wait -> {};
 
     /**
-     * Called once a second while waiting, and once if whoever asks does not want to wait; without
-     * locks. Must return soon.
+     * Called once a second during the wait, or once if the caller has asked not to wait. No locks
+     * are held. Must return quickly.
      */
     void waiting(OwnerWait wait);
 
     /**
-     * The ballot after the end of an owner that never gave the lease back is won. Called once for
-     * each such ballot, without locks; whether the acquisition as a whole succeeds is not known
-     * yet.
+     * Called when we have won a ballot for a lease whose owner is gone and never released it.
+     * Called once for each such ballot, without locks. The acquisition as a whole may still fail.
      */
     default void tookOver(LostOwner owner) {}
   }

@@ -15,12 +15,12 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The core of an acquisition (docs/spec/algorithms.md 3.2): who owns the lease, is the owner gone,
- * and if so a ballot for the next version. Also the first half of a shared acquisition and of a
- * conversion to exclusive.
+ * The core of an acquisition (docs/spec/algorithms.md 3.2): reads who owns the lease, checks that
+ * the owner is gone, and then holds ballots for the next version. This is also the first half of a
+ * shared acquisition and of a conversion to exclusive.
  *
  * @param ownMode what our sector is to say beside the dblock
- * @param footprint learns what is left on the disk, also if {@link #run} throws
+ * @param footprint records what is left on the disk, also if {@link #run} throws
  */
 record PaxosAcquire(
     DiskSet disks,
@@ -46,7 +46,7 @@ record PaxosAcquire(
   record Won(LeaderRecord leader, Dblock dblock, HostBitmap sharers, long maxMbal) {}
 
   /**
-   * Runs it.
+   * Tries until the lease is won or refused.
    *
    * @throws LeaseException everything that {@link PaxosLease#acquire} throws
    */
@@ -60,14 +60,17 @@ record PaxosAcquire(
   }
 
   /**
-   * What the first way to the disk came to.
+   * The result of the first read of the lease.
    *
-   * @param tried whether there was a ballot at once, because nobody has the lease
-   * @param won how that ended
+   * @param tried whether a ballot followed at once, because no other host owns the lease
+   * @param won the result of that ballot
    */
   private record FirstPass(LeaseStart start, boolean tried, Optional<Won> won) {}
 
-  /** From a read of the lease to its end; empty if the leader changed on the way (RESTART). */
+  /**
+   * Makes one attempt, starting with a read of the lease. Returns empty if the leader record
+   * changed meanwhile (RESTART).
+   */
   private Optional<Won> attempt() throws LeaseException {
     FirstPass look = disks.series(this::look);
     if (look.tried()) {
@@ -103,17 +106,20 @@ record PaxosAcquire(
     if (isOwnOld(leader) && !leader.isFree()) {
       footprint.namedByLeader();
     }
-    // Who compares and writes has to know whether that hangs.
+    // A compare-and-write runs outside this series, because its caller must learn if it hangs.
     boolean tries = isFresh(leader) && !disks.swaps();
     return new FirstPass(start, tries, tries ? new Campaign(start, true).run() : Optional.empty());
   }
 
-  /** Whether nobody has to be waited for. */
+  /** Whether the lease can be taken without waiting for an owner. */
   private boolean isFresh(LeaderRecord leader) {
     return leader.isFree() || isOwnOld(leader);
   }
 
-  /** Ours from before: nobody on this host holds it, or we would not be here. */
+  /**
+   * Whether the record names this host from an earlier acquisition. No local holder has the lease,
+   * or this acquisition would not have been started.
+   */
   private boolean isOwnOld(LeaderRecord leader) {
     return leader.ownerId() == env.member().hostId()
         && Long.compareUnsigned(leader.ownerGeneration(), env.member().generation()) <= 0;
@@ -168,7 +174,8 @@ record PaxosAcquire(
             now,
             terms.mode() == HoldMode.SHARED,
             terms.get(Term.NEW_NUM_HOSTS));
-    // After the leader record: who begins to share it changes that, and then ours is not written.
+    // Read the sharers after the leader record. A host that starts sharing later changes that
+    // record, and then our compare-and-write fails.
     HostBitmap sharers = disks.sharers(Math.max(found.numHosts(), ours.numHosts()));
     requireSharersInSight(found, ours, sharers);
     try {
@@ -186,10 +193,13 @@ record PaxosAcquire(
     return Optional.of(new Won(ours, Dblock.EMPTY, sharers, 0));
   }
 
-  /** Then there is nothing to take back, which the device would refuse again and again. */
+  /**
+   * Whether the write was never sent. Then nothing needs retracting, and the device would refuse
+   * every attempt to retract.
+   */
   private static boolean isUnsent(LeaseException e) {
     return switch (e.code()) {
-      case CAW_IOCTL, EINVAL -> true; // it cannot do that; or there are several disks
+      case CAW_IOCTL, EINVAL -> true; // unsupported, or there are several disks
       default -> false;
     };
   }
@@ -207,9 +217,10 @@ record PaxosAcquire(
     private int foreign;
 
     /**
-     * A campaign.
+     * Prepares the ballots.
      *
-     * @param leaderIsFresh whether the first ballot may do without another look at the leader
+     * @param leaderIsFresh whether the first ballot may start without reading the leader record
+     *     again
      */
     Campaign(LeaseStart from, boolean leaderIsFresh) throws LeaseException {
       this.start = from.leader();
@@ -230,9 +241,9 @@ record PaxosAcquire(
             return outcomeSeenIn(now);
           }
           // The version of a dblock is at most one ahead of a leader that was on the disk before
-          // it. The leader has not changed, so a late write has set it back. Versions that hosts
-          // were in a ballot for are over, or being decided: join in there (and never go back to a
-          // version that was used before).
+          // it. The leader has not changed, so a late write has set it back. The versions for which
+          // hosts have held ballots are decided or being decided, so join the ballot for the
+          // highest one. Never go back to a version that was used before.
           raiseTo(highestLver);
         }
         leaderIsFresh = false;
@@ -258,7 +269,10 @@ record PaxosAcquire(
       lver = Long.compareUnsigned(seen, lver) > 0 ? seen : lver;
     }
 
-    /** The leader record was set back, so it does not have the version that is wanted. */
+    /**
+     * Refuses if the caller asked for a version, and hosts have gone beyond it while the leader
+     * record was set back.
+     */
     private void refuseOtherVersion() throws AcquireException {
       if (terms.has(Term.WANTED_LVER) && lver != terms.get(Term.WANTED_LVER) + 1) {
         throw disks.refused(
@@ -291,7 +305,10 @@ record PaxosAcquire(
       }
     }
 
-    /** The leader is not as it was: is our version decided? */
+    /**
+     * Evaluates a leader record that has changed: returns our win, throws if another host has won,
+     * or returns empty to start again.
+     */
     private Optional<Won> outcomeSeenIn(LeaderRecord now) throws AcquireException {
       if (now.lver() != lver || now.isFree()) {
         // A free leader of our version means that its owner has come and gone (8, item 17).
@@ -314,7 +331,7 @@ record PaxosAcquire(
       boolean ours = Proposal.of(dblock).equals(proposal);
       boolean givenUp = dblock.inp() == env.member().hostId() || chosen.ownerReleased();
       if (!ours) {
-        // Its owner may have written it, used it and freed it long ago: do not set that back.
+        // The winner may have written, used and freed the record long ago: do not set it back.
         LeaderRecord now = givenUp ? disks.readLeader() : leaderByWinner(tookNanos);
         if (!now.equals(start)) {
           return outcomeSeenIn(now);
@@ -331,17 +348,17 @@ record PaxosAcquire(
             new Won(leader, dblock, chosen.scan().sharers(), chosen.scan().highestMbal()));
       }
       if (givenUp) {
-        // A value that was given up, by an earlier attempt of ours or by its owner: it had to be
-        // brought to its end, and now the next version is free to be had.
+        // The chosen value was given up, by an earlier attempt of ours or by its owner. Its version
+        // had to be completed, and now we can try for the next one.
         return Optional.empty();
       }
       throw disks.refused(ErrorCode.ACQUIRE_OTHER, "the ballot gave it to another host", leader);
     }
 
     /**
-     * The leader record, once the winner has had the time to write it. Only if he does not is it
-     * written for him: he may be dead. Each such write could hang, land when it is long over, and
-     * set the record back.
+     * Reads the leader record after giving the winner time to write it. We write it on the winner's
+     * behalf only if the winner does not, and so may be dead: each such write could hang, land much
+     * later, and set the record back.
      */
     private LeaderRecord leaderByWinner(long tookNanos) throws LeaseException {
       LeaderRecord now = disks.readLeader();
@@ -354,7 +371,7 @@ record PaxosAcquire(
 
     private LeaderRecord leaderFor(Ballot.Result.Chosen chosen, boolean ours) {
       Dblock dblock = chosen.dblock();
-      // A host above num_hosts that has used the lease: num_hosts was raised, and is set back.
+      // If a host above num_hosts has used the lease, num_hosts was raised and then set back.
       long seen = chosen.scan().highestHost();
       long numHosts = seen > start.numHosts() ? seen : 0;
       return start.paxosOwned(
@@ -370,7 +387,10 @@ record PaxosAcquire(
     }
   }
 
-  /** With fewer hosts the next owner scans fewer sectors: he would not see who shares the lease. */
+  /**
+   * Refuses a num_hosts that would hide a live shared holder, because the next owner scans only
+   * that many sectors.
+   */
   private void requireSharersInSight(LeaderRecord start, LeaderRecord leader, HostBitmap sharing)
       throws LeaseException {
     List<Long> living = new SharedHolders(disks, env).living(sharing.above(leader.numHosts()));

@@ -6,8 +6,8 @@ import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
 
 /**
- * A Paxos lease that this host holds: all that must be known to convert or release it. Immutable;
- * whoever wants to go on holding leases after a restart keeps this.
+ * A Paxos lease that this host holds: all that must be known to convert or release it. Immutable; a
+ * process that wants to resume its leases after a restart stores this.
  *
  * @param mode how it is held
  * @param leader the leader record at the end of the acquisition or conversion, naming us and our

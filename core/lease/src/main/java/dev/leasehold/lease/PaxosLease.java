@@ -35,8 +35,8 @@ public final class PaxosLease {
   /**
    * A lease on open disks.
    *
-   * @param resource its name
-   * @param disks 1 to 4 places, all with the same content; the first one alone has request record
+   * @param resource the name of the resource
+   * @param disks 1 to 4 disks, all with the same content; the first one alone has request record
    *     and lock value block
    * @param firstGuess sizes to assume for the first read: those of the lockspace. The leader record
    *     has the last word
@@ -53,10 +53,10 @@ public final class PaxosLease {
   }
 
   /**
-   * Goes on with a lease that this host holds already: one that was born held ({@link BornHeld}),
-   * or one that was held before a restart of this program. Nothing is read or written.
+   * Adopts a lease that this host holds already: one that was born held ({@link BornHeld}), or one
+   * that was held before a restart of this program. Nothing is read or written.
    *
-   * @throws IllegalStateException if it holds the lease already
+   * @throws IllegalStateException if the lease is already held
    */
   public void adopt(PaxosHold taken) {
     requireNotHeld();
@@ -65,17 +65,18 @@ public final class PaxosLease {
   }
 
   /**
-   * Goes on with the lease as a program before this one held it: one that has ended, that was the
-   * same member of the lockspace, and of which no write is in flight any more. Reads, and writes
+   * Resumes the lease that a previous process held. That process must have exited and have been the
+   * same member of the lockspace, and none of its writes may be in flight. Reads, and writes
    * nothing.
    *
-   * @param mode how it held the lease, or was about to
-   * @param pause ends the wait for a host that may have the lease for a moment only
-   * @return what is held now; empty if the lease is not that member's, or was being given back:
-   *     then {@link #takeBack} sees to what it left. A shared lease whose leader names another host
-   *     has been taken: that host believed this one to be dead
-   * @throws LeaseException LEADER_*, DBLOCK_READ, I/O: not known
-   * @throws IllegalStateException if it holds the lease already
+   * @param mode the mode in which that process held the lease, or was acquiring it
+   * @param pause ends the wait for a host that may own the lease only for a moment
+   * @return what is held now; empty if the lease is not that member's or was being released, and
+   *     then {@link #takeBack} cleans up. If the leader record of a shared lease names another
+   *     host, that host believed this one to be dead and has taken the lease
+   * @throws LeaseException LEADER_*, DBLOCK_READ or an I/O error; the state of the lease is then
+   *     unknown
+   * @throws IllegalStateException if the lease is already held
    */
   public Optional<PaxosHold> resume(HoldMode mode, Pause pause) throws LeaseException {
     requireNotHeld();
@@ -98,9 +99,9 @@ public final class PaxosLease {
   }
 
   /**
-   * Our mark says that we share the lease, but not that nobody else has it alone. Whoever only
-   * tries to gives it up again as soon as he sees the mark of a living host, so he is looked at for
-   * N.
+   * Finds out whether another host owns the lease exclusively in spite of our shared mark. A host
+   * that is only trying to acquire it gives up as soon as it sees the mark of a live host, so the
+   * leader record is polled for N.
    */
   private LeaderRecord besideOurMark(LeaderRecord first, Pause pause) throws LeaseException {
     long until = env.clock().bootNanos() + env.timing().io().toNanos();
@@ -121,11 +122,11 @@ public final class PaxosLease {
   }
 
   /**
-   * Whether that program gave the lease back itself, if {@link #resume} finds nothing; else
-   * somebody took it while it was held.
+   * Whether the previous process released the lease itself; otherwise another host took the lease
+   * while it was held. Call this after {@link #resume} has returned empty.
    *
-   * @param mode how it held the lease
-   * @throws LeaseException LEADER_*, DBLOCK_READ, I/O: not known
+   * @param mode the mode in which that process held the lease
+   * @throws LeaseException LEADER_*, DBLOCK_READ or an I/O error; the answer is then unknown
    */
   public boolean isGivenBack(HoldMode mode) throws LeaseException {
     LeaderRecord leader = disks.readLeader();
@@ -133,8 +134,8 @@ public final class PaxosLease {
         leader.isFree()
             && leader.writeId() == env.member().hostId()
             && leader.writeGeneration() == env.member().generation();
-    // Who shares has marked its sector as released already, and sanlock's hosts may take the other
-    // mark away from a host that they believe to be dead.
+    // Our sector proves nothing for a shared lease: its dblock is always marked RELEASED, and
+    // sanlock may clear the shared mark of a host that it believes to be dead.
     return nobodySince || (mode == HoldMode.EXCLUSIVE && ownSector().dblock().isReleased());
   }
 
@@ -144,13 +145,19 @@ public final class PaxosLease {
         && leader.ownerGeneration() == env.member().generation();
   }
 
-  /** As other hosts see it: who has gone on to a later version has given this one up. */
+  /**
+   * Whether other hosts see this version as released: our dblock says RELEASED, or is for a later
+   * version.
+   */
   private static boolean isGivenBack(Dblock own, LeaderRecord leader) {
     int age = Long.compareUnsigned(own.lver(), leader.lver());
     return age > 0 || (own.isReleased() && age == 0);
   }
 
-  /** As the disk has it that was written last: a program may have ended between two of them. */
+  /**
+   * Reads our sector from the disk that has its newest copy. A process may have died between the
+   * writes to two disks.
+   */
   private HostSector ownSector() throws LeaseException {
     return disks.readHostSectors(env.member().hostId()).stream()
         .max((a, b) -> Long.compareUnsigned(a.dblock().mbal(), b.dblock().mbal()))
@@ -158,10 +165,10 @@ public final class PaxosLease {
   }
 
   /**
-   * Begins to take back what such a program may have left on the disk: a proposal that others could
-   * still make the truth, a release that was not finished.
+   * Begins to retract what a previous process may have left on the disk: a proposal that other
+   * hosts could still commit, or an unfinished release.
    *
-   * @return to be attempted until it is settled; empty if there is nothing
+   * @return the retraction, to be attempted until it is settled; empty if nothing was left
    * @throws LeaseException DBLOCK_READ, I/O
    * @throws IllegalStateException if the lease is held
    */
@@ -178,16 +185,17 @@ public final class PaxosLease {
   }
 
   /**
-   * Acquires the lease (3.2, 3.7). May wait until a silent owner is provably dead, up to 8No + W.
+   * Acquires the lease (3.2, 3.7). May wait until an unresponsive owner is provably dead, up to 8No
+   * + W.
    *
    * @param pause ends every wait early when called off; the result is then EPERM (-1), as for a
    *     shutdown (3.2)
-   * @param listener told who is waited for
+   * @param listener is told which owner the acquisition waits for
    * @return what is held now; the caller checks the lockspace's validity before it relies on it
    * @throws AcquireException in every case that is not a success: ACQUIRE_*, EAGAIN (live shared
    *     holders, or an earlier release or retract of this object is not settled), EINVAL (terms),
    *     EPERM (called off), LEADER_*, DBLOCK_*, I/O, or what {@link ValidityCheck} threw
-   * @throws IllegalStateException if it is held
+   * @throws IllegalStateException if the lease is already held
    */
   public PaxosHold acquire(AcquireTerms terms, Pause pause, OwnerWait.Listener listener)
       throws AcquireException {
@@ -221,12 +229,12 @@ public final class PaxosLease {
   }
 
   /**
-   * Goes on with a release or retract of this lease that was begun on disks as they were open
-   * before, and that has no write in flight there any more. Should the lease's name lead to another
-   * file by now, nothing is written to it, and the attempt is given up.
+   * Continues a pending release or retraction of this lease after its disks were reopened. No write
+   * may be in flight on the old disks. If the lease's name leads to another file by now, nothing is
+   * written to that file, and the release is given up.
    *
-   * @param begun not attempted any more from now on
-   * @return what takes its place
+   * @param begun the old release, which must not be attempted again
+   * @return the release that replaces it
    * @throws IllegalStateException if the lease is held
    */
   public PendingRelease goOnWith(PendingRelease begun) {
@@ -302,19 +310,20 @@ public final class PaxosLease {
     return requireHeld();
   }
 
-  /** What is held. */
+  /** The current hold, or empty if the lease is not held. */
   public Optional<PaxosHold> hold() {
     return hold;
   }
 
-  /** Remembers what another object of this lease had as its {@link #hint}. */
+  /** Takes over the {@link #hint} of an earlier object for the same lease. */
   public void remember(AcquireHint release) {
     disks.remember(release);
   }
 
   /**
-   * What to remember for the next acquisition; present after our own complete release, and used up
-   * by the next acquisition whatever comes of it. An acquisition with this object uses it anyway.
+   * The hint that speeds up the next acquisition. It is present after a complete release by this
+   * host. The next acquisition with this object uses it automatically, and consumes it whatever the
+   * outcome.
    */
   public Optional<AcquireHint> hint() {
     return disks.hint();

@@ -11,10 +11,10 @@ import dev.leasehold.ondisk.Name;
 import java.util.Optional;
 
 /**
- * Giving a lease up on the disk (docs/spec/algorithms.md 3.5, 3.6): RELEASED in our own dblock, so
- * that it counts even if a slow host writes us into the leader record once more, then the leader
- * record. Can be run again and again until it has succeeded; each run starts from what the disk
- * says by then.
+ * Releases a lease on the disk (docs/spec/algorithms.md 3.5, 3.6). It first sets RELEASED in our
+ * own dblock, so that the release holds even if a slow host writes us into the leader record again,
+ * and then frees the leader record. Can be run again and again until it has succeeded; each run
+ * starts from what the disk says by then.
  *
  * <p>Not thread-safe.
  */
@@ -32,7 +32,7 @@ final class PaxosRelease {
   /** What is to become of the leader record. */
   sealed interface LeaderPart {
 
-    /** Nothing: a shared lease does not show in it. */
+    /** Leave the leader record alone: it does not show a shared lease. */
     record Leave() implements LeaderPart {}
 
     /**
@@ -42,7 +42,7 @@ final class PaxosRelease {
      */
     record Free(LeaderRecord held) implements LeaderPart {}
 
-    /** We do not hold the lease: free it if we wrote it and it names us all the same. */
+    /** We do not hold the lease: free the record only if we wrote it and it still names us. */
     record Retract() implements LeaderPart {}
   }
 
@@ -56,11 +56,11 @@ final class PaxosRelease {
   }
 
   /**
-   * A release.
+   * Creates a release.
    *
-   * @param dblock our own as it was written last; its values stay intact, because a ballot in
-   *     progress may need them (3.5; 8, item 5)
-   * @param mode what our sector says beside it
+   * @param dblock our dblock as last written; its values stay intact, because a ballot in progress
+   *     may need them (3.5; 8, item 5)
+   * @param mode the mode block to write beside the dblock
    */
   static PaxosRelease of(
       DiskSet disks, Dblock dblock, ModeBlock mode, LeaderPart leaderPart, ReleaseTerms terms) {
@@ -69,7 +69,10 @@ final class PaxosRelease {
     return new PaxosRelease(disks, Optional.of(new HostSector(own, mode)), leaderPart, terms);
   }
 
-  /** Takes back what would let others make us the owner (3.6); else as {@link #of}. */
+  /**
+   * Creates a release that retracts whatever would let other hosts make us the owner (3.6). The
+   * parameters are those of {@link #of}.
+   */
   static PaxosRelease retract(DiskSet disks, Dblock dblock, ModeBlock mode) {
     return of(disks, dblock, mode, new LeaderPart.Retract(), ReleaseTerms.PLAIN);
   }
@@ -110,12 +113,15 @@ final class PaxosRelease {
     }
   }
 
-  /** Our own sector, then the leader record; tells a fault that leaves the first to be done. */
+  /**
+   * Writes our own sector, then frees the leader record. Returns the fault if our sector still has
+   * to be written.
+   */
   private Optional<LeaseException> giveUp() throws LeaseException {
     Optional<LeaseException> unmarked = Optional.empty();
     if (ownSector.isEmpty() || disks.swaps()) {
-      // We may write nothing here, and so would not wait for the write before: what is read now
-      // could change with it.
+      // Our sector may not be written below, and only a write waits for earlier writes. Wait here,
+      // or a write in flight could change what is read next.
       disks.awaitSettled();
     }
     if (ownSector.isPresent() && !standsThere(ownSector.get())) {
@@ -130,11 +136,12 @@ final class PaxosRelease {
   }
 
   /**
-   * A host that stood still may not know yet that another has taken the lease. Once our sector says
-   * shared, the leader record of the next owner proves nothing any more, so a conversion looks
-   * before, which the original does not do.
+   * Checks that no other host has taken the lease, which a host that was paused may not know yet.
+   * Once our sector says shared, a later owner in the leader record is no longer proof of that. So
+   * a conversion checks first, unlike in sanlock.
    *
-   * @throws LeaseException RELEASE_LVER if it was taken; faults of the leader record; I/O
+   * @throws LeaseException RELEASE_LVER if the lease was taken; a failed check of the leader
+   *     record; an I/O error
    */
   void requireNoSuccessor(LeaderRecord held) throws LeaseException {
     LeaderRecord now = disks.readLeader();
@@ -145,7 +152,10 @@ final class PaxosRelease {
     }
   }
 
-  /** An exclusive lease that is compared and written leaves nothing in our sector, as a rule. */
+  /**
+   * Whether writing our sector can be skipped. An exclusive compare-and-write lease normally leaves
+   * nothing in that sector.
+   */
   private boolean standsThere(HostSector sector) throws LeaseException {
     return disks.swaps()
         && !sector.mode().isShared()
@@ -158,10 +168,12 @@ final class PaxosRelease {
     return freed;
   }
 
-  /** Only we write our sector, so in a file that was made anew since it is empty. */
+  /**
+   * Throws if the lease file was recreated. Only we write our sector, so it is empty in a new file.
+   */
   private void requireOurFile() throws LeaseException {
     if (disks.swaps()) {
-      return; // What we do not know is not written over; and no host makes such a file.
+      return; // Compare-and-write never overwrites an unknown record; no host makes such files.
     }
     boolean used =
         disks.readHostSectors(env.member().hostId()).stream()
@@ -192,11 +204,10 @@ final class PaxosRelease {
   /**
    * Marks our dblock as released.
    *
-   * @return a fault that leaves the mark to a later attempt. Others can have the lease as soon as
-   *     the leader record is free, and only if a slow host writes us into it once more is the mark
-   *     needed
-   * @throws LeaseException if the leader record must not be freed: our mode block is needed first,
-   *     or a write is in flight, and there must not be two
+   * @return a fault after which a later attempt must write the mark. The leader record can be freed
+   *     meanwhile: the mark is needed only if a slow host writes us into that record again
+   * @throws LeaseException if the leader record must not be freed yet, because our mode block has
+   *     to be written first, or because a write is still in flight
    */
   private Optional<LeaseException> writeOwnSector(HostSector sector) throws LeaseException {
     DiskSet.Results<LeaseArea> written = disks.writeHostSector(env.member().hostId(), sector);
@@ -230,7 +241,7 @@ final class PaxosRelease {
     }
     skipped = writtenByAnother(now);
     if (skipped || freed.filter(now::equals).isPresent()) {
-      return; // perhaps since an earlier attempt of ours took effect after all
+      return; // an earlier attempt may have taken effect after all
     }
     if (now.lver() != held.lver()) {
       throw changed(ErrorCode.RELEASE_LVER, "its version changed while we held it", now);
@@ -249,13 +260,16 @@ final class PaxosRelease {
     if (!now.isFree() && ours && !writtenByAnother(now)) {
       free(now);
     } else if (disks.swaps() && now.isFree()) {
-      // A write of ours that failed with its path could still be carried out, and would find the
-      // record that it is to replace.
+      // A write of ours that failed with its storage path could still be carried out. Change the
+      // record, so that the comparison of that write fails.
       disks.replaceLeader(now, now.toBuilder().writeTimestamp(now.writeTimestamp() + 1).build());
     }
   }
 
-  /** Then it is not ours to write: RELEASED in our dblock says all that is needed (3.5). */
+  /**
+   * Whether another host wrote the leader record. We must not free it then: RELEASED in our dblock
+   * is enough (3.5).
+   */
   private boolean writtenByAnother(LeaderRecord now) {
     return now.writeId() != env.member().hostId();
   }
@@ -265,7 +279,7 @@ final class PaxosRelease {
     disks.replaceLeader(now, freed.get());
   }
 
-  /** A record as it is when we have freed it just now. */
+  /** Returns the leader record as this host would write it to free the lease now. */
   static LeaderRecord asFreed(LeaderRecord leader, LeaseEnvironment env, Optional<Name> rename) {
     Member us = env.member();
     return leader.paxosReleased(

@@ -40,7 +40,7 @@ public final class PendingRelease {
   private Optional<Attempt> settled = Optional.empty();
 
   /**
-   * Not attempted yet.
+   * Creates a release that has not been attempted yet.
    *
    * @param whenDone run once, if an attempt ends with Done
    */
@@ -82,7 +82,10 @@ public final class PendingRelease {
     return settled.isPresent();
   }
 
-  /** Another release does more than this one would: no further attempt of this one. */
+  /**
+   * Ends this release without further attempts, because another release covers all that it would
+   * do.
+   */
   void supersede() {
     settled = settled.or(() -> Optional.of(new Attempt.Done()));
   }

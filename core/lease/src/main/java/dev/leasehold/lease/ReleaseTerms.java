@@ -13,6 +13,6 @@ import java.util.Optional;
  */
 public record ReleaseTerms(Optional<byte[]> lvb, Optional<Name> rename) {
 
-  /** Just release. */
+  /** A plain release, without a lock value block or a new name. */
   public static final ReleaseTerms PLAIN = new ReleaseTerms(Optional.empty(), Optional.empty());
 }

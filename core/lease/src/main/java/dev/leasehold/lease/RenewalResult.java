@@ -14,8 +14,8 @@ public sealed interface RenewalResult {
    * @param read how long the read took, the first wait of an extended read included
    * @param write how long the write took; both in whole milliseconds
    * @param late whether our lease had already run out (8N) when this renewal read the disk. The
-   *     record was still our own, and telling others that we live keeps them away while holders are
-   *     being stopped, but the lockspace is lost all the same
+   *     record was still our own, and telling others that we are alive keeps them away while
+   *     holders are being stopped, but the lockspace is lost all the same
    */
   record Renewed(DeltaHold hold, Duration read, Duration write, boolean late)
       implements RenewalResult {}

@@ -7,7 +7,10 @@ import dev.leasehold.ondisk.HostBitmap;
 import dev.leasehold.ondisk.HostSector;
 import java.util.Optional;
 
-/** What one look at everybody's dblocks means for our ballot (docs/spec/algorithms.md 3.3). */
+/**
+ * The result of reading all hosts' dblocks once, as it affects our ballot (docs/spec/algorithms.md
+ * 3.3).
+ */
 final class Scan {
   private final long lver;
   private final Dblock mine;
@@ -23,7 +26,7 @@ final class Scan {
   private Optional<Dblock> best = Optional.empty();
 
   /**
-   * Nothing seen yet.
+   * Creates an empty scan.
    *
    * @param lver the version our ballot is for
    * @param mine our dblock as written just before
@@ -36,11 +39,11 @@ final class Scan {
     this.highestLver = lver;
   }
 
-  /** Looks at all hosts of the area. */
+  /** Evaluates the sectors of all hosts in the area. */
   void read(BallotArea area) {
     area.forEachUsed(this::visit);
-    // Nobody but us writes there while we live, except a host that takes us for dead, or a second
-    // host that has our id. Our number does not stand on the disk then: no promise was made.
+    // Only we write our sector, except for a host that believes us dead, or a second host with our
+    // id. Our ballot number is then not on the disk, so the phase does not count.
     if (!area.dblock(ownHostId).equals(mine)) {
       foreign = true;
     }
@@ -49,7 +52,7 @@ final class Scan {
   private void visit(long hostId, HostSector sector) {
     Dblock dblock = sector.dblock();
     highestHost = Math.max(highestHost, hostId);
-    // Noted even beside a damaged dblock: whether it still counts is found out later, in doubt yes.
+    // Note a shared mark even beside a damaged dblock. Whether its host is alive is checked later.
     if (sector.mode().isShared()) {
       sharers = sharers.with(hostId);
     }
@@ -83,7 +86,7 @@ final class Scan {
     return Long.compareUnsigned(a, b) > 0 ? a : b;
   }
 
-  /** This look and another one: of another disk, or of the phase before. */
+  /** Merges this scan with that of another disk, or of the previous phase. */
   Scan after(Scan other) {
     Scan both = new Scan(lver, mine, ownHostId);
     both.ahead = ahead || other.ahead;
@@ -100,7 +103,10 @@ final class Scan {
     return both;
   }
 
-  /** Whether a higher ballot, a later version, or a stranger in our sector ends our ballot. */
+  /**
+   * Whether our ballot must abort: there is a higher ballot or a later version, or another host
+   * wrote our sector.
+   */
   boolean aborts() {
     return ahead || foreign;
   }
@@ -120,7 +126,7 @@ final class Scan {
     return highestLver;
   }
 
-  /** The highest host that ever used the lease, of those that were looked at. */
+  /** The highest scanned host id that has ever used the lease. */
   long highestHost() {
     return highestHost;
   }
@@ -135,7 +141,7 @@ final class Scan {
     return hostId >= 1 && hostId <= HostBitmap.MAX_HOST_ID && released.contains(hostId);
   }
 
-  /** The value accepted under the highest number, which must be ours then. */
+  /** The value accepted under the highest ballot number, which our ballot must then propose. */
   Optional<Dblock> best() {
     return best;
   }

@@ -4,7 +4,7 @@ package dev.leasehold.lease;
 import dev.leasehold.ondisk.LeaseException;
 
 /**
- * Asked immediately before every write to a lease: is our own host lease still good?
+ * Asked immediately before every write to a lease: is our own host lease still valid?
  *
  * <p>A host that was paused (GC, SIGSTOP, suspend) for longer than 8N may have lost everything it
  * believes in, its host id included, so it must not write another byte. Implemented by the owner of
@@ -14,7 +14,7 @@ import dev.leasehold.ondisk.LeaseException;
 @FunctionalInterface
 public interface ValidityCheck {
 
-  /** For what is written without a host lease, such as formatting. */
+  /** A check that always passes, for writes that need no host lease, such as formatting. */
   ValidityCheck NONE = () -> {};
 
   /**
