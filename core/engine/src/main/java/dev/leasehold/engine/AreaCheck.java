@@ -5,20 +5,20 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.BlockStore;
 
 /**
- * Asked before a whole area is written over, with the very file that is open for it: its path may
- * lead elsewhere by now.
+ * A check that runs before a whole area is overwritten. It gets the open file, because the path may
+ * lead to another file by now.
  */
 @FunctionalInterface
 public interface AreaCheck {
-  /** Whatever is there may go. */
+  /** A check that allows anything to be overwritten. */
   AreaCheck NONE = (store, offset, length) -> {};
 
   /**
-   * Looks at what would be lost; may read.
+   * Checks what would be overwritten; may read from the store.
    *
    * @param offset bytes from the start of the file or device
-   * @param length bytes
-   * @throws LeaseException if it must stay; nothing is written then
+   * @param length the length of the area in bytes
+   * @throws LeaseException if the content must be kept; nothing is written then
    */
   void check(BlockStore store, long offset, long length) throws LeaseException;
 }

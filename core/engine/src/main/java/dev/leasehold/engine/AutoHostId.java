@@ -10,34 +10,34 @@ import java.util.Set;
  *
  * @param preferred the id that this host had last, if known: taken if it is free
  * @param highest the highest id to consider, if it is to be bounded
- * @param room so many host ids at least every lease has room for: a higher id that was never used
- *     is taken only if none below is left over
- * @param claims what keeps processes of one machine apart
+ * @param room the number of host ids that every lease has room for; a higher id that was never used
+ *     is taken only if no lower one is available
+ * @param claims keeps processes of one machine from trying the same id
  */
 public record AutoHostId(OptionalLong preferred, OptionalLong highest, int room, Claims claims) {
-  /** Leases have room for 2^k - 2 host ids, and the smallest for so many. */
+  /** Leases have room for 2^k - 2 host ids; this is the room of the smallest. */
   private static final int LEAST_ROOM = 14;
 
   /** Any free id. */
   public static final AutoHostId ANY =
       new AutoHostId(OptionalLong.empty(), OptionalLong.empty(), LEAST_ROOM, Claims.NONE);
 
-  /** With the id this host had last, if it is known. */
+  /** Returns a copy that prefers the id that this host had last, if it is known. */
   public AutoHostId preferring(OptionalLong hostId) {
     return new AutoHostId(hostId, highest, room, claims);
   }
 
-  /** With no id above this one. */
+  /** Returns a copy that considers no id above this one. */
   public AutoHostId upTo(long id) {
     return new AutoHostId(preferred, OptionalLong.of(id), room, claims);
   }
 
-  /** Where every lease has room for so many host ids. */
+  /** Returns a copy for a lockspace in which every lease has room for this many host ids. */
   public AutoHostId withRoom(int hosts) {
     return new AutoHostId(preferred, highest, hosts, claims);
   }
 
-  /** With what keeps processes of this machine apart. */
+  /** Returns a copy that coordinates with other processes of this machine through {@code by}. */
   public AutoHostId claimedBy(Claims by) {
     return new AutoHostId(preferred, highest, room, by);
   }
@@ -48,7 +48,7 @@ public record AutoHostId(OptionalLong preferred, OptionalLong highest, int room,
    */
   @FunctionalInterface
   public interface Claims {
-    /** There is only one process. */
+    /** For a machine with only one such process: nothing is claimed. */
     Claims NONE = choice -> choice.without(Set.of());
 
     /**
@@ -65,10 +65,10 @@ public record AutoHostId(OptionalLong preferred, OptionalLong highest, int room,
   @FunctionalInterface
   public interface Choice {
     /**
-     * Chooses.
+     * Chooses a host id that is not claimed.
      *
-     * @param claimed what other processes of this machine have, or are about to take
-     * @return empty if there is none to be had
+     * @param claimed the ids that other processes of this machine have, or are about to take
+     * @return empty if no id is available
      */
     OptionalLong without(Set<Long> claimed);
   }

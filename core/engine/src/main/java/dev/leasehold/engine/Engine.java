@@ -17,7 +17,7 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.util.Optional;
 
-/** The engine: puts its parts together, and ends them in good order. */
+/** The implementation of {@link LeaseManager}: wires its parts together, and shuts them down. */
 public final class Engine implements LeaseManager {
   private final EnginePorts ports;
   private final EngineConfig config;
@@ -48,21 +48,21 @@ public final class Engine implements LeaseManager {
   }
 
   /**
-   * An engine without lockspaces.
+   * Starts an engine without a journal. It has joined no lockspace yet.
    *
    * @param ports the outside world
-   * @param config what may be set
+   * @param config the settings
    */
   public static LeaseManager start(EnginePorts ports, EngineConfig config) {
     return start(ports, config, LeaseJournal.NONE);
   }
 
   /**
-   * An engine without lockspaces.
+   * Starts an engine. It has joined no lockspace yet.
    *
    * @param ports the outside world
-   * @param config what may be set
-   * @param journal told of holders before they may have leases
+   * @param config the settings
+   * @param journal records holders before they may have leases
    */
   public static LeaseManager start(EnginePorts ports, EngineConfig config, LeaseJournal journal) {
     return new Engine(ports, config, journal);

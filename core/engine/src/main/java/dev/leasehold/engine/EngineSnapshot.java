@@ -6,7 +6,7 @@ import dev.leasehold.ondisk.Name;
 import java.util.List;
 
 /**
- * Everything the engine is a member of, holds, and for whom.
+ * The engine's lockspaces, leases and holders at one moment.
  *
  * @param hostName our name
  * @param bootId identity of this boot of the host

@@ -14,7 +14,10 @@ public interface EventSubscription extends AutoCloseable {
    */
   Optional<ReceivedEvent> next(Duration timeout);
 
-  /** Whether it has ended: closed, lockspace gone, or too slow a reader. What is queued stays. */
+  /**
+   * Whether the subscription has ended: it was closed, the lockspace is gone, or the reader was too
+   * slow. Events that are already queued can still be read.
+   */
   boolean ended();
 
   @Override

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine;
 
-/** How {@link Lockspaces#setEvent} is meant (docs/spec/algorithms.md 4.5). */
+/** The options of {@link Lockspaces#setEvent} (docs/spec/algorithms.md 4.5). */
 public enum HostEventFlag {
   /** Fill a generation of 0 from what is known of the host. */
   CURRENT_GENERATION,
-  /** Do not tell that host any more; event and data are not looked at. */
+  /** Stop notifying that host; event and data are ignored. */
   CLEAR_HOST,
-  /** Tell no event any more. */
+  /** Stop sending the event. */
   CLEAR_EVENT,
-  /** Replace an event that is still being told. */
+  /** Replace an event that is still being sent. */
   REPLACE,
-  /** Tell all hosts. */
+  /** Notify all hosts. */
   ALL_HOSTS
 }

@@ -3,15 +3,17 @@ package dev.leasehold.engine;
 
 /** What is known of a host (docs/spec/algorithms.md 4.4). */
 public enum HostState {
-  /** Its timestamp was never seen changing, for less than 8 of its io timeouts. */
+  /** The host was watched for less than 8 of its io timeouts, and was not seen renewing yet. */
   UNKNOWN(1),
-  /** Its record says that it left. */
+  /** The host's record says that it has left. */
   FREE(2),
-  /** Its timestamp changed within 8 of its io timeouts, or it is this host. */
+  /** The host has renewed within 8 of its io timeouts, or is this host. */
   LIVE(3),
-  /** No sign of life for more than 8 of its io timeouts; its leases may not be taken yet. */
+  /**
+   * The host has not renewed for more than 8 of its io timeouts; its leases may not be taken yet.
+   */
   FAIL(4),
-  /** Provably gone: its leases may be taken. */
+  /** The host is provably gone, so its leases may be taken. */
   DEAD(5);
 
   private final int number;
@@ -20,7 +22,7 @@ public enum HostState {
     this.number = number;
   }
 
-  /** As in the flags of sanlock's get_hosts. */
+  /** The number of this state in the flags of sanlock's get_hosts. */
   public int number() {
     return number;
   }

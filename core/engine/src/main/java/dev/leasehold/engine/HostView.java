@@ -8,19 +8,19 @@ import dev.leasehold.ondisk.Name;
  * One host of a lockspace as it was last seen. Seconds are of our own boot-time clock, rounded
  * down, except {@code timestamp}; 0 means never.
  *
- * @param hostId whose sector
+ * @param hostId the host id whose sector was read
  * @param ownerId as the record says; normally the host id, 0 if it was never used
  * @param generation rises with every join of that host
  * @param ownerName the host's name
  * @param timestamp in seconds of that host's own clock; 0 if it has left
  * @param ioTimeout seconds, of that host
- * @param firstCheck when we first looked
- * @param lastCheck when we last looked
+ * @param firstCheck when we first read its record
+ * @param lastCheck when we last read its record
  * @param lastLive when we last saw its record change
- * @param lastRequest when we last accepted a request of it
+ * @param lastRequest when we last accepted a request from it
  * @param state the verdict at the time of the call
- * @param declaredDead whether somebody has said that it is off
- * @param neverExpires whether its leases are free only then, or when it gives them back
+ * @param declaredDead whether it was declared dead
+ * @param neverExpires whether its leases become free only when it is declared dead or releases them
  * @param fireTimeout W in seconds by which that host is waited for, as far as it is known
  * @param respite how much longer than 8 N + W it is waited for
  */

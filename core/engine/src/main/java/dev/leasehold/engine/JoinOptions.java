@@ -6,17 +6,17 @@ import dev.leasehold.lease.Predecessor;
 import java.util.Optional;
 
 /**
- * How to join.
+ * The options for joining a lockspace.
  *
  * @param ioTimeout seconds, 1 to 255; 0 for the engine's default. All times of the lockspace derive
- *     from it; it is written to disk, and the other hosts reckon with it
+ *     from it; it is written to disk, and the other hosts compute their waits from it
  * @param onLoss how the holders are stopped if the lockspace is lost
  * @param predecessor the member that this machine was before its last boot, if it is known and did
  *     not give its host id back: its record is watched for a renewal's length only
- * @param former the program before this one, whose host lease is gone on with; nothing is taken
- *     then, and the generation stays
- * @param user who joins it, if that is somebody with fewer rights than this process; 0 else. Such a
- *     user has {@value #MOST_OF_ONE_USER} lockspaces at most
+ * @param former the previous process, if its host lease is to be resumed; the host id is then not
+ *     acquired anew, and the generation stays
+ * @param user the uid of the user who joins, if that user has fewer rights than this process;
+ *     otherwise 0. Such a user has {@value #MOST_OF_ONE_USER} lockspaces at most
  */
 public record JoinOptions(
     int ioTimeout,
@@ -25,7 +25,10 @@ public record JoinOptions(
     Optional<Former> former,
     int user) {
 
-  /** Each costs threads and memory that the leases of others need. */
+  /**
+   * The most lockspaces of one unprivileged user. Each costs threads and memory that other users'
+   * leases need.
+   */
   public static final int MOST_OF_ONE_USER = 16;
 
   /** The engine's io timeout, holders stopped by signals. */
@@ -33,11 +36,11 @@ public record JoinOptions(
       new JoinOptions(0, OnLoss.SIGNAL, Optional.empty(), Optional.empty(), 0);
 
   /**
-   * The program before this one.
+   * The previous process, whose host lease is to be resumed.
    *
-   * @param program it, which has ended
-   * @param noted what it had. If that is lost nothing is gone on with, but its holders are still to
-   *     be stopped
+   * @param program that process, which has exited
+   * @param noted the lockspace as its journal recorded it. If the host lease was lost, nothing is
+   *     resumed, but the holders must still be stopped
    */
   public record Former(ProcessId program, Resumption.Joined noted) {}
 
@@ -61,27 +64,27 @@ public record JoinOptions(
     }
   }
 
-  /** The same with an io timeout in seconds. */
+  /** Returns a copy with this io timeout, in seconds. */
   public JoinOptions withIoTimeout(int seconds) {
     return new JoinOptions(seconds, onLoss, predecessor, former, user);
   }
 
-  /** The same with another way of stopping holders. */
+  /** Returns a copy with another way of stopping holders. */
   public JoinOptions withOnLoss(OnLoss way) {
     return new JoinOptions(ioTimeout, way, predecessor, former, user);
   }
 
-  /** The same; this machine was that member before its last boot. */
+  /** Returns a copy that names the member that this machine was before its last boot. */
   public JoinOptions withPredecessor(Predecessor member) {
     return new JoinOptions(ioTimeout, onLoss, Optional.of(member), former, user);
   }
 
-  /** The same, going on with the host lease of the program before this one. */
+  /** Returns a copy that resumes the host lease of the previous process. */
   public JoinOptions goingOnFrom(Former before) {
     return new JoinOptions(ioTimeout, onLoss, predecessor, Optional.of(before), user);
   }
 
-  /** The same for a user with fewer rights than this process. */
+  /** Returns a copy for a user with fewer rights than this process. */
   public JoinOptions withUser(int uid) {
     return new JoinOptions(ioTimeout, onLoss, predecessor, former, uid);
   }

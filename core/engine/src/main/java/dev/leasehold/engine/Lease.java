@@ -26,33 +26,33 @@ public final class Lease {
     this.held = held;
   }
 
-  /** What it is on. */
+  /** The resource that this lease protects. */
   public ResourceId resource() {
     return held.where().id();
   }
 
-  /** How it is held now. */
+  /** The mode in which the lease is held now. */
   public HoldMode mode() {
     return held.mode();
   }
 
   /**
-   * Its version: higher than that of every exclusive owner before this one, so it is good as a
-   * fencing token. That holds of the versions that owners were given; the leader record on the disk
-   * may for a moment show an older one, when a slow host writes it late (docs/spec/algorithms.md
-   * 3.5). Of shared leases it says nothing.
+   * The version of the lease. It is higher than that of every earlier exclusive owner, so it can
+   * serve as a fencing token. That holds of the versions that owners were given; the leader record
+   * on the disk may for a moment show an older one, when a slow host writes it late
+   * (docs/spec/algorithms.md 3.5). For a shared lease it gives no such guarantee.
    */
   public long lver() {
     return held.lver();
   }
 
   /**
-   * Checks that it was not released and that our host lease is still good, by the clock that counts
-   * suspended time: after any pause of this process this tells the truth before anything else does.
-   * No I/O; cheap enough for every step. The step itself must be short against the time that {@link
-   * LeaseListener#atRisk} gives.
+   * Checks that the lease was not released and that our host lease is still valid. It uses the
+   * clock that counts suspended time, so it is right immediately after any pause of this process.
+   * It does no I/O, and is cheap enough to call before every step. The step itself must be short
+   * compared with the time that {@link LeaseListener#atRisk} gives.
    *
-   * @throws LeaseException ENOSPC (-28) lost; ENOENT (-2) released
+   * @throws LeaseException ENOSPC (-28) if the lease is lost; ENOENT (-2) if it was released
    */
   public void ensureValid() throws LeaseException {
     if (released) {
@@ -62,20 +62,20 @@ public final class Lease {
   }
 
   /**
-   * Changes its mode; on failure it keeps the one it has.
+   * Changes the mode of the lease; see {@link Leases#convert} for its mode after a failure.
    *
-   * @throws LeaseException EALREADY it has that mode; EAGAIN other sharers; others of the
-   *     acquisition
+   * @throws LeaseException EALREADY if the lease has that mode; EAGAIN if others share it; the
+   *     other errors of an acquisition
    */
   public void convert(HoldMode mode) throws LeaseException {
     held = leases.convert(holder, resource(), mode, /* ownerNowait= */ false);
   }
 
   /**
-   * Releases it. It is given up whatever the result.
+   * Releases the lease. The caller no longer holds it, even if this throws.
    *
-   * @throws LeaseException AIO_TIMEOUT (-202): will be completed in the background; others of the
-   *     release
+   * @throws LeaseException AIO_TIMEOUT (-202) if the release continues in the background; the other
+   *     errors of a release
    */
   public void release() throws LeaseException {
     released = true;

@@ -8,8 +8,8 @@ import dev.leasehold.ondisk.LeaseException;
 import java.util.Set;
 
 /**
- * Has on record who may hold leases, before he may: if this program is killed, the next one goes on
- * from there ({@link Resumption}).
+ * Records who may hold leases before they are acquired, so that the next process can resume them if
+ * this one is killed ({@link Resumption}).
  */
 @FunctionalInterface
 public interface LeaseJournal {
@@ -18,11 +18,11 @@ public interface LeaseJournal {
   LeaseJournal NONE = _ -> {};
 
   /**
-   * Holders or leases have changed. A lease that is to be acquired is told before anything is
-   * written to its disk. One call at a time; must not wait for shared storage.
+   * Records changes of holders and leases. A lease that is to be acquired is reported before
+   * anything is written to its disk. One call at a time; must not wait for shared storage.
    *
-   * @throws LeaseException it could not be put on record: nothing is acquired then, and the same
-   *     changes are told again with the next ones
+   * @throws LeaseException if the changes could not be recorded; nothing is acquired then, and they
+   *     are reported again with the next ones
    */
   void note(Changes changes) throws LeaseException;
 
@@ -30,7 +30,7 @@ public interface LeaseJournal {
    * What has changed since the last call.
    *
    * @param now holders and leases as they are now
-   * @param gone holders that there are no more
+   * @param gone holders that no longer exist
    * @param free leases that nobody here has any more
    */
   record Changes(ResourceSnapshot now, Set<HolderId> gone, Set<ResourceId> free) {
@@ -40,7 +40,7 @@ public interface LeaseJournal {
       free = Set.copyOf(free);
     }
 
-    /** Whether nothing has. */
+    /** Whether nothing has changed. */
     public boolean isEmpty() {
       return now.holders().isEmpty() && now.leases().isEmpty() && gone.isEmpty() && free.isEmpty();
     }

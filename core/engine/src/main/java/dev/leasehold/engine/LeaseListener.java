@@ -15,16 +15,18 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Told what happens. Each listener has a task and a queue of its own, so a slow one delays neither
- * the engine nor another listener; calls to one listener come one after the other, in order.
+ * Receives the events of an engine. Each listener has a task and a queue of its own, so a slow one
+ * delays neither the engine nor another listener; calls to one listener come one after the other,
+ * in order.
  *
- * <p>What it is told is a hint in good time, not the truth at the moment of the call: before a step
- * that needs the lease ask {@link Lockspaces#ensureValid}.
+ * <p>An event may be out of date by the time it is delivered. Before a step that needs the lease,
+ * call {@link Lockspaces#ensureValid}.
  */
 public interface LeaseListener {
 
   /**
-   * This host has a host id on the disk, and waits before it uses that. It may never come to it.
+   * This host has written its claim on a host id, and waits before using it. The join may still
+   * fail.
    */
   default void joining(LockspaceSpec lockspace, Member member) {}
 
@@ -32,15 +34,15 @@ public interface LeaseListener {
   default void joined(LockspaceView lockspace) {}
 
   /**
-   * The host lease of the program before this one is gone on with.
+   * The host lease of the previous process was resumed.
    *
-   * @param away since its last renewal
+   * @param away the time since its last renewal
    */
   default void resumed(LockspaceView lockspace, Duration away) {
     joined(lockspace);
   }
 
-  /** It could not be joined; whoever asked for it is told as well. */
+  /** The lockspace could not be joined. The caller of the join gets the error as well. */
   default void joinFailed(LockspaceSpec lockspace, LeaseException why) {}
 
   /** A renewal succeeded. */
@@ -63,13 +65,13 @@ public interface LeaseListener {
   default void atRisk(Name lockspace, Duration remaining) {}
 
   /**
-   * No renewal has succeeded, but the leases are good for longer all the same, because the other
-   * hosts wait. Told about once a second for as long as that goes on; see {@link Outages#view}.
+   * No renewal has succeeded, but the leases stay valid for longer, because the other hosts wait.
+   * Called about once a second for as long as that goes on; see {@link Outages#view}.
    */
   default void prolonged(Name lockspace) {}
 
   /**
-   * Told instead of {@link #atRisk} while every witness promises to wait, so that the holders
+   * Called instead of {@link #atRisk} while every witness promises to wait, so that the holders
    * outlive an outage of the storage.
    */
   default void survivesOutage(Name lockspace) {}
@@ -86,7 +88,7 @@ public interface LeaseListener {
   /** The lockspace was left. */
   default void gone(Name lockspace) {}
 
-  /** A host's state changed as far as the last look at the area shows. */
+  /** The last read of the lockspace showed that a host's state has changed. */
   default void hostChanged(Name lockspace, HostView host) {}
 
   /**
@@ -96,7 +98,7 @@ public interface LeaseListener {
    */
   default void holderStopped(Name lockspace, HolderSnapshot holder, String action) {}
 
-  /** A holder did not stop after 100 attempts; only its end or the watchdog helps now. */
+  /** A holder did not stop after 100 attempts. Unless it exits, the watchdog resets the host. */
   default void holderStuck(Name lockspace, int pid) {}
 
   /**
@@ -104,22 +106,22 @@ public interface LeaseListener {
    * land, perhaps when another host has the lease already. The host stays under its watchdog until
    * it is proven that nothing can land; {@link #note} tells when that is so.
    *
-   * @param writer who, and where
+   * @param writer the process, and where its writes may land
    * @param untilReset when the watchdog resets this host, unless that is proven before; empty if
    *     there is no watchdog
    */
   default void writesMayLand(Name lockspace, LateWriter writer, Optional<Duration> untilReset) {}
 
   /**
-   * Somebody waits for a lease whose owner shows no sign of life and is not provably gone. Told
+   * An acquisition waits for a lease whose owner does not renew but is not provably gone. Called
    * once a second for each such lease.
    *
-   * @param who as he calls himself
+   * @param who the label of the waiting holder
    */
   default void ownerSilent(ResourceId lease, OwnerWait owner, HolderLabel who) {}
 
   /**
-   * A lease was taken from a host that is gone and had not given it back. Told when the lease is
+   * A lease was taken from a host that is gone and had not given it back. Called when the lease is
    * ours, also if the request as a whole is refused in the end because of another lease.
    */
   default void leaseTakenOver(TakeOver takeOver) {}
@@ -127,11 +129,11 @@ public interface LeaseListener {
   /**
    * A request for leases was answered.
    *
-   * @param refusal why; empty if all were granted
-   * @param took from the call to the answer, of the boot-time clock
+   * @param refusal why it was refused; empty if all were granted
+   * @param took the time from the call to the answer, by the boot-time clock
    */
   default void acquireEnded(AcquireRequest request, Optional<Refusal> refusal, Duration took) {}
 
-  /** Something an administrator may want to read; one line. */
+  /** A one-line message for the administrator's log. */
   default void note(String words) {}
 }

@@ -40,29 +40,29 @@ public interface LeaseManager extends AutoCloseable {
   /** The configuration this engine was started with. */
   EngineConfig config();
 
-  /** Everything this engine is a member of, holds, and for whom, at one moment. No I/O. */
+  /** The engine's lockspaces, leases and holders at one moment. Does no I/O. */
   EngineSnapshot state();
 
   /**
-   * Goes on with what the program before this one had, in the same boot of the host: its host
-   * leases with their generation, its leases, and the holders that run still. To be called once,
-   * before anything else. Returns when it is known what is held, which takes as long as storage
+   * Resumes what the previous process had in the same boot of the host: its host leases with their
+   * generations, its leases, and the holders that still run. Call this once, before any other
+   * method. It returns when it is known what is held, so it blocks for as long as the storage
    * hangs.
    */
   void resume(Resumption before, Successor successor);
 
-  /** What whoever resumes adds to it. */
+  /** The callbacks by which the caller takes part in {@link LeaseManager#resume}. */
   interface Successor {
-    /** Does all the work in a lockspace, with the rights that it was joined with. */
+    /** Runs the work of resuming one lockspace, with the rights with which it was joined. */
     default void with(Resumption.Joined lockspace, Runnable work) {
       work.run();
     }
 
     /**
-     * It is known whether a lockspace is gone on with.
+     * Called when it is known whether a lockspace is resumed.
      *
-     * @param failure if not, why: whoever has leases in it is being stopped, and until he has ended
-     *     it is not joined anew
+     * @param failure why it is not resumed, or empty. After a failure its holders are being
+     *     stopped, and it is not joined again until they have exited
      */
     void decided(Resumption.Joined lockspace, Optional<LeaseException> failure);
   }

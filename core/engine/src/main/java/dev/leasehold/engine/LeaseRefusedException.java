@@ -10,13 +10,13 @@ public final class LeaseRefusedException extends LeaseException {
 
   private final transient Refusal refusal;
 
-  /** From what an acquire answered. */
+  /** Creates the exception from the refusal of an acquire command. */
   public LeaseRefusedException(Refusal refusal) {
     super(refusal.code(), refusal.message());
     this.refusal = refusal;
   }
 
-  /** Why, and the culprit. */
+  /** Why the lease was refused, and who holds it. */
   public Refusal refusal() {
     return refusal;
   }

@@ -30,7 +30,7 @@ public final class LeaseSession implements AutoCloseable {
     this.holder = holder;
   }
 
-  /** The registration behind it. */
+  /** The id under which this session is registered as a holder. */
   public HolderId holder() {
     return holder;
   }
@@ -53,8 +53,8 @@ public final class LeaseSession implements AutoCloseable {
    */
   public List<Lease> acquire(List<LeaseRequest> requests, AcquireOptions options)
       throws LeaseException {
-    // Before the acquire: a lockspace that is lost and joined again meanwhile is another one, and
-    // this one says so.
+    // Look the lockspaces up before the acquire. If one is lost and rejoined meanwhile, the old
+    // object still reports the loss.
     List<MemberLockspace> members = new ArrayList<>();
     for (LeaseRequest request : requests) {
       members.add(lockspaces.usable(request.where().id().lockspace()));
@@ -77,8 +77,8 @@ public final class LeaseSession implements AutoCloseable {
   /**
    * Releases every lease of this session.
    *
-   * @throws LeaseException of the last one that was not released cleanly; it is given up all the
-   *     same
+   * @throws LeaseException the fault of the last lease that was not released cleanly; the session
+   *     no longer holds it either
    */
   public void releaseAll() throws LeaseException {
     leases.releaseAll(holder);

@@ -59,15 +59,15 @@ public interface Leases {
   void restrict(HolderId holder, Restrictions restrictions) throws LeaseException;
 
   /**
-   * Keeps what a server must know to go on serving a holder if this program is killed: the next one
+   * Stores what a server needs to keep serving a holder if this process is killed. The next process
    * finds it in {@link dev.leasehold.engine.holder.HolderSnapshot#memo}. Unknown holders are
    * ignored.
    */
   void remember(HolderId holder, String memo);
 
   /**
-   * A registration with {@link Lifetime#CONNECTION} has lost its connection with the program before
-   * this one: from now on it ends with its process. Unknown holders are ignored.
+   * Makes a registration with {@link Lifetime#CONNECTION} end with its process, because its
+   * connection was lost when the previous daemon exited. Unknown holders are ignored.
    */
   void endWithProcess(HolderId holder);
 
@@ -83,7 +83,7 @@ public interface Leases {
 
   /**
    * Sets the program to run in place of SIGTERM; leases acquired earlier keep theirs for GRACEFUL
-   * requests. A tied command.
+   * requests. Counts as a command of the holder, of which only one runs at a time.
    *
    * @throws LeaseException ESRCH, ESTALE, EBUSY
    */
@@ -168,7 +168,7 @@ public interface Leases {
    */
   List<GrantedLease> inquire(HolderId holder) throws LeaseException;
 
-  /** How a holder has a lease; empty if he does not have it. No I/O. */
+  /** The mode in which a holder has a lease; empty if it does not have the lease. Does no I/O. */
   Optional<HoldMode> modeOf(HolderId holder, ResourceId resource);
 
   // ---- requests (docs/spec/algorithms.md 3.9) ----
@@ -222,7 +222,7 @@ public interface Leases {
    * storage.
    *
    * @param numHosts room for host ids, 0 for all that fit
-   * @param cleared mark it as taken away for good instead
+   * @param cleared whether to mark the lease as removed instead
    * @throws LeaseException EBUSY while this engine uses the resource; ERANGE, open errors, I/O
    */
   default void writeResource(
@@ -251,8 +251,8 @@ public interface Leases {
   List<LeaseHolder> whoHolds(ResourceLocation where) throws LeaseException;
 
   /**
-   * The notes of a lease, of those who have it and of those who had it: the last one that had it
-   * alone, and some who shared it. Blocks on storage.
+   * Reads the notes of a lease's present and former holders: the last exclusive one, and some of
+   * the shared ones. Blocks on storage.
    *
    * @throws LeaseException as {@link #readResource}
    */
@@ -274,7 +274,7 @@ public interface Leases {
 
   // ---- the whole ----
 
-  /** Everything at one moment. */
+  /** All holders and leases at one moment. */
   ResourceSnapshot snapshot();
 
   /**

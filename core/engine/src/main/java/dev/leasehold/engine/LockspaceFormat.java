@@ -12,13 +12,13 @@ import dev.leasehold.ondisk.Name;
  * @param offset bytes, a multiple of the align size
  * @param geometry sector and align size
  * @param ioTimeout seconds to record; 0 for the engine's default
- * @param neverExpires whether no lease in it is ever given to others because its host is silent:
- *     for sites that make sure by themselves that a host is off (docs/spec/sanlock-5.md 3)
+ * @param neverExpires whether no lease in it is ever given to others because its host stops
+ *     renewing; for sites that do their own fencing (docs/spec/sanlock-5.md 3)
  */
 public record LockspaceFormat(
     Name name, String path, long offset, Geometry geometry, int ioTimeout, boolean neverExpires) {
 
-  /** One in which leases expire by time. */
+  /** Describes a lockspace in which leases expire by time. */
   public LockspaceFormat(Name name, String path, long offset, Geometry geometry, int ioTimeout) {
     this(name, path, offset, geometry, ioTimeout, false);
   }

@@ -7,7 +7,7 @@ import dev.leasehold.ondisk.Name;
 import java.util.Optional;
 
 /**
- * What lockspace was found at a place.
+ * A lockspace as it was read from the disk.
  *
  * @param name its name
  * @param geometry its sizes
@@ -15,7 +15,7 @@ import java.util.Optional;
  * @param generation of that host
  * @param timestamp of that host, in seconds of its own clock; 0 if it has left or was never there
  * @param neverExpires see {@link LockspaceFormat}
- * @param identity by which hosts know it again, if it has one
+ * @param identity the identity by which hosts recognise the lockspace, if it has one
  */
 public record LockspaceOnDisk(
     Name name,

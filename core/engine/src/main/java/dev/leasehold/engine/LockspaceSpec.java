@@ -4,7 +4,7 @@ package dev.leasehold.engine;
 import dev.leasehold.ondisk.Name;
 
 /**
- * Which lockspace, and as which host. Two are identical if all four fields are.
+ * Names a lockspace and this host's id in it. Two specs are equal if all four fields are.
  *
  * @param name lockspace name, not empty
  * @param hostId this host's id in it, 1 to 2000; 0 matches any where that is said
@@ -18,12 +18,14 @@ public record LockspaceSpec(Name name, long hostId, String path, long offset) {
     return new LockspaceSpec(Name.of(name), hostId, path, 0);
   }
 
-  /** The same lockspace as another host. */
+  /** Returns a copy with another host id. */
   public LockspaceSpec withHostId(long id) {
     return new LockspaceSpec(name, id, path, offset);
   }
 
-  /** Whether name and place are the same, and the host id too unless {@code wanted} has 0. */
+  /**
+   * Whether name, path and offset are the same, and the host id too unless {@code wanted} has 0.
+   */
   public boolean matches(LockspaceSpec wanted) {
     return name.sameName(wanted.name)
         && path.equals(wanted.path)
@@ -31,7 +33,7 @@ public record LockspaceSpec(Name name, long hostId, String path, long offset) {
         && (wanted.hostId == 0 || hostId == wanted.hostId);
   }
 
-  /** What its test is called at the watchdog, as from the original. */
+  /** The name of this lockspace's test at the watchdog, the same as sanlock uses. */
   public String watchdogTest() {
     return "sanlock_" + name + ":" + hostId;
   }

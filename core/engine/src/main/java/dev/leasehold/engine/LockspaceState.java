@@ -5,7 +5,7 @@ package dev.leasehold.engine;
 public enum LockspaceState {
   /** Joined; it may be failing, see {@link LockspaceView#dead()}. */
   JOINED,
-  /** Nobody uses it any more; it is being left. */
+  /** The lockspace has no users any more and is being left. */
   REMOVING,
   /** Being joined. */
   ADDING

@@ -5,10 +5,10 @@ package dev.leasehold.engine;
 public enum LockspaceUse {
   /** In use by something outside of the engine. */
   USED,
-  /** No longer. */
+  /** Withdraws {@link #USED}. */
   UNUSED,
   /** Orphaned leases count as use. */
   USED_BY_ORPHANS,
-  /** No longer. */
+  /** Withdraws {@link #USED_BY_ORPHANS}. */
   UNUSED_BY_ORPHANS
 }

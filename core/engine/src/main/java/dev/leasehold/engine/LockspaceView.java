@@ -11,15 +11,15 @@ import java.util.OptionalLong;
 /**
  * A lockspace at one moment.
  *
- * @param spec what it is
+ * @param spec its name, location and our host id
  * @param state which list it is on
  * @param generation of our host lease; 0 while it is being added
  * @param ioTimeout seconds; while it is being added, that of whoever had its host id before if that
  *     is longer: the join takes as long as it would for that host
  * @param geometry sizes, once they have been read
  * @param dead whether it is failing or being removed: no new lease is granted in it
- * @param missing whether its name led to no file when that was last looked at: other hosts cannot
- *     see it, and no new lease is granted in it
+ * @param missing whether its name led to no file at the last check: other hosts cannot see it, and
+ *     no new lease is granted in it
  * @param killing whether its holders are being killed
  * @param used whether it was declared used
  * @param usedByOrphans whether orphans count as use
@@ -28,10 +28,11 @@ import java.util.OptionalLong;
  * @param lastAttempt CLOCK_MONOTONIC seconds of the last attempt; 0 if none
  * @param lastResult how the last attempt ended; empty for success
  * @param user who has joined it, as in {@link JoinOptions#user}
- * @param renewedBootNanos the moment of that renewal by the boot-time clock; 0 if none
+ * @param renewedBootNanos the time of the last successful renewal by the boot-time clock; 0 if none
  * @param remaining how long our host lease is still good without another renewal; zero if it is not
- * @param neverExpires see {@link LockspaceFormat}; false until the area has been looked at
- * @param identity by which hosts know it again; empty if it has none, or was not looked at yet
+ * @param neverExpires see {@link LockspaceFormat}; false until the area has been read
+ * @param identity the identity by which hosts recognise it; empty if it has none, or was not read
+ *     yet
  * @param goodUntil CLOCK_MONOTONIC seconds at which our host lease runs out; empty unless it states
  *     outage terms, because it is then good for 8N after {@code lastSuccess}
  * @param survivesOutage whether a renewal is overdue, and promises keep our host lease good

@@ -20,10 +20,11 @@ public interface Lockspaces {
    * Joins a lockspace and returns when it is joined: at least two io timeouts, and up to 8 io
    * timeouts plus the watchdog's fire time more if the host id was left held by another name.
    *
-   * @throws LeaseException EINVAL (-22) bad arguments, or name or place used by another lockspace;
-   *     EEXIST (-17) joined already; EINPROGRESS (-115) being added; EAGAIN (-11) being removed;
-   *     ENODEV (-19) cannot be opened; -223 … -231 what is on disk; WD_ERROR (-203) watchdog;
-   *     HOSTID_BUSY (-262) host id in use; ERROR (-201) or EPERM (-1) removed meanwhile; I/O codes
+   * @throws LeaseException EINVAL (-22) bad arguments, or name or location used by another
+   *     lockspace; EEXIST (-17) joined already; EINPROGRESS (-115) being added; EAGAIN (-11) being
+   *     removed; ENODEV (-19) cannot be opened; -223 … -231 what is on disk; WD_ERROR (-203)
+   *     watchdog; HOSTID_BUSY (-262) host id in use; ERROR (-201) or EPERM (-1) removed meanwhile;
+   *     I/O codes
    */
   LockspaceView addLockspace(LockspaceSpec spec, JoinOptions options) throws LeaseException;
 
@@ -47,10 +48,10 @@ public interface Lockspaces {
       throws LeaseException;
 
   /**
-   * Looks whether a lockspace is joined.
+   * Checks whether a lockspace is joined.
    *
    * @param spec name, path and offset must match; host id 0 matches any
-   * @return normally: joined, also while it is being killed
+   * @return the lockspace if it is joined, even while its holders are being killed
    * @throws LeaseException EINPROGRESS (-115) being added or removed; ENOENT (-2) otherwise
    */
   LockspaceView inquireLockspace(LockspaceSpec spec) throws LeaseException;
@@ -82,12 +83,13 @@ public interface Lockspaces {
   void startRemoveLockspace(LockspaceSpec spec, boolean onlyIfUnused) throws LeaseException;
 
   /**
-   * What the next program is to be told: the lockspaces that are joined, with what was seen of
-   * their hosts; and before them, as lost ones, those in which a record of this host may be left
-   * though nobody has leases by it: a join was not finished, or the host id was not given back,
-   * after an outage of the storage for example. So this host comes back to its own record.
+   * The state that the next process needs to resume. First come the lockspaces in which this host
+   * may have left a record although nobody has leases there, marked as lost: a join was not
+   * finished, or the host id was not released, for example after a storage outage. They let this
+   * host return to its own record. Then come the joined lockspaces, with what was seen of their
+   * hosts.
    *
-   * @param which those with such names
+   * @param which selects the lockspaces by name
    */
   List<Resumption.Joined> resumption(Predicate<Name> which);
 
@@ -124,16 +126,16 @@ public interface Lockspaces {
   void formatLockspace(LockspaceFormat format, AreaCheck check) throws LeaseException;
 
   /**
-   * Has the leases of a lockspace never expire, or expire again, and changes nothing else.
+   * Switches the expiry of leases in a lockspace off or on, and changes nothing else.
    *
    * @param format which lockspace, and {@link LockspaceFormat#neverExpires} as it is to be
-   * @throws LeaseException EBUSY (-16) a host uses it; EINVAL (-22) it has a format without that;
-   *     ENODEV (-19); -223 -224 -226 -229 what is there now; I/O codes
+   * @throws LeaseException EBUSY (-16) a host uses it; EINVAL (-22) its format does not support
+   *     this; ENODEV (-19); -223 -224 -226 -229 what is there now; I/O codes
    */
   void changeExpiry(LockspaceFormat format) throws LeaseException;
 
   /**
-   * Reads what lockspace is at a place; nothing needs to be joined.
+   * Reads the lockspace at a path and offset; nothing needs to be joined.
    *
    * @param hostId whose record to read; 0 stands for 1
    * @param expected the name that must be there; empty for any
@@ -143,32 +145,34 @@ public interface Lockspaces {
       throws LeaseException;
 
   /**
-   * Writes the record of one host anew, as of a host that has left, in the format of its lockspace.
+   * Rewrites the record of one host as if that host had left, in the format of its lockspace.
    * Nothing needs to be joined.
    *
    * @param where the lockspace and the host id
-   * @param generation that host's; its next join has the one after it
+   * @param generation the generation to record; the host's next join has the following one
    * @param hostName what the host is called, see {@link Name#ofOwner}; may be empty
    * @param ioTimeout seconds to record; 0 for the engine's default
    * @throws LeaseException EINVAL (-22) no such host id; EBUSY (-16) the host has joined, or may
-   *     have; WRONG_GENERATION (-280) the record has a higher generation: leases of that one would
-   *     come back to life; ENODEV (-19); -223 -224 -226 -229 what is there now; I/O codes
+   *     have; WRONG_GENERATION (-280) the record has a higher generation: leases of that generation
+   *     would become valid again; ENODEV (-19); -223 -224 -226 -229 what is there now; I/O codes
    */
   void initHost(LockspaceSpec where, long generation, Name hostName, int ioTimeout)
       throws LeaseException;
 
   /**
-   * Declares another host dead, which somebody has made sure of (docs/spec/sanlock-5.md 3).
+   * Declares another host dead; the caller must have made sure that it is off
+   * (docs/spec/sanlock-5.md 3).
    *
    * @param generation of that host
    * @throws LeaseException ENOENT (-2) not joined; EINVAL (-22) no such host id; VERSION_INCOMPAT
-   *     (-204) the lockspace has a format without that
+   *     (-204) the lockspace's format does not support this
    */
   void declareDead(Name lockspace, long hostId, long generation) throws LeaseException;
 
   /**
-   * Gives a joined lockspace an identity if it has none, as where sanlock made it. If two hosts do
-   * so at once, one of them stays: {@link LockspaceView#identity} has what the last renewal found.
+   * Gives a joined lockspace an identity if it has none, for example because sanlock created it. If
+   * two hosts do so at once, one of the two identities stays: {@link LockspaceView#identity} has
+   * what the last renewal found.
    *
    * @throws LeaseException ENOENT (-2) not joined; I/O codes
    */
@@ -182,14 +186,14 @@ public interface Lockspaces {
   void waitBy(Name lockspace, String path, HostPublications published);
 
   /**
-   * The hosts of a joined lockspace as the last look at its area found them, by rising id: those
+   * The hosts of a joined lockspace as the last read of its area found them, by rising id: those
    * with a timestamp other than 0, or exactly the one asked for. No I/O.
    *
-   * @throws LeaseException ENOENT (-2) not joined; EAGAIN (-11) not looked at yet
+   * @throws LeaseException ENOENT (-2) not joined; EAGAIN (-11) not read yet
    */
   List<HostView> hosts(Name lockspace, OptionalLong hostId) throws LeaseException;
 
-  /** All those with a timestamp; none if it is not joined, or was not looked at yet. */
+  /** All hosts with a timestamp; empty if the lockspace is not joined or was not read yet. */
   default List<HostView> hostsIfKnown(Name lockspace) {
     try {
       return hosts(lockspace, OptionalLong.empty());
@@ -215,24 +219,24 @@ public interface Lockspaces {
   void setUse(Name lockspace, LockspaceUse use) throws LeaseException;
 
   /**
-   * Tells another host something with our next renewals (docs/spec/algorithms.md 4.5).
+   * Sends an event to another host with our next renewals (docs/spec/algorithms.md 4.5).
    *
    * @param hostId 1 to the area's maximum
-   * @param generation that host's, as told to it; 0 with {@link HostEventFlag#CURRENT_GENERATION}
-   *     is filled in
+   * @param generation that host's generation, which is sent with the event; 0 with {@link
+   *     HostEventFlag#CURRENT_GENERATION} is filled in
    * @throws LeaseException EINVAL (-22) host id; ENOENT (-2) not joined; EBUSY (-16) another event
-   *     is still being told
+   *     is still being sent
    */
   void setEvent(
       Name lockspace, long hostId, long generation, long event, long data, Set<HostEventFlag> flags)
       throws LeaseException;
 
   /**
-   * Subscribes to the events that other hosts tell this one. The subscription ends when it is
+   * Subscribes to the events that other hosts send to this one. The subscription ends when it is
    * closed, when the lockspace is gone, or when its reader is too slow.
    *
-   * @throws LeaseException EINVAL (-22) empty name; ENOENT (-2) not joined; ENOCSI (-50) all 32
-   *     places are taken
+   * @throws LeaseException EINVAL (-22) empty name; ENOENT (-2) not joined; ENOCSI (-50) there are
+   *     32 subscriptions already
    */
   EventSubscription subscribeEvents(Name lockspace) throws LeaseException;
 

@@ -7,9 +7,9 @@ public enum LossReason {
   EXPIRED,
   /** Our record on disk was overwritten. */
   CORRUPT,
-  /** Its file was replaced by another one, where other hosts do not see this one. */
+  /** The lockspace's file was replaced by another, in which other hosts do not see this host. */
   REPLACED,
-  /** Its removal was asked for. */
+  /** A client asked for the lockspace to be removed. */
   REMOVED,
   /** The engine was shut down by force. */
   SHUTDOWN

@@ -14,11 +14,11 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * What the program before this one had when it ended, as its journal tells: what {@link
- * LeaseManager#resume} goes on with. It was in this boot of the host, and signed with the name that
- * this engine has.
+ * What the previous process had when it exited, according to its journal: the input of {@link
+ * LeaseManager#resume}. That process ran in this boot of the host, and used the same host name as
+ * this engine.
  *
- * @param program that program, which has ended
+ * @param program that process, which has exited
  * @param resources its holders, alive or not, and the leases that they had, were acquiring or were
  *     giving back; {@link dev.leasehold.engine.resource.LeaseSnapshot#hold} is not needed
  */
@@ -30,9 +30,9 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
   }
 
   /**
-   * Where a holder may have written to, by its leases.
+   * The disks that a holder may have written to, according to its leases.
    *
-   * @return empty if one of them does not tell which disk it is for
+   * @return empty if one of its leases does not tell which disk it is for
    */
   public List<String> disksOf(HolderId holder) {
     List<Optional<String>> disks =
@@ -52,8 +52,9 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
    * @param lost it was being left, or the host lease was lost: its holders were being stopped
    * @param used it was declared used
    * @param usedByOrphans orphans count as use
-   * @param file in which it is, as {@link dev.leasehold.storage.BlockStore#fileId} has it
-   * @param hosts what was seen of the others
+   * @param file the id of the lockspace's file, as {@link dev.leasehold.storage.BlockStore#fileId}
+   *     has it
+   * @param hosts what was seen of the other hosts
    * @param goodUntil when its leases run out, in boot-time nanoseconds; empty for a delta lease
    *     without terms, which is good for 8N after its renewal
    */
@@ -73,7 +74,7 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
       hosts = List.copyOf(hosts);
     }
 
-    /** One of which no more is known. */
+    /** Describes a lockspace without a file id, sightings of other hosts, or outage terms. */
     public Joined(
         LockspaceSpec spec,
         JoinOptions options,
@@ -84,7 +85,7 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
       this(spec, options, renewed, lost, used, usedByOrphans, "", List.of(), OptionalLong.empty());
     }
 
-    /** For so long after a renewal its leases are good: 8N, unless it states terms. */
+    /** How long the leases are valid after the renewal: 8N, unless the delta lease states terms. */
     public Duration goodFor() {
       return goodUntil.isPresent()
           ? Duration.ofNanos(goodUntil.getAsLong() - renewed.bootNanos())
@@ -102,13 +103,14 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
       return Math.min(byRenewal, seconds + left(clock.bootNanos()).toSeconds() + 1);
     }
 
-    /** The same lockspace with another end of its leases. */
+    /** Returns a copy with another expiry time of the leases. */
     public Joined goodUntil(OptionalLong end) {
       return new Joined(spec, options, renewed, lost, used, usedByOrphans, file, hosts, end);
     }
 
     /**
-     * Until its leases are lost if nobody renews them; negative if they are.
+     * The time until the leases are lost unless they are renewed; negative if they are lost
+     * already.
      *
      * @param bootNanos now; suspended time counts
      */
@@ -117,10 +119,10 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
     }
 
     /**
-     * A lockspace as it is now, for the program after this one.
+     * Describes a joined lockspace as it is now, for the next process.
      *
-     * @param file in which it is
-     * @param hosts what was seen of the others
+     * @param file the id of the lockspace's file
+     * @param hosts what was seen of the other hosts
      */
     public static Joined of(LockspaceView space, String file, List<Seen> hosts) {
       return new Joined(
@@ -140,14 +142,14 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
   }
 
   /**
-   * The record of another host.
+   * The last seen record of another host.
    *
-   * @param timestamp in it, by that host's clock
-   * @param bootNanos when it was first seen like that
+   * @param timestamp the record's timestamp, by that host's clock
+   * @param bootNanos when the record was first seen with these values
    */
   public record Seen(long hostId, long ownerId, long generation, long timestamp, long bootNanos) {
 
-    /** Whether it is the same still: then that host has not renewed since. */
+    /** Whether a record still has these values, which means that the host has not renewed since. */
     public boolean isLike(long owner, long itsGeneration, long itsTimestamp) {
       return owner == ownerId && itsGeneration == generation && itsTimestamp == timestamp;
     }

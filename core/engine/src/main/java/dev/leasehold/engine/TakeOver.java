@@ -8,7 +8,7 @@ import dev.leasehold.lease.LostOwner;
 /**
  * A lease that was taken from a host that is gone and never gave it back.
  *
- * @param lease which: names, file, and the disk where one is known
+ * @param lease the lease: its names, file, and the disk where one is known
  * @param from the host that had it
  * @param pid the process for which it was taken
  * @param label what that process calls itself

@@ -18,7 +18,7 @@ final class Holder {
   boolean commandActive;
   int killAttempts;
 
-  /** Whether the attempts counted are those that do not ask any more. */
+  /** Whether {@code killAttempts} counts forced kills, and no longer graceful requests. */
   boolean killedForGood;
 
   private @Nullable PendingWrites pendingWrites;
@@ -33,7 +33,7 @@ final class Holder {
     this.label = label;
   }
 
-  /** Always the same object. */
+  /** The holder's pending writes; every call returns the same object. */
   PendingWrites pendingWrites() {
     if (pendingWrites == null) {
       pendingWrites = new PendingWrites(process, HolderTable.describe(this));

@@ -64,10 +64,10 @@ public final class HolderTable {
   }
 
   /**
-   * Goes on with a registration of the program before this one, under its number. A command is
-   * under way for it: {@link #end} must follow.
+   * Resumes a registration of the previous daemon under its old number. It starts with a command in
+   * progress, so {@link #end} must follow.
    *
-   * @param process it, alive or not
+   * @param process the holder's process, alive or not
    * @param onExit as for {@link #register}
    */
   public void resume(HolderSnapshot before, Processes.Handle process, Consumer<HolderId> onExit) {
@@ -130,8 +130,8 @@ public final class HolderTable {
   }
 
   /**
-   * Its connection ended with the program before this one, and nobody will close it: the
-   * registration ends with its process.
+   * Makes a registration end with its process. Its connection ended with the previous daemon, so
+   * nobody will close it.
    *
    * @param onExit as for {@link #register}
    */
@@ -154,7 +154,7 @@ public final class HolderTable {
     }
   }
 
-  /** Those that have come, gone or changed since the last call, for the journal. */
+  /** The holders that were added, removed or changed since the last call, for the journal. */
   public Set<HolderId> takeChanged() {
     synchronized (lock) {
       Set<HolderId> taken = Set.copyOf(changed);
@@ -163,7 +163,7 @@ public final class HolderTable {
     }
   }
 
-  /** It could not be told of these. */
+  /** Marks these holders as changed again, because the journal could not record them. */
   public void changedStill(Set<HolderId> again) {
     synchronized (lock) {
       changed.addAll(again);
@@ -263,8 +263,8 @@ public final class HolderTable {
   }
 
   /**
-   * What leases that are taken from this holder have to wait for; empty if its process lives on, or
-   * left nothing behind. To be asked before {@link #remove}.
+   * The pending writes that this holder's leases must wait for; empty if its process lives on, or
+   * left none. Call this before {@link #remove}.
    */
   public Optional<PendingWrites> pendingWritesOf(HolderId id) {
     Optional<PendingWrites> pendingWrites;
@@ -293,7 +293,7 @@ public final class HolderTable {
     }
   }
 
-  /** For the killing of holders, with the lock held. */
+  /** Finds a holder, for {@link Stopper}. The caller must hold the lock. */
   Optional<Holder> find(HolderId id) {
     return Optional.ofNullable(holders.get(id));
   }

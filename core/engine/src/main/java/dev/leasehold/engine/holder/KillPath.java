@@ -12,8 +12,8 @@ import java.util.OptionalInt;
  * @param path the program
  * @param arguments its arguments in one string, see {@link #argv}
  * @param appendPid append the holder's pid as last argument in recovery
- * @param runner the program that runs it, as another user for example, and its arguments; empty:
- *     none
+ * @param runner a wrapper command with its arguments, for example to run the program as another
+ *     user; empty for none
  */
 public record KillPath(String path, String arguments, boolean appendPid, List<String> runner) {
   private static final int MAX_ARGV = 8;
@@ -23,7 +23,7 @@ public record KillPath(String path, String arguments, boolean appendPid, List<St
     runner = List.copyOf(runner);
   }
 
-  /** Run as this program is. */
+  /** Creates a kill program without a runner, which runs with the rights of this process. */
   public KillPath(String path, String arguments, boolean appendPid) {
     this(path, arguments, appendPid, List.of());
   }

@@ -4,9 +4,9 @@ package dev.leasehold.engine.holder;
 import dev.leasehold.engine.port.Processes;
 
 /**
- * What the process of a holder leaves behind: writes that it gave to the kernel, and that may land
- * after its end. Its leases wait for them, whoever gives them up: another host that had the lease
- * meanwhile would have its data overwritten. Thread-safe.
+ * The writes that a holder's process gave to the kernel, and that may land after it has exited. The
+ * holder's leases are not released before these writes have settled, whoever releases them:
+ * otherwise they could overwrite the data of the next owner. Thread-safe.
  */
 public final class PendingWrites {
   private final Processes.Handle process;
@@ -16,7 +16,7 @@ public final class PendingWrites {
   private boolean settled;
 
   /**
-   * @param who for a log
+   * @param who describes the process in log messages
    */
   PendingWrites(Processes.Handle process, String who) {
     this.process = process;
@@ -24,9 +24,9 @@ public final class PendingWrites {
   }
 
   /**
-   * Of a process that ended before this program began, and that is no holder.
+   * The pending writes of a process that exited before this daemon started, and is not a holder.
    *
-   * @param who for a log
+   * @param who describes the process in log messages
    */
   public static PendingWrites ofEnded(Processes.Handle process, String who) {
     PendingWrites left = new PendingWrites(process, who);
@@ -35,7 +35,7 @@ public final class PendingWrites {
     return left;
   }
 
-  /** Whether nothing of it can land any more; to be asked again and again until it is true. */
+  /** Whether no write of the process can land any more. Poll this until it is true. */
   public boolean settled() {
     synchronized (this) {
       if (settled) {
@@ -56,35 +56,38 @@ public final class PendingWrites {
     return true;
   }
 
-  /** For a log, e.g. {@code process 4242 (guest web1)}. */
+  /** Describes the process for a log, e.g. {@code process 4242 (guest web1)}. */
   public String who() {
     return who;
   }
 
-  /** Its process id. */
+  /** The id of the process. */
   public int pid() {
     return process.id().pid();
   }
 
-  /** Where writes of it may still land, in words; may be empty. */
+  /** Describes where writes of the process may still land; may be empty. */
   public String mayLandOn() {
     return process.mayLandOn();
   }
 
-  /** Its leases are lost: what it wrote is never to land. Returns at once. */
+  /** Tries to keep the writes from ever landing, because the leases are lost. Returns at once. */
   public void cutOff() {
     process.cutOff();
   }
 
   /**
-   * Whether leases that are taken from it must wait: it is ending or has ended, and something may
-   * still land. A process that lives and gives a lease up knows what it does.
+   * Whether the process's leases must wait: it is exiting or has exited, and a write may still
+   * land. A live process that releases a lease is responsible for its own writes.
    */
   boolean mustBeAwaited() {
     return process.ending() && !settled();
   }
 
-  /** A lease waits for it: its process is watched until it is settled, also without a holder. */
+  /**
+   * Notes that a lease waits for these writes, so the process is watched until they have settled,
+   * even after its registration is gone.
+   */
   public synchronized void await() {
     awaited = true;
   }

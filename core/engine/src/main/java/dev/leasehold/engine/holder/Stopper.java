@@ -19,8 +19,8 @@ import java.util.OptionalInt;
 public record Stopper(HolderTable table, Processes processes, Clock clock) {
 
   /**
-   * Attempts per holder to stop it gracefully, and again as many to kill it; after those only its
-   * end or the watchdog helps.
+   * Attempts per holder to stop it gracefully, and again as many to kill it; after that, the
+   * watchdog resets the host unless the holder exits.
    */
   public static final int MAX_ATTEMPTS = 100;
 
@@ -29,7 +29,7 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
   /**
    * What one step did.
    *
-   * @param holder whom it concerned, as it was before
+   * @param holder the holder as it was before the step
    * @param action in words, e.g. "SIGTERM" or "killpath /usr/bin/x"; empty if the step only counted
    * @param stuck whether this was the last attempt to kill it
    */
@@ -37,10 +37,11 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
 
   /**
    * One step of killing a holder, at most one a second and {@link #MAX_ATTEMPTS} of each kind. The
-   * first that is not graceful is not held up by those that were: a long graceful period must not
-   * use up the attempts that count.
+   * first forced step is not delayed by earlier graceful ones: a long graceful period must not use
+   * up the attempts that count.
    *
-   * @param graceful its kill program, once, or SIGTERM; else SIGKILL; all within its restrictions
+   * @param graceful true to run the holder's kill program (once) or send SIGTERM, false to send
+   *     SIGKILL; the holder's restrictions apply
    * @return empty if it was not yet time, or too often tried, or the holder has ended
    */
   public Optional<Step> step(HolderId id, boolean graceful) {
@@ -77,7 +78,9 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
         new Step(before, Optional.of(signal == SIGKILL ? "SIGKILL" : "SIGTERM"), last));
   }
 
-  /** What was done, in words; empty if the program could not be started. */
+  /**
+   * Runs a holder's kill program. Returns a description for the log, or empty if it did not start.
+   */
   private Optional<String> run(KillPath killPath, Holder holder) {
     List<String> program = killPath.argv(OptionalInt.of(holder.process.id().pid()));
     if (!processes.run(program)) {
@@ -94,7 +97,7 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
    * escalation.
    *
    * @param killPath as it was when the lease was acquired; its pid argument is never appended
-   * @param restrictions likewise
+   * @param restrictions as they were when the lease was acquired
    */
   public void requested(
       HolderId id, boolean force, Optional<KillPath> killPath, Restrictions restrictions) {
@@ -109,15 +112,15 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
       processes.run(killPath.get().argv(OptionalInt.empty()));
       return;
     }
-    // Each request knows one substitution only, unlike recovery.
+    // A request applies only one signal substitution, unlike recovery.
     boolean kill = force ? !restrictions.sigkill() : restrictions.sigterm();
     process.get().signal(kill ? SIGKILL : SIGTERM);
   }
 
   /**
-   * The leases of a holder are lost and others may take them soon: what it wrote is never to land.
-   * Nothing happens before it was killed for good, or is on its way out: asked to stop, it may be
-   * writing in good order.
+   * Keeps a holder's pending writes from landing, because its leases are lost and other hosts may
+   * take them soon. Does nothing until the holder was killed by force or is exiting: a holder that
+   * was only asked to stop may be shutting down cleanly.
    */
   public void cutOff(HolderId id) {
     Optional<Processes.Handle> process;
@@ -130,8 +133,8 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
   }
 
   /**
-   * What may still land of a holder that keeps its leases although it was killed for good, or is on
-   * its way out: it hangs on storage, or has left its connection to another process.
+   * The pending writes of a holder that still has its leases although it was killed by force or is
+   * exiting. Such a holder hangs on storage, or has left its connection to another process.
    */
   public Optional<PendingWrites> lingering(HolderId id) {
     Optional<PendingWrites> left;

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * How this host stands in one lockspace with regard to an outage of its storage.
+ * This host's readiness for, or progress in, a storage outage in one lockspace.
  *
  * @param hasLeaseholdFormat whether the lockspace has Leasehold's format, or is being converted to
  *     it

@@ -27,6 +27,6 @@ public interface Outages {
    */
   void want(Name lockspace, Member host);
 
-  /** How this host stands; empty if it has no delta lease in the lockspace. Does no I/O. */
+  /** This host's outage state; empty if it has no delta lease in the lockspace. Does no I/O. */
   Optional<OutageView> view(Name lockspace);
 }

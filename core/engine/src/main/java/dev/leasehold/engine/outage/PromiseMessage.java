@@ -41,7 +41,9 @@ public sealed interface PromiseMessage {
   enum Verdict {
     /** The witness promises, and will do so again. */
     PROMISED,
-    /** Somebody wants the asker's disks, or the asker is fenced: no longer promise will follow. */
+    /**
+     * Somebody wants the asker's disks, or the asker is fenced: the promise will not be extended.
+     */
     REFUSED,
     /** The witness leaves, and gives up the short time until the asker renews again. */
     FAREWELL

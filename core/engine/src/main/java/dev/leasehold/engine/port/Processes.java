@@ -26,10 +26,11 @@ public interface Processes {
   }
 
   /**
-   * A process that has ended while this program did not run: what it wrote may still land.
+   * Returns a handle for a process that exited while this program was not running, and whose writes
+   * may still land.
    *
    * @param files where it may have written to, as far as that is known; empty if it is not
-   * @throws UnsupportedOperationException where no engine goes on with what another one had
+   * @throws UnsupportedOperationException if this implementation does not support resuming
    */
   default Handle ended(ProcessId id, List<String> files) {
     throw new UnsupportedOperationException("process " + id.pid() + " has ended");
@@ -62,45 +63,45 @@ public interface Processes {
    * the writes that it had begun. Close to stop watching. Thread-safe.
    */
   interface Handle extends AutoCloseable {
-    /** Identity. */
+    /** The identity of the process. */
     ProcessId id();
 
-    /** Whether it is still running (a zombie is not). */
+    /** Whether the process is still running (a zombie is not). */
     boolean alive();
 
     /**
-     * It is to get leases: from now on it is noted where it writes to, for {@link #settled}. To be
-     * called while it lives; does nothing where that is known anyway.
+     * Starts tracking where the process writes, for {@link #settled}, because it is about to get
+     * leases. Call this while the process is alive. Does nothing if that is known already.
      */
     default void noteWrites() {}
 
     /**
-     * Whether it runs no code of its own any more: it has ended, or is on its way out and perhaps
-     * stuck there. True whenever {@link #alive} is false; never false again. Whoever closes a
-     * connection and is not ending does so by his own will.
+     * Whether the process no longer runs its own code: it has exited, or is exiting and perhaps
+     * stuck there. True whenever {@link #alive} is false, and once true, always true. A process
+     * that closes a connection while this is false has done so on purpose.
      */
     boolean ending();
 
     /**
-     * Whether it has ended <em>and</em> nothing that it wrote can reach a disk any more: no request
-     * to a storage server, no cached data, no queued block I/O. Only then may its leases be given
-     * to somebody else, or the watchdog be disarmed. False while it lives, and as long as that is
-     * not known; once true, always true. Cheap, does no I/O itself and never waits: to be asked
-     * again every now and then, which may begin what finds it out.
+     * Whether the process has exited <em>and</em> nothing that it wrote can reach a disk any more:
+     * no request to a storage server, no cached data, no queued block I/O. Only then may its leases
+     * be given to somebody else, or the watchdog be disarmed. False while it lives, and as long as
+     * that is not known; once true, always true. Cheap, does no I/O itself and never waits: poll
+     * it, because a call may start the background work that finds the answer.
      */
     boolean settled();
 
     /**
-     * Its leases are lost, and it is being killed: have what it wrote never land, at the price of
-     * errors for others that use the same storage through this host. Only {@link #settled} tells
-     * whether that succeeded. Returns at once; may be repeated, and called before it has ended.
-     * Never to be called while its leases are good.
+     * Tries to keep the process's writes from ever landing, because its leases are lost and it is
+     * being killed. This may cause errors for others that use the same storage on this host. Only
+     * {@link #settled} tells whether it succeeded. Returns at once; may be repeated, and may be
+     * called before the process has exited. Never call this while the leases are valid.
      */
     void cutOff();
 
     /**
-     * Where writes of it may still land, in words for a log, e.g. {@code nfs1:/images}; empty if
-     * that is nowhere, or not known.
+     * Describes where writes of the process may still land, for a log, e.g. {@code nfs1:/images};
+     * empty if that is nowhere, or not known.
      */
     String mayLandOn();
 

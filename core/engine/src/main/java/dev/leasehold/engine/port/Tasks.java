@@ -22,8 +22,8 @@ public interface Tasks {
 
   /**
    * Runs jobs side by side and returns when all have ended. A single one runs on the calling task.
-   * The stacks of thousands would fill the heap, so after each 128 it waits for the last one; but
-   * only for a second, since that may hang.
+   * The stacks of thousands of jobs would fill the heap, so after every 128 jobs it waits for the
+   * last one, but for at most a second, since that job may hang.
    *
    * @param jobs each bounded by its own deadlines
    */
@@ -41,7 +41,7 @@ public interface Tasks {
         }
       }
     } finally {
-      // Even if not all could be started: none goes on behind the caller's back.
+      // Wait even if not all jobs could be started, so that none outlives this call.
       for (Task task : started) {
         while (!task.join(Duration.ofHours(1))) {
           // A job that waits for a dead owner takes long; its wait can be called off.
@@ -55,11 +55,11 @@ public interface Tasks {
 
   /** A started task. */
   interface Task {
-    /** Whether its body has ended. */
+    /** Whether the task's body has ended. */
     boolean ended();
 
     /**
-     * Waits for its end.
+     * Waits for the task to end.
      *
      * @return whether it has ended
      */
@@ -71,7 +71,7 @@ public interface Tasks {
    * at the state, then {@link #await} that version.
    */
   interface Signal {
-    /** How often it was raised. */
+    /** How often the signal was raised. */
     long version();
 
     /** Raises the version and wakes every waiter. */

@@ -10,12 +10,12 @@ import java.util.OptionalLong;
  */
 public interface Watchdog {
 
-  /** Whether a reset is really armed by {@link Test#live}; if not, that is said loudly. */
+  /** Whether a reset is really armed by {@link Test#live}; if not, the administrator is warned. */
   boolean protects();
 
   /**
-   * In words, for status, e.g. "wdmd, fires after 60 s" or "none: leases are guarded by killing
-   * only".
+   * Describes the watchdog for the status, e.g. "wdmd, fires after 60 s" or "none: leases are
+   * guarded by killing only".
    */
   String description();
 
@@ -25,7 +25,7 @@ public interface Watchdog {
   }
 
   /**
-   * This process ends in order, with no lockspace joined: stops what it has started.
+   * Stops what this object has started. Called at a clean exit, when no lockspace is joined.
    *
    * @return what an administrator must know; empty if nothing happens to the host
    */
@@ -34,8 +34,8 @@ public interface Watchdog {
   }
 
   /**
-   * When this host is reset whatever is done: a program before this one armed it, and nobody can
-   * disarm it any more.
+   * The time of an unavoidable reset: a previous process armed the watchdog, and nobody can disarm
+   * it any more.
    *
    * @return CLOCK_MONOTONIC seconds, at the latest; empty if no such reset is coming
    */
@@ -52,8 +52,8 @@ public interface Watchdog {
   Test open(String name) throws WatchdogException;
 
   /**
-   * As {@link #open}, for a lockspace that the program before this one had joined, and that is gone
-   * on with: its test goes on, too, if it can.
+   * Like {@link #open}, for a lockspace that is resumed from the previous process. The lockspace's
+   * existing test is continued if possible.
    */
   default Test goOn(String name) throws WatchdogException {
     return open(name);
@@ -77,9 +77,9 @@ public interface Watchdog {
     void close();
   }
 
-  /** Where nothing resets the host. */
+  /** A test that does nothing, for hosts without a watchdog. */
   enum Unarmed implements Test {
-    /** All are alike. */
+    /** The only instance. */
     INSTANCE;
 
     @Override

@@ -32,7 +32,7 @@ record AcquireCommand(
     LeaseHolders holders,
     HolderNotes notes) {
 
-  /** Acquires for a holder whose command this is. */
+  /** Runs the command. The caller has already begun a command for this holder. */
   AcquireResult run(HolderId id, AcquireRequest request) {
     Optional<HolderSnapshot> holder = context.holders().get(id);
     if (holder.isEmpty()) {
@@ -64,7 +64,7 @@ record AcquireCommand(
     }
     request.options().progress().waitingForHolder(refusal, deadline);
     try (CommandWaits.Wait wait = context.waits().begin(holder, List.of(), deadline)) {
-      // About a second, not the same for all who wait for one lease.
+      // Wait about a second, with jitter, so that waiters for one lease do not collide.
       return context.holders().living(holder)
           && wait.sleep(Duration.ofMillis(500 + context.ports().random().nextInt(1000)));
     }
@@ -122,7 +122,7 @@ record AcquireCommand(
     }
   }
 
-  /** Used once, by one task. */
+  /** One attempt to acquire all leases of the request. Used once, by one task. */
   private final class Attempt {
     private final HolderSnapshot holder;
     private final AcquireRequest request;
@@ -144,7 +144,10 @@ record AcquireCommand(
         this.place = place;
       }
 
-      /** What is to be acquired on the disk for it. */
+      /**
+       * The resource to acquire on the disk; empty if this host has the lease already or refused
+       * it.
+       */
       Optional<Resource> fresh() {
         return place instanceof LocalDecision.Fresh(Token token)
             ? Optional.of(token.resource)
@@ -193,7 +196,7 @@ record AcquireCommand(
         granted = true;
         return result;
       } finally {
-        // However it ends: what nobody was told of must not stay taken.
+        // However the attempt ends, leases that were not granted must not stay held.
         if (!granted) {
           undo();
         }
@@ -211,7 +214,7 @@ record AcquireCommand(
         parts.add(part);
         part.fresh().ifPresent(mine::add);
         if (place instanceof LocalDecision.Refused) {
-          // The others only matter for which refusal comes first: not worth waiting for.
+          // The other leases only affect which refusal is reported, so do not wait for them.
           wait.callOff(CommandWaits.Reason.OTHER_REFUSED);
           return;
         }
@@ -219,8 +222,8 @@ record AcquireCommand(
     }
 
     /**
-     * Whoever comes after this program must know what it was acquiring, and for whom; and of what
-     * its holders were told.
+     * Writes the journal, and returns a refusal if that fails. The next daemon must know which
+     * leases were being acquired and for whom, and which were granted.
      */
     private Optional<Refusal> unrecorded() {
       try {
@@ -264,9 +267,12 @@ record AcquireCommand(
       part.acquired = failure.isEmpty();
     }
 
-    // ---- why not ----
+    // ---- refusals ----
 
-    /** The first in request order; one that was only called off because of another is the last. */
+    /**
+     * The first refusal in request order. A lease that was only called off because of another
+     * refusal is reported last.
+     */
     private Optional<Refusal> firstRefusal() {
       Optional<Refusal> calledOff = Optional.empty();
       for (Part part : parts) {
@@ -322,11 +328,11 @@ record AcquireCommand(
           .formatted(time);
     }
 
-    // ---- the end ----
+    // ---- granting and undoing ----
 
     /**
-     * The tokens become the holder's first, so that recovery sees them; only then it is certain
-     * that a lockspace that is still good now was good when they were given (5.4).
+     * Grants the tokens first, so that recovery sees the holder, and then checks the lockspaces.
+     * Only in this order does a valid lockspace prove that it was valid at the grant (5.4).
      */
     private Optional<Refusal> grant() {
       if (!context.table().grant(holder.id(), tokens())) {

@@ -8,13 +8,13 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * How an acquire command goes about it.
+ * The options of an acquire command.
  *
- * @param choices what is done otherwise than by default
+ * @param choices the deviations from the default behaviour
  * @param patience if present, a lease that is in use is tried again until this much boot time has
  *     passed, and no wait lasts longer
  * @param label if present, replaces what the holder called itself
- * @param progress told what is waited for
+ * @param progress is told what the command waits for
  */
 public record AcquireOptions(
     Set<Choice> choices,
@@ -22,7 +22,7 @@ public record AcquireOptions(
     Optional<HolderLabel> label,
     AcquireProgress progress) {
 
-  /** Something that is done otherwise than by default. */
+  /** A deviation from the default behaviour. */
   public enum Choice {
     /** Read the lock value block with each lease (EINVAL where the area has no room for it). */
     LVB,
@@ -38,8 +38,8 @@ public record AcquireOptions(
      */
     REENTRANT,
     /**
-     * A refusal does not find out who holds the lease, for people; that costs a few reads, and a
-     * moment if the lease was acquired just now.
+     * A refusal does not name the holder. Finding the holder costs a few reads, and a short wait if
+     * the lease was acquired just now.
      */
     UNEXPLAINED
   }
@@ -57,29 +57,29 @@ public record AcquireOptions(
     return choices.contains(choice);
   }
 
-  /** With one more choice. */
+  /** Returns a copy with one more choice. */
   public AcquireOptions with(Choice choice) {
     EnumSet<Choice> more = EnumSet.of(choice);
     more.addAll(choices);
     return new AcquireOptions(more, patience, label, progress);
   }
 
-  /** Not waiting for owners that may be dead. */
+  /** Returns a copy that does not wait for owners that may be dead. */
   public AcquireOptions withoutWaiting() {
     return with(Choice.OWNER_NOWAIT);
   }
 
-  /** Trying again until {@code limit} has passed. */
+  /** Returns a copy that retries until {@code limit} has passed. */
   public AcquireOptions waitingUpTo(Duration limit) {
     return new AcquireOptions(choices, Optional.of(limit), label, progress);
   }
 
-  /** Naming the holder. */
+  /** Returns a copy that gives the holder this label. */
   public AcquireOptions named(HolderLabel name) {
     return new AcquireOptions(choices, patience, Optional.of(name), progress);
   }
 
-  /** Telling what is waited for. */
+  /** Returns a copy that reports its waits to {@code listener}. */
   public AcquireOptions reportingTo(AcquireProgress listener) {
     return new AcquireOptions(choices, patience, label, listener);
   }

@@ -4,15 +4,15 @@ package dev.leasehold.engine.resource;
 import dev.leasehold.lease.OwnerWait;
 
 /**
- * Told by an acquire command what it is waiting for. Called on the command's tasks, without locks;
- * must return soon. The same wait may be reported several times.
+ * Receives reports of what an acquire command is waiting for. Called on the command's tasks,
+ * without locks; must return soon. The same wait may be reported several times.
  */
 public interface AcquireProgress {
   /** Does nothing. */
   AcquireProgress SILENT = new AcquireProgress() {};
 
   /**
-   * The owner's host shows no sign of life; the lease is taken when it is provably dead
+   * The owner's host does not renew; the lease is taken when it is provably dead
    * (docs/spec/algorithms.md 3.2).
    *
    * @param wait who is waited for, and until when at the latest

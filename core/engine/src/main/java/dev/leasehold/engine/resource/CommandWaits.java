@@ -20,9 +20,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Everything that waits here, for an owner, for patience or for the next attempt, and that has to
- * stop waiting when the engine stops, or when a holder or a lockspace comes to its end.
- * Thread-safe.
+ * Tracks every wait (for an owner, for a lease in use, or for a retry), and calls it off when the
+ * engine stops, its holder ends, or its lockspace is lost. Thread-safe.
  */
 final class CommandWaits {
   static final long NO_LIMIT = Long.MAX_VALUE;
@@ -66,9 +65,10 @@ final class CommandWaits {
   }
 
   /**
-   * The waits of one command, until they are closed. What happened just before counts too.
+   * Registers the waits of one command, until they are closed. They are called off at once if a
+   * reason for that exists already.
    *
-   * @param members the lockspaces that it needs
+   * @param members the lockspaces that the command needs
    * @param deadline bootNanos at which the caller's patience is over, or {@link #NO_LIMIT}
    */
   Wait begin(HolderId holder, List<MemberLockspace> members, long deadline) {
@@ -118,8 +118,7 @@ final class CommandWaits {
   }
 
   /**
-   * For work in the background: its waits end as soon as there is nothing to wait for any more,
-   * since the lockspace is dead, or the engine stops.
+   * A pause for background work. It is called off when the lockspace is dead or the engine stops.
    */
   Pause whileAlive(MemberLockspace member) {
     return new StopSwitch(clock, lockspaceEnded, () -> stopped || member.dead());
@@ -151,18 +150,18 @@ final class CommandWaits {
       stop.callOff();
     }
 
-    /** Remembers who is being waited for, for words. */
+    /** Remembers which owner is being waited for, for the error message. */
     void saw(OwnerWait wait) {
       lastSeen = wait;
     }
 
-    /** The owner of that resource if it was the last to be waited for. */
+    /** The last wait for an owner, if it was for this resource. */
     Optional<OwnerWait> lastWait(Resource resource) {
       return Optional.ofNullable(lastSeen)
           .filter(wait -> wait.leader().resourceName().sameName(resource.id().resource()));
     }
 
-    /** Why it was called off, if it was. */
+    /** Why the waits were called off; empty if they were not. */
     Optional<Reason> reason() {
       if (deadline != NO_LIMIT && clock.bootNanos() >= deadline) {
         callOff(Reason.PATIENCE_OVER);

@@ -15,11 +15,11 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 
-/** Conversions (docs/spec/algorithms.md 3.8). Thread-safe. */
+/** Converts leases between shared and exclusive mode (docs/spec/algorithms.md 3.8). Thread-safe. */
 record ConvertCommand(
     EngineContext context, Releaser releaser, UnsettledLeases lateWrites, HolderNotes notes) {
 
-  /** Converts for a holder whose command this is. */
+  /** Converts one lease. The caller has already begun a command for this holder. */
   GrantedLease convert(HolderId holder, ResourceId id, HoldMode mode, boolean ownerNowait)
       throws LeaseException {
     Token token =
@@ -30,7 +30,7 @@ record ConvertCommand(
     Resource resource = token.resource;
     resource.beginConversion(mode);
     try {
-      // What those who shared it here have written must not land on the exclusive holder's disk.
+      // Writes of former local sharers must not land once the lease is exclusive.
       if (mode == HoldMode.EXCLUSIVE
           && !lateWrites.await(resource, resource.member().timing().io())) {
         throw ErrorCode.EAGAIN.fault("resource " + id + ": " + lateWrites.words(resource));
@@ -45,7 +45,10 @@ record ConvertCommand(
     return token.view();
   }
 
-  /** Converts leases to shared ones side by side, for a holder whose command this is. */
+  /**
+   * Converts leases to shared mode in parallel. The caller has already begun a command for this
+   * holder.
+   */
   void shareAll(HolderId holder, List<ResourceId> ids) throws LeaseException {
     Queue<LeaseException> faults = new ConcurrentLinkedQueue<>();
     List<Runnable> jobs = new ArrayList<>();

@@ -37,7 +37,7 @@ public record CreatePolicy(
   /** The most host ids that any lease has room for. */
   public static final int MOST = 2000;
 
-  /** Like the lockspace, with room for as few host ids as will do, 0600. */
+  /** The lockspace's sizes, room for as few host ids as will do, and mode 0600. */
   public static final CreatePolicy DEFAULT =
       new CreatePolicy(
           Optional.empty(), SMALL, MOST, 0600, OptionalInt.empty(), OptionalInt.empty());
@@ -79,17 +79,17 @@ public record CreatePolicy(
     return sectors - LEADER_AND_REQUEST;
   }
 
-  /** With at most this many host ids; {@link #minHosts} is lowered to it if need be. */
+  /** Returns a copy with at most this many host ids; {@link #minHosts} is lowered if necessary. */
   public CreatePolicy withMaxHosts(int hosts) {
     return new CreatePolicy(geometry, Math.min(minHosts, hosts), hosts, permissions, uid, gid);
   }
 
-  /** With at least this many host ids. */
+  /** Returns a copy with at least this many host ids. */
   public CreatePolicy withMinHosts(int hosts) {
     return new CreatePolicy(geometry, hosts, maxHosts, permissions, uid, gid);
   }
 
-  /** With other permission bits and owners. */
+  /** Returns a copy with other permission bits, owner and group. */
   public CreatePolicy owned(int mode, OptionalInt owner, OptionalInt group) {
     return new CreatePolicy(geometry, minHosts, maxHosts, mode, owner, group);
   }

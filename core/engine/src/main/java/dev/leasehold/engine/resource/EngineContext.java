@@ -42,12 +42,12 @@ record EngineContext(
     events.tell(call);
   }
 
-  /** One line for an administrator. */
+  /** Sends a one-line message for the administrator to the listeners. */
   void note(String words) {
     tell(listener -> listener.note(words));
   }
 
-  /** Work in the background for a resource. */
+  /** Starts background work for a resource. */
   void start(String what, Resource resource, Runnable body) {
     Tasks.Task _ = ports.tasks().start(what + " " + resource.id(), body);
   }

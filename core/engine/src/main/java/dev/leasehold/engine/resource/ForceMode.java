@@ -3,11 +3,11 @@ package dev.leasehold.engine.resource;
 
 /** How the holder of a requested lease is to be treated (docs/spec/algorithms.md 3.9). */
 public enum ForceMode {
-  /** Not at all: no request. */
+  /** No request: the holder is left alone. */
   NONE(0),
-  /** SIGKILL. */
+  /** The holder gets SIGKILL. */
   FORCE(1),
-  /** Its kill program, or SIGTERM. */
+  /** The holder's kill program is run, or it gets SIGTERM. */
   GRACEFUL(2);
 
   private final int number;

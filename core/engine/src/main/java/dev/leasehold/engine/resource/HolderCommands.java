@@ -58,11 +58,11 @@ public final class HolderCommands implements Leases {
   private final Map<HolderId, Predicate<List<GrantedLease>>> successors = new ConcurrentHashMap<>();
 
   /**
-   * No holders, no resources.
+   * Starts without holders and resources.
    *
    * @param directory the lockspaces that are joined
    * @param events the way to the listeners
-   * @param journal told of leases before they may be held
+   * @param journal records leases before they may be held
    * @param devices makes missing leases where there is no file system
    */
   public HolderCommands(
@@ -93,11 +93,11 @@ public final class HolderCommands implements Leases {
   }
 
   /**
-   * What recovery asks of those who know the holders.
+   * Creates the interface through which recovery finds and stops holders.
    *
-   * @param othersWork whether somebody works in a lockspace who is no holder: he cannot be killed,
-   *     but the lockspace is not left under him
-   * @param othersWrite whether a write of his may still land
+   * @param othersWork whether work that belongs to no holder is in progress in a lockspace; it
+   *     cannot be killed, but the lockspace is not left before it ends
+   * @param othersWrite whether a write of such work may still land
    */
   public HolderSupervision supervision(
       Predicate<MemberLockspace> othersWork, Predicate<MemberLockspace> othersWrite) {
@@ -130,7 +130,7 @@ public final class HolderCommands implements Leases {
     context.journal().writeIfPossible();
   }
 
-  /** A registration ends: by its process, or by its connection. */
+  /** Handles the end of a registration, whether its process exited or its connection closed. */
   private void ended(HolderId holder) {
     boolean now = context.holders().markEnded(holder);
     context.waits().holderEnded(holder);
@@ -157,11 +157,11 @@ public final class HolderCommands implements Leases {
   }
 
   /**
-   * Goes on with the holders and leases of the program before this one.
+   * Resumes the holders and leases of the previous process.
    *
-   * @param join joins a lockspace of it; whoever has leases in one that cannot be joined is left
-   *     out
-   * @param with does the work in a lockspace
+   * @param join resumes one of its lockspaces; leases in a lockspace that cannot be joined are not
+   *     resumed
+   * @param with runs the work for one lockspace
    */
   public void resume(
       Resumption before,
@@ -172,11 +172,11 @@ public final class HolderCommands implements Leases {
   }
 
   /**
-   * Puts a lease on record that no process has, but this program for a moment: if it is killed
-   * meanwhile, the next one gives the lease back. To be called before it is acquired.
+   * Records in the journal a lease that this process is about to hold briefly for itself, so that
+   * the next process releases it if this one is killed. Call this before acquiring the lease.
    *
-   * @return to be run when nothing of it can reach the disk any more
-   * @throws LeaseException it is not on record, and must not be acquired
+   * @return an action to run once no write to the lease can land any more
+   * @throws LeaseException if the lease could not be recorded; it must not be acquired then
    */
   public Runnable record(ResourceLocation where, MemberLockspace member) throws LeaseException {
     Resource resource = context.table().ownWork(where, member);
@@ -298,7 +298,7 @@ public final class HolderCommands implements Leases {
     }
   }
 
-  /** What becomes of leases that nobody here holds any more; tells the last fault. */
+  /** Disposes of leases that no local holder has any more, and returns the last fault. */
   private interface Disposal {
     Optional<LeaseException> of(List<Resource> resources);
   }
@@ -335,10 +335,11 @@ public final class HolderCommands implements Leases {
     }
   }
 
-  /** Takes the tokens away at once; the result is that of the last that failed, in their order. */
+  /** Takes the tokens from the holder at once. Returns the fault of the last lease that failed. */
   private Optional<LeaseException> releaseTokens(
       HolderId holder, List<Token> tokens, Disposal disposal) {
-    // A guest's leases may be released by somebody else, who has just killed it.
+    // The caller may be another process that has just killed the guest, so its writes may be
+    // pending.
     Optional<PendingWrites> pendingWrites = context.holders().pendingWritesOf(holder);
     List<Resource> toRelease = new ArrayList<>();
     for (Token token : tokens) {
@@ -397,7 +398,7 @@ public final class HolderCommands implements Leases {
 
   @Override
   public List<GrantedLease> inquire(HolderId holder) throws LeaseException {
-    context.holders().requireIdle(holder); // only a look: it must not keep a command out
+    context.holders().requireIdle(holder); // a query must not block other commands
     return context.table().leasesOf(holder);
   }
 
@@ -506,7 +507,7 @@ public final class HolderCommands implements Leases {
     try {
       releaseAllOf(holder);
     } catch (LeaseException e) {
-      // Free for others all the same, as soon as the host lease is given back.
+      // Other hosts can take the lease anyway once the host lease is released.
       context.note("a lease was not released: " + e.getMessage());
     }
     ended(holder);

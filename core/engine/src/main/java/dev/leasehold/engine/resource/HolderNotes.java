@@ -15,10 +15,10 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Writes the holder's note of a lease, after it was granted and without delaying that. It waits a
- * moment first: at most one write to a lease is in flight, and who gives the lease back at once
- * would wait for a note that nobody reads. A note that could not be written is only missing; one
- * that is out of date is bound to an older version of the lease and not shown
+ * Writes the holder's note of a lease, after it was granted and without delaying that. The write
+ * waits a moment: only one write to a lease may be in flight, so a holder that releases the lease
+ * at once would have to wait for a note that nobody reads. A note that could not be written is only
+ * missing; one that is out of date is bound to an older version of the lease and not shown
  * (docs/holder-note.md), so none is ever erased.
  */
 record HolderNotes(EngineContext context) {
@@ -26,7 +26,7 @@ record HolderNotes(EngineContext context) {
   /** How long a lease is held before its note is written. */
   static final Duration MOMENT = Duration.ofMillis(10);
 
-  /** How long a reader gives a note that may be on its way. */
+  /** How long a reader waits for a note that may be about to be written. */
   static final Duration FOLLOWS = MOMENT.multipliedBy(3);
 
   /** Writes the note in the background, if the lease is still held by then. */
@@ -49,7 +49,7 @@ record HolderNotes(EngineContext context) {
         write(resource.member(), lease.get(), note(resource, lease.get(), holder.get()));
       }
     } catch (LeaseException e) {
-      // Only words are missing; the storage's troubles are reported by those that matter.
+      // Only the note is missing. Other operations report trouble with the storage.
     } finally {
       resource.giveDisk();
     }

@@ -6,8 +6,8 @@ import dev.leasehold.engine.spi.EngineEvents;
 import dev.leasehold.ondisk.LeaseException;
 
 /**
- * Tells the journal what has changed since it was told last. Whoever returns from here knows that
- * everything is on record that had changed before he came, whoever wrote it. Thread-safe.
+ * Writes the changes of holders and leases to the journal. When a call returns normally, every
+ * change from before the call is recorded, by this or by another task. Thread-safe.
  */
 final class JournalWriter {
   private final LeaseJournal journal;
@@ -22,9 +22,9 @@ final class JournalWriter {
   }
 
   /**
-   * Before a lease may be held.
+   * Writes the changes; this must succeed before a lease may be held.
    *
-   * @throws LeaseException it is not on record
+   * @throws LeaseException if they could not be recorded
    */
   synchronized void write() throws LeaseException {
     LeaseJournal.Changes changes = table.takeChanges();
@@ -41,7 +41,8 @@ final class JournalWriter {
   }
 
   /**
-   * When something is given up, and has to be whatever happens: it is written with the next one.
+   * Writes the changes, but only logs a failure, for releases that must happen anyway. Unwritten
+   * changes are included in the next write.
    */
   synchronized void writeIfPossible() {
     try {

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * Acquires one lease on the disk (docs/spec/algorithms.md 3.7), from opening or making its file to
  * the check that the file's name still leads to what was acquired. Used once, by one task.
  *
- * @param waits of the command, which can be called off
+ * @param waits the waits of the command, which can be called off
  */
 record LeaseAcquirer(
     EngineContext context,
@@ -48,9 +48,10 @@ record LeaseAcquirer(
   private static final Duration LONGEST_PAUSE = Duration.ofMillis(250);
 
   /**
-   * It is not held. What is to be undone on the disk is being undone, and the resource is given up.
+   * The lease was not acquired. The resource is given up, and its traces on the disk are being
+   * undone.
    *
-   * @param calledOff only because the wait was called off
+   * @param calledOff whether it failed only because the wait was called off
    * @param freeAt when the lease will be free, if that is too late to wait for
    */
   record Failed(
@@ -63,7 +64,7 @@ record LeaseAcquirer(
     }
   }
 
-  /** Empty if the leader record (or the mode block) names us; the resource knows what is held. */
+  /** Acquires the lease. Returns empty on success; the resource then knows what is held. */
   Optional<Failed> acquire() {
     try {
       acquireUntilSettled();
@@ -83,7 +84,7 @@ record LeaseAcquirer(
   }
 
   private void acquireUntilSettled() throws LeaseException {
-    // Another host may need as long to make or to remove a lease file.
+    // Another host may need this long to create or remove a lease file.
     long window = Math.min(resource.member().timing().io().toNanos(), LONGEST_CREATION.toNanos());
     long end = context.clock().bootNanos() + window;
     Duration pause = FIRST_PAUSE;
@@ -106,7 +107,8 @@ record LeaseAcquirer(
     Optional<PaxosHold> born = open.lease().hold();
     resource.opened(open);
     born.ifPresent(hold -> resource.acquired(hold, context.clock().wallTime()));
-    // If the directory was unmounted, this file was found or made below: no other host sees it.
+    // If the directory was unmounted, this file lies below the mount point, where no other host
+    // sees it.
     resource.member().lookAtName();
     if (born.isEmpty()) {
       FormerOwner former = new FormerOwner();
@@ -139,7 +141,7 @@ record LeaseAcquirer(
   }
 
   private AcquireTerms terms() {
-    // Who does not wait has many leases to try, like a cleanup: small reads count there.
+    // A caller that does not wait, such as a cleanup, tries many leases, so small reads pay off.
     long noWait = options.has(Choice.OWNER_NOWAIT) ? 1 : 0;
     return AcquireTerms.of(request.mode())
         .with(Term.WANTED_LVER, request.wantLver().orElse(0))
@@ -152,8 +154,8 @@ record LeaseAcquirer(
   }
 
   /**
-   * The file may have been removed, and made anew, between its opening and its acquisition: then
-   * what we hold is nothing.
+   * Checks that the name still leads to the acquired file. If the file was removed, and perhaps
+   * recreated, since it was opened, the lease that we hold protects nothing.
    */
   private void checkName(OpenLease open) throws LeaseException, FileChanging {
     if (files.namesLeadTo(open, resource)) {
@@ -172,7 +174,10 @@ record LeaseAcquirer(
         ErrorCode.EAGAIN.fault(path + " is removed and made anew again and again"));
   }
 
-  /** Errors are only told (docs/spec/algorithms.md 3.7): the value is then zero. */
+  /**
+   * Reads the lock value block. An I/O error is only logged, and the value is then zero
+   * (docs/spec/algorithms.md 3.7).
+   */
   private void readLvb(OpenLease open) throws LeaseException {
     byte[] value;
     try {
@@ -191,7 +196,7 @@ record LeaseAcquirer(
 
   // ---- when it cannot be had ----
 
-  /** The resource is nobody's any more; what may still happen on the disk is dealt with. */
+  /** Abandons the resource, and undoes whatever the acquisition may have left on the disk. */
   private void giveUp(@Nullable PendingRelease retract) {
     resource.abandon();
     if (retract != null) {
@@ -205,7 +210,10 @@ record LeaseAcquirer(
     }
   }
 
-  /** A fault while the words are looked for costs the words, never the refusal. */
+  /**
+   * Builds the refusal and gives the resource up. If finding the holder fails, the refusal just
+   * lacks that explanation.
+   */
   private Failed refused(AcquireException e) {
     try {
       return explained(e, !options.has(Choice.UNEXPLAINED));
@@ -217,7 +225,10 @@ record LeaseAcquirer(
     }
   }
 
-  /** Why the lease was refused, and because of whom if that is asked; its disks are still open. */
+  /**
+   * Explains why the lease was refused, and names its holder if {@code naming}. The disks must
+   * still be open.
+   */
   private Failed explained(AcquireException e, boolean naming) {
     Optional<CommandWaits.Reason> calledOff =
         e.code() == ErrorCode.EPERM ? waits.reason() : Optional.empty();
@@ -253,8 +264,8 @@ record LeaseAcquirer(
   }
 
   /**
-   * What one acquisition hears of the owner it comes after: who waits is told at once, whoever
-   * listens to the engine when the lease is ours. Used by one task.
+   * Passes on what one acquisition learns about the lease's former owner. Waits are reported at
+   * once, a takeover only when the lease is ours. Used by one task.
    */
   private final class FormerOwner implements OwnerWait.Listener {
     private @Nullable LostOwner lost;
@@ -272,8 +283,10 @@ record LeaseAcquirer(
     }
 
     /**
-     * Until a renewal is missing the owner may well be alive, and the refusal would say that. And
-     * if the owner has witnesses, they may publish after the usual time that it is dead.
+     * Whether the owner's outage terms make the wait too long. False until the owner has missed a
+     * renewal: it may well be alive, and the refusal should then say so. If the owner has
+     * witnesses, it is false until the usual time has passed, because they may then publish that
+     * the owner is dead.
      */
     private boolean takesLong(OwnerWait owner) {
       Timing timing = resource.member().timing();
@@ -292,7 +305,7 @@ record LeaseAcquirer(
       lost = owner;
     }
 
-    /** To be called when the lease is ours. */
+    /** Reports the takeover, if there was one. Call this when the lease is ours. */
     void tellTakeOver() {
       LostOwner owner = lost;
       if (owner != null) {

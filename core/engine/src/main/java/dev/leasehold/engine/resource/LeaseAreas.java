@@ -20,7 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Looking at lease areas and initialising them, without holding a lease. Thread-safe. */
+/** Reads and initialises lease areas without holding their leases. Thread-safe. */
 record LeaseAreas(EngineContext context, LeaseHolders holders) {
 
   /** What is done with the first disk of a lease. */
@@ -55,7 +55,7 @@ record LeaseAreas(EngineContext context, LeaseHolders holders) {
     return look(where, (disk, timeout) -> owners(where, disk, timeout));
   }
 
-  /** Our own holders from the table, all others from the disk. */
+  /** Lists a lease's holders: local ones from the table, all others from the disk. */
   List<LeaseHolder> whoHolds(ResourceLocation where) throws LeaseException {
     MemberLockspace member = context.directory().joined(where.id().lockspace()).orElse(null);
     List<LeaseHolder> found =
@@ -122,7 +122,7 @@ record LeaseAreas(EngineContext context, LeaseHolders holders) {
     } finally {
       Runnable end =
           () -> {
-            // It would wipe out a lease that was acquired meanwhile.
+            // A late write of this format would wipe out a lease that was acquired meanwhile.
             stores.forEach(store -> store.awaitWritesSettled());
             stores.forEach(BlockStore::close);
             context.table().endFormat(where.id());

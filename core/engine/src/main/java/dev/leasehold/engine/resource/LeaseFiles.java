@@ -41,14 +41,14 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   private static final int MAX_DISKS = 4;
   private static final Duration POLL = Duration.ofMillis(250);
 
-  /** The lease file is not the one that its name will lead to in a moment: open it again. */
+  /** The lease file is being created, removed or replaced: the caller should open it again. */
   static final class FileChanging extends Exception {
     @Serial private static final long serialVersionUID = 1L;
 
     private final LeaseException reason;
 
     /**
-     * @param reason what the caller is told if it stays like that
+     * @param reason the error to report if retries do not help
      */
     FileChanging(LeaseException reason) {
       super(reason);
@@ -170,9 +170,9 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   // ---- making ----
 
   /**
-   * A file that may appear.
+   * A lease file whose creation timed out, and that may still appear.
    *
-   * @param underWay whether the kernel still works on it
+   * @param underWay whether the kernel is still working on its creation
    */
   record Expected(BornHeld born, BooleanSupplier underWay) {}
 
@@ -209,7 +209,10 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     }
   }
 
-  /** Its directory is none, so it is a lease device. Nothing is born held there. */
+  /**
+   * Creates the lease on a lease device, which is what a parent path that is not a directory means.
+   * A new lease on a device is free, not born held.
+   */
   private OpenLease makeOnDevice(Resource resource, Pause wait)
       throws LeaseException, FileChanging {
     String path = resource.firstDisk().path();
@@ -219,7 +222,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
       return existing(resource);
     } catch (LeaseException e) {
       if (e.code() == ErrorCode.ENOENT) {
-        throw new FileChanging(e); // a cleanup was quick
+        throw new FileChanging(e); // a cleanup has removed it already
       }
       throw e;
     }
@@ -260,7 +263,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
       case Publication.Unknown unknown -> {
         resource.mayAppear(new Expected(born, unknown.underWay()));
         OpenLease open = awaitAppearance(resource, path, unknown.underWay(), wait);
-        // Whoever made it: the ordinary acquisition finds out who owns it.
+        // Whoever created the file, the ordinary acquisition finds out who owns it.
         resource.mayAppear(null);
         yield open;
       }
@@ -304,8 +307,9 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   }
 
   /**
-   * It is not known whether the file got its name; nothing may be assumed but what can be read. And
-   * while the kernel works on it, another host's file may have the name, and lose it to ours.
+   * Waits for a lease file whose creation had an unknown outcome, and opens it. The file is not
+   * opened while the kernel still works on the request: another host's file may have the name then,
+   * and lose it to ours.
    */
   private OpenLease awaitAppearance(
       Resource resource, String path, BooleanSupplier underWay, Pause wait) throws LeaseException {
@@ -315,11 +319,12 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
         continue;
       }
       try {
-        // If the directory was unmounted meanwhile, it was made below, and no other host sees it.
+        // If the directory was unmounted meanwhile, the file lies below the mount point, where no
+        // other host sees it.
         resource.member().lookAtName();
         return open(resource);
       } catch (LeaseException notYet) {
-        // Looked for again.
+        // Try again at the next poll.
       }
     }
     throw ErrorCode.AIO_TIMEOUT.fault(
@@ -331,10 +336,10 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   // ---- a file that was made late ----
 
   /**
-   * Looks whether a publication took effect after all.
+   * Checks whether a publication took effect after all.
    *
    * @return empty if the file is there, and not ours to release: somebody else's, or acquired since
-   * @throws LeaseException ENOENT it is not there; else it cannot be told
+   * @throws LeaseException ENOENT if the file is not there; any other code if that is unknown
    */
   Optional<OpenLease> lookFor(Resource resource, BornHeld born) throws LeaseException {
     Duration timeout = resource.member().timing().io();
@@ -366,7 +371,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   /**
    * Whether the names of a lease still lead to the files that are open.
    *
-   * @throws LeaseException that cannot be told
+   * @throws LeaseException if that cannot be determined
    */
   boolean namesLeadTo(OpenLease open, Resource resource) throws LeaseException {
     Duration timeout = resource.member().timing().io();
@@ -388,7 +393,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     }
   }
 
-  /** The open file was removed, says its server. */
+  /** Whether the fault is ESTALE: the server says that the open file was removed. */
   static boolean isStale(LeaseException e) {
     return e.code() == ErrorCode.ESTALE
         || (e.getCause() instanceof LeaseException cause && isStale(cause));
@@ -454,7 +459,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
           ErrorCode.LEADER_MAGIC, path + " was given up for removal but is still there" + remedy);
     }
     if (leader.magic() == LeaderRecord.PAXOS_MAGIC) {
-      // Between the two looks its maker has come to an end.
+      // The file's creator has finished between our two reads.
       return Unusable.changing(
           ErrorCode.LEADER_MAGIC, path + " was being made a moment ago; try again");
     }

@@ -23,11 +23,11 @@ import java.util.UUID;
  * @param local whether it is this very engine
  * @param mode how it is held
  * @param pid the holder process on that host, if its note or our own table tells
- * @param who what it calls itself, e.g. {@code guest web1} or a command line, likewise
- * @param guestUuid the guest's UUID, if it is a guest that has one, likewise
+ * @param who what it calls itself, e.g. {@code guest web1} or a command line, if known
+ * @param guestUuid the guest's UUID, if it is a guest that has one and it is known
  * @param disk the disk that the lease is for, if the note or our own table tells
  * @param since when it was acquired, in wall-clock time
- * @param sinceExact whether {@code since} was noted down by the owner; otherwise it is reckoned
+ * @param sinceExact whether {@code since} was noted down by the owner; otherwise it is estimated
  *     from the owner's clock and may be off by a few renewals
  */
 public record LeaseHolder(
@@ -62,12 +62,15 @@ public record LeaseHolder(
     return subject + use + (isNamed ? " by " + words(now, zone) : place(now, zone));
   }
 
-  /** The same without the subject: who, where and since when. */
+  /** Like {@link #sentence} without the subject: who holds the lease, where, and since when. */
   public String words(Instant now, ZoneId zone) {
     return who.map(LeaseHolder::printable).orElse("a process") + identity() + place(now, zone);
   }
 
-  /** For example {@code on host kvm3 (host id 3) since 10:21:07}, behind a space. */
+  /**
+   * The holder's host and time after a space, for example {@code on host kvm3 (host id 3) since
+   * 10:21:07}.
+   */
   public String place(Instant now, ZoneId zone) {
     StringBuilder text = new StringBuilder(local ? " on this host" : " on host");
     if (hostId != 0) {

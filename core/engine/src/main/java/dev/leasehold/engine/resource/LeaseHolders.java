@@ -61,9 +61,9 @@ record LeaseHolders(EngineContext context) {
   }
 
   /**
-   * The first of those who share a lease that is open, somebody alive if we know of one. A host
-   * that gave up exclusive use this very moment writes its new note soon after; nothing on the disk
-   * tells that moment, so whoever shows no note is looked at twice.
+   * The first shared holder of an open lease, preferring one that is known to be alive. A host that
+   * has just converted to shared mode writes its new note a moment later, and nothing on the disk
+   * shows that. So the lease is read a second time if the holder has no note.
    */
   Optional<LeaseHolder> sharer(Resource resource) {
     Optional<LeaseHolder> seen = readSharer(resource);
@@ -186,7 +186,7 @@ record LeaseHolders(EngineContext context) {
     }
   }
 
-  /** All notes, whether they describe a holder of now or not. */
+  /** All notes of a lease, whether they describe a current holder or not. */
   static List<HolderNote> notes(LeaseDisk disk, Geometry sizes, Duration timeout)
       throws LeaseException {
     LeaseArea area = new LeaseArea(disk.store(), disk.offset(), sizes);
@@ -233,7 +233,7 @@ record LeaseHolders(EngineContext context) {
   }
 
   /**
-   * When the lease was acquired, by the owner's own clock: its delta record tells that clock at its
+   * Estimates when the lease was acquired. The owner's delta record gives the owner's clock at its
    * last renewal, and we know roughly when that was.
    */
   private Optional<Instant> reckonSince(
@@ -248,7 +248,7 @@ record LeaseHolders(EngineContext context) {
             .orElse(0L);
     long renewed = context.clock().wallTime().minusNanos(renewedNanosAgo).getEpochSecond();
     long heldFor = delta.timestamp() - acquired;
-    // Whatever stands on the disk: longer ago than 1970 is no time.
+    // The values on the disk are not trusted: ignore a result before 1970.
     return heldFor >= 0 && heldFor <= renewed
         ? Optional.of(Instant.ofEpochSecond(renewed - heldFor))
         : Optional.empty();
@@ -281,7 +281,7 @@ record LeaseHolders(EngineContext context) {
     return changed && now - last <= fail.toNanos() ? Optional.of(true) : Optional.empty();
   }
 
-  /** A sentence about a culprit. */
+  /** A sentence that says who holds the requested lease. */
   String sentence(LeaseRequest request, LeaseHolder culprit) {
     return culprit.sentence(
         request.described(), context.clock().wallTime(), context.config().zone());

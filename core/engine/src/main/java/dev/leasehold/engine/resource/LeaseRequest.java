@@ -38,30 +38,30 @@ public record LeaseRequest(
         Optional.empty());
   }
 
-  /** With a condition on the version. */
+  /** Returns a copy that is refused unless the lease has this version. */
   public LeaseRequest wantingLver(long lver) {
     return new LeaseRequest(
         where, mode, OptionalLong.of(lver), numHosts, persistent, create, diskPath);
   }
 
-  /** With room for other host ids. */
+  /** Returns a copy that sets the lease's num_hosts with the acquisition. */
   public LeaseRequest settingNumHosts(int hosts) {
     return new LeaseRequest(
         where, mode, wantLver, OptionalInt.of(hosts), persistent, create, diskPath);
   }
 
-  /** Surviving its holder as an orphan. */
+  /** Returns a copy whose lease survives its holder as an orphan. */
   public LeaseRequest asPersistent() {
     return new LeaseRequest(where, mode, wantLver, numHosts, true, create, diskPath);
   }
 
-  /** Made if missing. */
+  /** Returns a copy that creates the lease if it is missing. */
   public LeaseRequest creating(CreatePolicy policy) {
     return new LeaseRequest(
         where, mode, wantLver, numHosts, persistent, Optional.of(policy), diskPath);
   }
 
-  /** Protecting this disk. */
+  /** Returns a copy that names the disk which the lease protects. */
   public LeaseRequest forDisk(String path) {
     return new LeaseRequest(where, mode, wantLver, numHosts, persistent, create, Optional.of(path));
   }

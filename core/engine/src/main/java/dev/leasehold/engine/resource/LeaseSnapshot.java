@@ -35,7 +35,7 @@ public record LeaseSnapshot(
     holders = List.copyOf(holders);
   }
 
-  /** Whether somebody was told that he has it; else it is being acquired or given up. */
+  /** Whether the lease was granted to a holder; otherwise it is being acquired or given up. */
   public boolean granted() {
     return switch (state) {
       case HELD, CONVERTING, ORPHAN -> true;
@@ -44,8 +44,8 @@ public record LeaseSnapshot(
   }
 
   /**
-   * Whether somebody may have written to the disk who has the lease no more, and whose writes may
-   * still land: it waits for them when nobody has it, and others may go on sharing it meanwhile.
+   * Whether writes of a former holder may still land on the disk. That is possible if the lease has
+   * no holders and waits for such writes, or if it is shared and other holders remain.
    */
   public boolean mayHaveFormerHolders() {
     return holders.isEmpty() || mode == HoldMode.SHARED;

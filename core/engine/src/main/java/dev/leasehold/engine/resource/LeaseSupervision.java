@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** What recovery asks and orders (docs/spec/algorithms.md 4.3, 4.6). Thread-safe. */
+/**
+ * Answers the questions of lockspace recovery about holders, and stops them
+ * (docs/spec/algorithms.md 4.3, 4.6). Thread-safe.
+ */
 record LeaseSupervision(
     EngineContext context,
     Stopper stopper,
@@ -34,7 +37,7 @@ record LeaseSupervision(
     // attempt do not count.
     Predicate<Resource> busy = resource -> !resource.tokens().isEmpty() || resource.diskTaken();
     boolean atWork = context.table().any(it -> it.member().equals(lockspace) && busy.test(it));
-    // The end of a process does not end what it wrote.
+    // The writes of a process may still land after it has exited.
     return atWork || !context.table().in(lockspace).stream().allMatch(lateWrites::landed);
   }
 

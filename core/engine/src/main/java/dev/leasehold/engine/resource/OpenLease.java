@@ -23,13 +23,13 @@ record OpenLease(PaxosLease lease, List<LeaseDisk> disks) {
     disks.forEach(disk -> disk.store().awaitWritesSettled());
   }
 
-  /** The area on the first disk, which alone has the records that are not voted on. */
+  /** The area on the first disk, the only one with request record, notes and lock value block. */
   LeaseArea firstArea(Geometry geometry) {
     LeaseDisk first = disks.getFirst();
     return new LeaseArea(first.store(), first.offset(), geometry);
   }
 
-  /** Where its first store begins; it tells the slots of a lease device apart. */
+  /** The offset of the first store in its device, which tells the slots of a lease device apart. */
   long origin() {
     return disks.getFirst().store().origin();
   }

@@ -22,13 +22,13 @@ public record Refusal(
     String message,
     Optional<LeaseHolder> culprit) {
 
-  /** The command itself is refused. */
+  /** A refusal of the command as a whole. */
   static Refusal of(LeaseException why) {
     return new Refusal(
         why.code(), OptionalInt.empty(), Optional.empty(), why.detail(), Optional.empty());
   }
 
-  /** One lease cannot be had, and nobody stands in the way. */
+  /** A refusal of one lease for which no other holder is to blame. */
   static Refusal of(int index, LeaseRequest lease, LeaseException why) {
     return new Refusal(
         why.code(),

@@ -24,7 +24,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
  */
 record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWrites) {
 
-  /** How often a file must not be there before it is taken for never made. */
+  /** How often a file must be found missing before it counts as never created. */
   private static final int MISSES = 3;
 
   /**
@@ -94,13 +94,16 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
         });
   }
 
-  /** The lease is kept, and may be used by others here when nothing of its holder can land. */
+  /**
+   * Waits in the background for a former holder's writes to a lease that is kept. Other local
+   * holders may use the lease once they have settled.
+   */
   void watch(Resource resource) {
     context.start("late writes", resource, () -> lateWrites.await(resource));
   }
 
   /**
-   * Looks after a lease file whose publication timed out: if it appears after all it names us as
+   * Watches for a lease file whose publication timed out. If it appears after all, it names us as
    * the owner, though nobody here holds it, so it is released. Until that is settled nobody here
    * can acquire it.
    */
@@ -134,14 +137,14 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
     settle(resource);
   }
 
-  /** Goes on with the retract of a failed acquisition in the background (3.6). */
+  /** Continues the retraction of a failed acquisition in the background (3.6). */
   void retract(Resource resource, PendingRelease pending) {
     context.start("retract", resource, () -> finish(resource, pending));
   }
 
   /**
-   * Goes on in the background with undoing a failed conversion; the lease stays held meanwhile, and
-   * a release takes the place of this.
+   * Continues undoing a failed conversion in the background. The lease stays held meanwhile, and a
+   * release supersedes this work.
    */
   void undoConversion(Resource resource, PendingRelease pending) {
     context.start("undo conversion of", resource, () -> undo(resource, pending));
@@ -163,11 +166,11 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
 
   private void settleAndForget(Resource resource, Optional<OpenLease> open) {
     lateWrites.awaitInAnyCase(resource);
-    // Whoever was at work when the resource was given up; nobody begins anew on one that is
-    // RELEASING.
+    // Wait for work that was in progress when the resource was given up. No new work begins on a
+    // RELEASING resource.
     resource.takeDisk();
     resource.giveDisk();
-    // Even when the engine stops: the host id must not be given back before (section 8, item 27).
+    // Wait even if the engine stops: the host id must not be released earlier (section 8, item 27).
     open.ifPresent(OpenLease::awaitSettled);
     forget(resource);
   }
@@ -185,7 +188,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
     resource.takeDisk();
     try {
       ReleaseTerms terms = new ReleaseTerms(resource.changedLvb(), rename);
-      // A program that comes after this one must not take it for a lease that was stolen.
+      // Record the release first, or the next process would take the lease for stolen.
       context.journal().writeIfPossible();
       return resource
           .toRelease()
@@ -251,7 +254,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
     resource.undone();
   }
 
-  /** False if there is nothing to wait for any more. */
+  /** Sleeps; returns false if the lockspace is dead or the engine stops. */
   private boolean sleep(Resource resource, Duration pause) {
     return context.waits().whileAlive(resource.member()).sleep(pause);
   }
@@ -279,7 +282,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
     try {
       OpenLease fresh = files.open(resource);
       if (fresh.origin() != old.get().origin()) {
-        // Made anew in another slot of its device, whose ballots are none of this release's.
+        // The lease was recreated in another slot of its device, which this release must not touch.
         fresh.close();
         return pending;
       }

@@ -18,7 +18,7 @@ import java.util.OptionalLong;
  */
 record RequestCommand(EngineContext context, Stopper stopper) {
 
-  /** Writes a request, and sees to it that the owner looks at it. */
+  /** Writes a request, and notifies the owner so that it reads the request. */
   void request(ResourceLocation where, OptionalLong lver, ForceMode mode) throws LeaseException {
     LeaseFiles.checkDisks(where);
     MemberLockspace member = context.directory().usable(where.id().lockspace());
@@ -37,8 +37,8 @@ record RequestCommand(EngineContext context, Stopper stopper) {
   }
 
   /**
-   * Looks in the background whether somebody asks for this lease. However often that is wanted, one
-   * look waits at a time.
+   * Checks in the background whether somebody has requested this lease. At most one check is queued
+   * at a time.
    */
   void examine(Resource resource) {
     if (!context.waits().stopped() && resource.wantsLook()) {

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * from        what happens                                             to
  *             nobody on this host has it, and somebody wants it        ACQUIRING
  * ACQUIRING   {@link #granted}: it is on the disk, its holder lives        HELD
- * ACQUIRING   {@link #resumed}: the program before this one had it         HELD or ORPHAN
+ * ACQUIRING   {@link #resumed}: the previous process had the lease         HELD or ORPHAN
  * ACQUIRING   {@link #abandon}: it cannot be had                           RELEASING
  * ACQUIRING   {@link #leave}: another lease of the command was refused     RELEASING
  * HELD        {@link #beginConversion}                                     CONVERTING
@@ -45,19 +45,19 @@ import org.jspecify.annotations.Nullable;
  * state there is what a failed conversion has left ({@link #conversionFailed}): until that is
  * settled, nobody can join the lease or convert it.
  *
- * <p>Thread-safe: changed with the lock of the table only. What {@link #open} leads to is used only
- * by whoever has the disk ({@link #takeDisk}), or by the command that is acquiring the lease.
+ * <p>Thread-safe: changed with the lock of the table only. The {@link #open} lease is used only by
+ * the task that has called {@link #takeDisk}, or by the command that is acquiring the lease.
  */
 final class Resource {
   private static final Duration LONG = Duration.ofHours(1);
 
   /** What the last conversion has left on the disk. */
   private enum ConversionFault {
-    /** It is in order. */
+    /** No conversion has failed. */
     NONE,
-    /** It failed and is being undone: the lease has its old mode, and is to stay as it is. */
+    /** A conversion failed and is being undone; the lease keeps its old mode. */
     BEING_UNDONE,
-    /** It is between the two modes: nothing but a release puts that right. */
+    /** The lease is between the two modes on the disk; only a release repairs that. */
     TWO_MODES
   }
 
@@ -77,7 +77,7 @@ final class Resource {
   private volatile @Nullable PaxosHold hold;
   private Instant since = Instant.EPOCH;
 
-  /** It is written by a release or a conversion to shared. */
+  /** The lock value block, which is written by a release or a conversion to shared. */
   private @Nullable LockValue lvb;
 
   private volatile LeaseFiles.@Nullable Expected latePublication;
@@ -85,18 +85,21 @@ final class Resource {
   private boolean toExamine;
   private volatile boolean diskTaken;
 
-  /** An orphan whose new holder was not told yet that he has it. */
+  /** Whether this is an orphan that is being adopted, but is not yet granted to its new holder. */
   private boolean beingAdopted;
 
-  /** An orphan that waits for a successor of its holder; the next program is to release it. */
+  /**
+   * Whether this is an orphan that waits for its holder's successor. After a restart it is
+   * released.
+   */
   private boolean awaitsSuccessor;
 
   /**
-   * One that is to be acquired.
+   * Creates a resource in the state ACQUIRING.
    *
-   * @param lock of the table
-   * @param changed takes its name at every change that is to outlive this program
-   * @param diskGiven raised whenever somebody has done his work on the disk of any lease
+   * @param lock the lock of the table
+   * @param changed receives the resource's id at every change that the journal must record
+   * @param diskGiven raised whenever a task has finished its work on the disks of any lease
    */
   Resource(
       LeaseRequest request,
@@ -123,7 +126,7 @@ final class Resource {
     return where;
   }
 
-  /** The disk that has the records that are not voted on. */
+  /** The first disk, the only one with request record, notes and lock value block. */
   DiskLocation firstDisk() {
     return where.disks().getFirst();
   }
@@ -152,7 +155,7 @@ final class Resource {
     return conversionFault != ConversionFault.NONE;
   }
 
-  /** Who holds it or is acquiring it, in the order in which they came. */
+  /** The tokens of those who hold or are acquiring the lease, oldest first. */
   List<Token> tokens() {
     synchronized (lock) {
       return List.copyOf(tokens);
@@ -169,7 +172,7 @@ final class Resource {
     return Optional.ofNullable(hold);
   }
 
-  /** When it was acquired or converted, if it is held on the disk. */
+  /** When the lease was acquired or converted, if it is held on the disk. */
   Optional<Instant> since() {
     synchronized (lock) {
       return hold().map(_ -> since);
@@ -183,7 +186,7 @@ final class Resource {
    */
   record InUse(HoldMode mode, OpenLease open, PaxosHold hold, Instant since, Token token) {}
 
-  /** Empty unless it is HELD. */
+  /** The lease with its first holder; empty unless the state is HELD. */
   Optional<InUse> inUse() {
     synchronized (lock) {
       return state != ResourceState.HELD || open == null || hold == null || tokens.isEmpty()
@@ -219,7 +222,7 @@ final class Resource {
 
   // ---- holders come and go ----
 
-  /** One more holder; whether that is allowed was decided by {@link ResourceTable#place}. */
+  /** Adds a holder. {@link ResourceTable#place} has already decided that this is allowed. */
   Token join(LeaseRequest request, HolderSnapshot holder) {
     synchronized (lock) {
       require("joined", ResourceState.ACQUIRING, ResourceState.HELD);
@@ -230,7 +233,7 @@ final class Resource {
     }
   }
 
-  /** An orphan gets a holder. */
+  /** Gives an orphan a new holder. */
   Token adopt(LeaseRequest request, HolderSnapshot holder) {
     synchronized (lock) {
       require("adopted", ResourceState.ORPHAN);
@@ -240,7 +243,7 @@ final class Resource {
     }
   }
 
-  /** The holder that adopted it leaves again: an orphan as before, unless others have joined. */
+  /** Undoes an adoption. The lease is an orphan again, unless other holders have joined. */
   void unadopt(Token token) {
     synchronized (lock) {
       if (tokens.remove(token) && tokens.isEmpty()) {
@@ -253,7 +256,7 @@ final class Resource {
   }
 
   /**
-   * Whoever asks: nothing is granted that is not known to be on the disk.
+   * Guards against granting a lease that is not known to be held on the disk.
    *
    * @throws IllegalStateException if it is not held
    */
@@ -266,7 +269,7 @@ final class Resource {
     }
   }
 
-  /** A holder has it from now on. */
+  /** Records that the lease was granted to a holder. */
   void granted() {
     synchronized (lock) {
       requireHeld();
@@ -279,7 +282,7 @@ final class Resource {
     }
   }
 
-  /** Has {@link #leave} make it an orphan if this holder is the last one. */
+  /** Makes {@link #leave} turn the lease into an orphan if this holder is the last one. */
   void keepForSuccessor(Token token) {
     synchronized (lock) {
       token.hasSuccessor = true;
@@ -288,19 +291,20 @@ final class Resource {
 
   /** What becomes of a lease when a holder leaves it. */
   enum Outcome {
-    /** Others hold it, or it was given up before. */
+    /** Other holders remain, or this holder had already left. */
     KEPT,
-    /** It became an orphan. */
+    /** The lease became an orphan. */
     ORPHANED,
-    /** Nobody holds it: it is RELEASING now, and the caller is to release it. */
+    /** No holder remains: the lease is RELEASING now, and the caller must release it. */
     TO_RELEASE
   }
 
   /**
-   * A holder leaves it (docs/spec/algorithms.md 5.3, 5.5).
+   * Removes a holder (docs/spec/algorithms.md 5.3, 5.5).
    *
-   * @param orphaning if it was the last and is persistent, the lease is kept as an orphan
-   * @param left what the holder leaves behind, and the lease has to wait for
+   * @param orphaning whether the lease may become an orphan, if this holder was the last and is
+   *     persistent or has a successor
+   * @param left the holder's pending writes, for which the lease has to wait
    */
   Outcome leave(Token token, boolean orphaning, Optional<PendingWrites> left) {
     synchronized (lock) {
@@ -328,7 +332,7 @@ final class Resource {
     }
   }
 
-  /** An orphan is given up, and is the caller's to release. */
+  /** Gives up an orphan; the caller must then release it. */
   void releaseOrphan() {
     synchronized (lock) {
       require("released as an orphan", ResourceState.ORPHAN);
@@ -339,14 +343,14 @@ final class Resource {
 
   // ---- its acquisition ----
 
-  /** Its disks are to be opened anew. */
+  /** Closes the lease's disks, so that they can be opened again. */
   void closeDisks() {
     Optional<OpenLease> before = open();
     opened(null);
     before.ifPresent(OpenLease::close);
   }
 
-  /** Its disks are open, or closed (null); nothing is held on them. */
+  /** Records that the disks are open, or closed if null. Nothing is held on them. */
   void opened(@Nullable OpenLease lease) {
     synchronized (lock) {
       require("opened", ResourceState.ACQUIRING);
@@ -355,7 +359,7 @@ final class Resource {
     }
   }
 
-  /** The lease on the open disks is ours. */
+  /** Records that the lease on the open disks is ours. */
   void acquired(PaxosHold taken, Instant now) {
     synchronized (lock) {
       require("acquired", ResourceState.ACQUIRING);
@@ -365,9 +369,9 @@ final class Resource {
   }
 
   /**
-   * The program before this one had it, and it is still ours on the open disks.
+   * Records that the lease of the previous process is still ours on the open disks.
    *
-   * @return {@link Outcome#TO_RELEASE} if nobody has it, and it was no orphan
+   * @return {@link Outcome#TO_RELEASE} if it has no holder and was not an orphan
    */
   Outcome resumed(PaxosHold found, LeaseSnapshot before) {
     synchronized (lock) {
@@ -375,7 +379,7 @@ final class Resource {
       hold = found;
       mode = found.mode();
       since = before.since().orElse(Instant.EPOCH);
-      // What cannot be read is to show now, and not in the middle of a release.
+      // Decode the value now, so that a damaged one fails here and not during a release.
       lvb = before.lvb().map(noted -> LockValue.of(noted.bytes(), noted.changed())).orElse(null);
       changed.add(id());
       boolean unused = tokens.isEmpty() && !before.granted();
@@ -384,14 +388,14 @@ final class Resource {
               ? ResourceState.RELEASING
               : tokens.isEmpty() ? ResourceState.ORPHAN : ResourceState.HELD;
       if (mode == HoldMode.SHARED && !found.leader().isFree()) {
-        // It was being converted, or somebody else has it alone.
+        // The lease was being converted, or another host holds it exclusively.
         conversionFault = ConversionFault.TWO_MODES;
       }
       return unused ? Outcome.TO_RELEASE : Outcome.KEPT;
     }
   }
 
-  /** A new lease file may still get its name, and then names us as the owner; null if not. */
+  /** Records a new lease file that may still appear and name us as its owner; null for none. */
   void mayAppear(LeaseFiles.@Nullable Expected file) {
     synchronized (lock) {
       require("made", ResourceState.ACQUIRING);
@@ -404,7 +408,7 @@ final class Resource {
     return Optional.ofNullable(latePublication);
   }
 
-  /** It cannot be had: no holders any more. */
+  /** Gives up an acquisition: removes all holders, and makes the resource RELEASING. */
   void abandon() {
     synchronized (lock) {
       require("abandoned", ResourceState.ACQUIRING);
@@ -417,9 +421,10 @@ final class Resource {
   // ---- its conversion (docs/spec/algorithms.md 3.8) ----
 
   /**
-   * Begins one.
+   * Begins a conversion.
    *
-   * @throws LeaseException EALREADY it has that mode; EAGAIN another conversion, or other sharers
+   * @throws LeaseException EALREADY if the lease has that mode; EAGAIN if another conversion is
+   *     under way, or others on this host share the lease
    */
   void beginConversion(HoldMode wanted) throws LeaseException {
     synchronized (lock) {
@@ -438,7 +443,7 @@ final class Resource {
     }
   }
 
-  /** It has the new mode. */
+  /** Records that the lease has its new mode. */
   void converted(PaxosHold now, Instant when) {
     synchronized (lock) {
       require("converted", ResourceState.CONVERTING);
@@ -453,10 +458,10 @@ final class Resource {
   }
 
   /**
-   * Shared stays shared. What was exclusive may be shared by others by now, and must not be relied
-   * on for more; nor may anybody here join it.
+   * Records a failed conversion. A shared lease stays shared. An exclusive lease may be shared with
+   * other hosts by now, so it counts as shared, and no local holder may join it.
    *
-   * @param beingUndone something is still to be taken back on the disk; see {@link #undone}
+   * @param beingUndone whether something must still be retracted on the disk; see {@link #undone}
    */
   void conversionFailed(HoldMode wanted, boolean beingUndone) {
     synchronized (lock) {
@@ -474,7 +479,7 @@ final class Resource {
     }
   }
 
-  /** The command is over. */
+  /** Ends the conversion, whether it succeeded or not. */
   void endConversion() {
     synchronized (lock) {
       require("done with its conversion", ResourceState.CONVERTING);
@@ -509,21 +514,24 @@ final class Resource {
     }
   }
 
-  /** After a restart its records do not name us, but other hosts may still find what we wrote. */
+  /**
+   * Records that after a restart the lease's records do not name us, but what we wrote there must
+   * still be retracted.
+   */
   void lostOnDisk() {
     synchronized (lock) {
       lostOnDisk = true;
     }
   }
 
-  /** What we wrote there is to be taken back; empty if nothing is. */
+  /** The lease on which our writes must be retracted; empty if there are none. */
   Optional<OpenLease> toTakeBack() {
     synchronized (lock) {
       return lostOnDisk && hold == null ? Optional.ofNullable(open) : Optional.empty();
     }
   }
 
-  /** Its release goes on with disks that were opened afresh. */
+  /** Records that the release continues on reopened disks. */
   void reopened(OpenLease fresh) {
     synchronized (lock) {
       require("opened afresh", ResourceState.RELEASING);
@@ -540,7 +548,7 @@ final class Resource {
     }
   }
 
-  /** It is to wait for this, too. */
+  /** Adds pending writes for which the lease must wait. */
   void waitFor(PendingWrites left) {
     synchronized (lock) {
       pendingWrites.add(left);
@@ -554,16 +562,18 @@ final class Resource {
     }
   }
 
-  /** Nothing of this can land any more. */
+  /** Removes pending writes that have settled. */
   void landed(PendingWrites settled) {
     synchronized (lock) {
       pendingWrites.remove(settled);
     }
   }
 
-  // ---- looks for requests (docs/spec/algorithms.md 3.9) ----
+  // ---- checks for requests (docs/spec/algorithms.md 3.9) ----
 
-  /** Whether a look is to be started: one that waits sees whatever is written before it begins. */
+  /**
+   * Queues a check for requests. Returns false if one is queued already, which will see the same.
+   */
   boolean wantsLook() {
     synchronized (lock) {
       boolean waits = toExamine;
@@ -572,7 +582,7 @@ final class Resource {
     }
   }
 
-  /** A look begins. */
+  /** Records that the queued check has begun, so that another may be queued. */
   void lookBegins() {
     synchronized (lock) {
       toExamine = false;
@@ -581,7 +591,7 @@ final class Resource {
 
   // ---- its lock value block (docs/spec/algorithms.md 5.7) ----
 
-  /** It was read with the lease. */
+  /** Stores the lock value block that was read with the lease. */
   void lvbRead(byte[] value) {
     synchronized (lock) {
       lvb = LockValue.of(value, false);
@@ -637,18 +647,19 @@ final class Resource {
   // ---- work on its disks ----
 
   /**
-   * Waits until nobody else works on the disks of this lease: it takes one call, and at most one
-   * write, at a time. Nobody has them for longer than the deadlines of his I/O.
+   * Takes exclusive use of this lease's disks, waiting until no other task works on them: a lease
+   * allows only one call, and one write, at a time. No task keeps the disks beyond its I/O
+   * deadlines.
    */
   void takeDisk() {
     boolean _ = takeDiskUnless(() -> false);
   }
 
   /**
-   * The same for work that is only worth while as long as the lease is kept: whoever takes it again
-   * when it was given back must not find anybody there.
+   * Like {@link #takeDisk}, for work that matters only while the lease is kept. Such work must not
+   * delay a new acquisition after the release.
    *
-   * @return false if it is being given up, and the disks are not taken
+   * @return false if the lease is being given up; the disks are not taken then
    */
   boolean takeDiskIfKept() {
     return takeDiskUnless(() -> state == ResourceState.RELEASING);
@@ -670,7 +681,7 @@ final class Resource {
     }
   }
 
-  /** Lets the next one work there. */
+  /** Ends the exclusive use of the disks that {@link #takeDisk} began. */
   void giveDisk() {
     synchronized (lock) {
       diskTaken = false;

@@ -15,7 +15,7 @@ public record ResourceId(Name lockspace, Name resource) {
   }
 
   /**
-   * From text.
+   * Creates an id from two names given as text.
    *
    * @throws IllegalArgumentException if a name is longer than 48 bytes or holds a NUL
    */

@@ -14,6 +14,6 @@ public enum ResourceState {
    * host can acquire it before that is settled.
    */
   RELEASING,
-  /** Still owned on the disk, its persistent holder has ended. */
+  /** Still owned on the disk after its persistent holder has ended. */
   ORPHAN
 }

@@ -47,7 +47,7 @@ final class ResourceTable {
   private final Map<ResourceId, AcquireHint> hints = new LinkedHashMap<>();
   private final Set<ResourceId> changed = new LinkedHashSet<>();
 
-  /** The leases of one holder, who may have thousands. */
+  /** The leases of one holder, which may have thousands. */
   private static final class Slots {
     private final TreeMap<Integer, Token> tokens = new TreeMap<>();
     private final BitSet taken = new BitSet();
@@ -66,27 +66,27 @@ final class ResourceTable {
   /** What the table says to one resource of an acquire command, before any I/O (3.7). */
   sealed interface LocalDecision {
 
-    /** Yes, as far as this host is concerned. */
+    /** The request is allowed as far as this host is concerned. */
     sealed interface Admitted extends LocalDecision {
       Token token();
     }
 
-    /** Not known here: to be acquired on the disk. */
+    /** The lease is not known on this host, and must be acquired on the disk. */
     record Fresh(Token token) implements Admitted {}
 
     /** Held, or being acquired by this very command, in a way that admits one more token. */
     record Joined(Token token) implements Admitted {}
 
-    /** Was an orphan. */
+    /** The lease was an orphan, and is adopted. */
     record Adopted(Token token) implements Admitted {}
 
-    /** This very holder has it, and asking again is allowed. */
+    /** This holder already has the lease, and may ask again. */
     record Again(Token token) implements Admitted {}
 
     /**
-     * No.
+     * The request is refused.
      *
-     * @param holder one of those that stand in the way
+     * @param holder one of the local holders that stand in the way
      */
     record Refused(ErrorCode code, String detail, Optional<Token> holder) implements LocalDecision {
       Refused(ErrorCode code, String detail) {
@@ -190,8 +190,8 @@ final class ResourceTable {
   }
 
   /**
-   * A lease that the program before this one had, or was acquiring or giving back: to be found on
-   * the disk. Its holders have it from now on, as far as recovery is concerned.
+   * Adds a lease that the previous process held, was acquiring or was releasing; its state is still
+   * to be read from the disk. From now on recovery counts its holders as having it.
    */
   synchronized Resource resume(LeaseSnapshot before, MemberLockspace member) {
     LeaseRequest plain = LeaseRequest.of(before.where(), before.mode());
@@ -207,14 +207,14 @@ final class ResourceTable {
         }
       }
     }
-    changed.remove(resource.id()); // until it is known, what is on record counts
+    changed.remove(resource.id()); // keep the journal's entry until the disk is read
     return resource;
   }
 
   /**
-   * A lease that this program takes for itself, to give it back at once: RELEASING from the start.
+   * Adds a lease that this process holds briefly for itself. It is RELEASING from the start.
    *
-   * @throws LeaseException EAGAIN if it is known here already
+   * @throws LeaseException EAGAIN if the lease is already known here
    */
   synchronized Resource ownWork(ResourceLocation where, MemberLockspace member)
       throws LeaseException {
@@ -226,12 +226,17 @@ final class ResourceTable {
     return resource;
   }
 
-  /** Whoever has asked for a lease that is found on the disk has it, told or not. */
+  /**
+   * Grants a resumed lease to every holder that had asked for it, even if it never got the answer.
+   */
   synchronized void keep(Resource resource) {
     resource.tokens().stream().filter(token -> !token.granted()).forEach(t -> occupy(t, 0));
   }
 
-  /** Takes that slot, or the next free one: what was granted last may not have been on record. */
+  /**
+   * Gives a token the wanted slot, or the lowest free one if that is taken: the last grant may be
+   * missing from the journal.
+   */
   private void occupy(Token token, int wanted) {
     Slots own = slots.computeIfAbsent(token.holder, _ -> new Slots());
     token.slot = own.taken.get(wanted) ? own.taken.nextClearBit(0) : wanted; // wire.md 4.4
@@ -267,7 +272,7 @@ final class ResourceTable {
     return token.resource.leave(token, orphaning, left);
   }
 
-  /** Takes the token of an adoption that came to nothing away: an orphan again. */
+  /** Removes the token of a failed adoption, which makes the lease an orphan again. */
   synchronized void unadopt(Token token) {
     vacate(token);
     token.resource.unadopt(token);
@@ -290,7 +295,7 @@ final class ResourceTable {
     return own == null ? List.of() : List.copyOf(own.tokens.values());
   }
 
-  /** Those of one resource; costs the same however many others the holder has. */
+  /** The holder's granted tokens for one resource. The cost does not depend on its other leases. */
   synchronized List<Token> tokensOf(HolderId holder, ResourceId id) {
     return find(id).stream()
         .flatMap(resource -> resource.tokens().stream())
@@ -328,17 +333,17 @@ final class ResourceTable {
     return resources.values().stream().filter(condition).toList();
   }
 
-  /** Whether there is such a one, at one moment. */
+  /** Whether any resource satisfies the condition. */
   synchronized boolean any(Predicate<Resource> condition) {
     return resources.values().stream().anyMatch(condition);
   }
 
-  /** One resource. */
+  /** Finds a resource by its id. */
   synchronized Optional<Resource> find(ResourceId id) {
     return Optional.ofNullable(resources.get(id));
   }
 
-  /** Orphans become RELEASING, and are the caller's to release. */
+  /** Makes the matching orphans RELEASING; the caller must release them. */
   synchronized List<Resource> takeOrphans(Predicate<Resource> condition) {
     List<Resource> taken = resources(condition.and(it -> it.state() == ResourceState.ORPHAN));
     taken.forEach(Resource::releaseOrphan);
@@ -360,7 +365,7 @@ final class ResourceTable {
     reserved.addAll(ids);
   }
 
-  /** See {@link #reserve}. */
+  /** Ends the reservation that {@link #reserve} made. */
   synchronized void reserveNoMore(Collection<ResourceId> ids) {
     ids.forEach(reserved::remove); // removeAll would search the list for each
   }
@@ -374,15 +379,15 @@ final class ResourceTable {
     return !resources.containsKey(id) && !reserved.contains(id) && formatting.add(id);
   }
 
-  /** See {@link #beginFormat}. */
+  /** Ends what {@link #beginFormat} began. */
   synchronized void endFormat(ResourceId id) {
     formatting.remove(id);
   }
 
   /**
    * Remembers what makes the next acquisition of a released lease cheaper (docs/design.md, "Cheap
-   * leases"). It holds only as long as we have not tried to acquire the lease since, by whatever
-   * path: hence by names. The longest unused is forgotten first.
+   * leases"). A hint is valid only until we next try to acquire the lease, by whatever path, so
+   * hints are kept by name. The longest unused is forgotten first.
    */
   synchronized void remember(ResourceId id, AcquireHint hint) {
     hints.remove(id);
@@ -392,7 +397,7 @@ final class ResourceTable {
     }
   }
 
-  /** What is remembered; it is forgotten by asking, and comes back with the next release. */
+  /** Returns the hint for a lease and forgets it. The next release stores a new one. */
   synchronized Optional<AcquireHint> recall(ResourceId id) {
     return Optional.ofNullable(hints.remove(id));
   }
@@ -415,7 +420,7 @@ final class ResourceTable {
     return all.stream().filter(present.negate()).collect(Collectors.toSet());
   }
 
-  /** It could not be told of these. */
+  /** Marks these changes as pending again, because the journal could not record them. */
   synchronized void changedStill(Changes again) {
     holders.changedStill(again.gone());
     holders.changedStill(

@@ -25,11 +25,11 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
- * Goes on with the holders of the program before this one and with their leases (docs/design.md,
- * "Going on after a crash"). The journal says what there may be, and the disk what is so: a lease
- * is held if its records still name this member, for whoever had it or had asked for it, until he
- * ends or gives it back; only what he was giving back is given back. A lockspace counts as used
- * until that is known, and no lease of it is given to anybody else.
+ * Resumes the holders of the previous process and their leases (docs/design.md, "Going on after a
+ * crash"). The journal says what may be held, and the disk says what is. A lease whose records
+ * still name this member stays with each holder that had it or had asked for it, until that holder
+ * ends or releases it. Only leases that were being released are released. Until all that is known,
+ * a lockspace counts as used, and its journalled leases are granted to nobody else.
  */
 record ResumeCommand(
     EngineContext context,
@@ -40,7 +40,7 @@ record ResumeCommand(
     HolderNotes notes,
     Set<Name> underWay) {
 
-  /** How often a lease must not be where it was before it is taken for gone. */
+  /** How often a lease must be found missing before it counts as gone. */
   private static final int MISSES = 3;
 
   private static final Duration STEP = Duration.ofSeconds(1);
@@ -79,13 +79,13 @@ record ResumeCommand(
   }
 
   /**
-   * Goes on with all of it, each lockspace for itself: one whose storage does not answer holds up
-   * nobody who has no lease there.
+   * Resumes everything, each lockspace in a task of its own, so that storage that hangs delays only
+   * the holders with leases on it.
    *
-   * @param join joins a lockspace, if it can be
-   * @param with does the work in a lockspace
-   * @param ended told of a holder that has ended
-   * @param endCommand told of each holder when all its leases are known
+   * @param join joins a lockspace, if possible
+   * @param with runs the work for one lockspace
+   * @param ended called for a holder that has ended
+   * @param endCommand called for each holder once all its leases are known
    */
   void run(
       Resumption before,
@@ -124,7 +124,10 @@ record ResumeCommand(
     return lease.where().id().lockspace().sameName(space.spec().name());
   }
 
-  /** Nothing goes on before it is known: a process that cannot be watched may be writing. */
+  /**
+   * Gets a handle for a holder's process, retrying until that succeeds: a process that cannot be
+   * watched may still be writing.
+   */
   private Processes.Handle find(Resumption before, HolderSnapshot holder) {
     Processes processes = context.ports().processes();
     while (true) {
@@ -177,10 +180,11 @@ record ResumeCommand(
   }
 
   /**
-   * What the last program was writing to a lease when it ended must not land on what we do. Nor may
-   * what a guest wrote whose end it had seen.
+   * The pending writes to wait for before a lease is touched: those of the previous process to the
+   * lease itself, and those of holders whose exit that process had already seen.
    *
-   * @param asked by files, so that each is watched once: lvmlockd has all its leases on one device
+   * @param asked a cache by files, so that each is watched once: lvmlockd has all its leases on one
+   *     device
    */
   private List<PendingWrites> formerWrites(
       LeaseSnapshot lease, Resumption before, Map<List<String>, PendingWrites> asked) {
@@ -199,7 +203,10 @@ record ResumeCommand(
         context.ports().processes().ended(before.program(), files), "the former daemon");
   }
 
-  /** Finds out what the disk says of a lease, however long that takes while its lockspace lives. */
+  /**
+   * Reads the state of a lease from the disk and acts on it. Retries for as long as the lockspace
+   * is alive.
+   */
   private void find(Resource resource, LeaseSnapshot lease, List<PendingWrites> former) {
     MemberLockspace member = resource.member();
     int misses = 0;
@@ -235,7 +242,10 @@ record ResumeCommand(
     giveUp(resource, false, Optional.empty()); // the others are stopped with the lockspace
   }
 
-  /** Where the lease directory is not there, neither are its leases, and nobody can take them. */
+  /**
+   * Whether the lockspace's file is still there. If the lease directory is gone, a missing lease
+   * proves nothing, and nobody can take it.
+   */
   private static boolean isNamed(MemberLockspace member) {
     try {
       member.lookAtName();
@@ -245,7 +255,10 @@ record ResumeCommand(
     }
   }
 
-  /** Removed, or another lease by now, or one that has no room for our host id. */
+  /**
+   * Whether the fault means that the lease was removed, was replaced by another, or has no room for
+   * our host id.
+   */
   private static boolean isElsewhere(LeaseException e) {
     return switch (e.code()) {
       case ENOENT, LEADER_MAGIC, LEADER_RESOURCE, LEADER_LOCKSPACE, LEADER_NUMHOSTS -> true;
@@ -261,7 +274,9 @@ record ResumeCommand(
     }
   }
 
-  /** In the mode that is known, or in the other one: it may have been converted since. */
+  /**
+   * Resumes the lease in the recorded mode, or else in the other: it may have been converted since.
+   */
   private static Optional<PaxosHold> held(OpenLease open, HoldMode mode, Pause pause)
       throws LeaseException {
     Optional<PaxosHold> found = open.lease().resume(mode, pause);
@@ -277,7 +292,7 @@ record ResumeCommand(
       return;
     }
     context.table().keep(resource);
-    notes.refresh(resource); // the program before this one may have been killed before it wrote it
+    notes.refresh(resource); // the previous process may have died before writing the note
     long owner = found.leader().ownerId();
     if (found.mode() == HoldMode.SHARED
         && !found.leader().isFree()
@@ -287,10 +302,11 @@ record ResumeCommand(
   }
 
   /**
-   * It is not held on the disk, as far as is known.
+   * Gives up a lease that is not known to be held on the disk.
    *
-   * @param byAll nobody here has it; else only those do not who were never told that they have it
-   * @param left what is still to be done on the disk
+   * @param byAll true to remove all holders, false to remove only those that were never granted the
+   *     lease
+   * @param left the retraction that is still to be done on the disk
    */
   private void giveUp(Resource resource, boolean byAll, Optional<PendingRelease> left) {
     for (Token token : resource.tokens()) {
@@ -308,7 +324,10 @@ record ResumeCommand(
     }
   }
 
-  /** Others may be writing already. Whoever has it keeps it until he has ended. */
+  /**
+   * Kills the holders of a lease that was lost on the disk, because another host may be writing
+   * already. Each holder keeps its token until it has exited.
+   */
   private void notOurs(Resource resource, String why) {
     resource.lostOnDisk();
     dropUntold(resource);
@@ -326,7 +345,7 @@ record ResumeCommand(
     }
   }
 
-  /** Who was never told that he has it has nothing to lose. */
+  /** Removes the holders that were never granted the lease; they need not be killed. */
   private void dropUntold(Resource resource) {
     for (Token token : resource.tokens()) {
       Optional<PendingWrites> left = context.holders().pendingWritesOf(token.holder);

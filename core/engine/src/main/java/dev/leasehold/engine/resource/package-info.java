@@ -8,14 +8,14 @@
  *
  * <h2>Why a lease that is granted has one owner</h2>
  *
- * <p>Six checks, in the order in which an acquisition passes them. Each one closes one way to two
- * writers on one disk, and each is decided in one place only:
+ * <p>Six checks, in the order in which an acquisition passes them. Each one closes one way to split
+ * brain (two writers on one disk), and each is decided in one place only:
  *
  * <ol>
  *   <li><b>Nobody on this host has it</b> ({@code ResourceTable.place}). The disk cannot tell: it
  *       knows owners by host, not by process.
  *   <li><b>The former owner is gone</b> ({@code OwnerLiveness.judge}, in {@code
- *       dev.leasehold.lease}): it gave the lease back, or its host has been silent for so long that
+ *       dev.leasehold.lease}): it gave the lease back, or its host has not renewed for so long that
  *       its watchdog has reset it.
  *   <li><b>The next version is ours</b> ({@code Ballot.run}): a majority of the disks has accepted
  *       this host as its owner, and every later ballot for that version comes to the same result.

@@ -42,9 +42,9 @@ record IndexFile(
     if (lockspace.length() == Name.SIZE) {
       throw ErrorCode.EINVAL.fault("the lockspace of an index has a name of at most 47 bytes");
     }
-    // More than there can be is cut to the limit, and so are what C takes for negative numbers.
+    // A count above the limit is cut to the limit, and so is one that is negative as a signed int.
     int wanted = maxResources < 0 ? Integer.MAX_VALUE : maxResources;
-    // The lease of the index has the area behind it.
+    // Check two areas: the index's private lease follows the index.
     check.check(store, place.offset(), 2L * geometry.alignSize());
     RindexHeader header = RindexHeader.fresh(lockspace, geometry, wanted, place.offset());
     writeArea(place.offset(), AreaImages.resourceIndex(header));
@@ -56,9 +56,9 @@ record IndexFile(
     ResourceIndex index = load();
     int entry = free(index);
     long offset = index.resourceOffset(entry);
-    // A place that the index has as free may have a lease all the same.
+    // An area that the index lists as free may still hold a lease.
     check.check(store, offset, index.geometry().alignSize());
-    // The lease is there before the index leads to it.
+    // Write the lease before the index points to it.
     writeArea(offset, AreaImages.resource(place.lockspace(), resource, index.geometry(), numHosts));
     writeEntry(index, entry, RindexEntry.of(offset, resource));
     return offset;
@@ -159,8 +159,8 @@ record IndexFile(
   }
 
   /**
-   * All of it: sizes count only for what lies in an area. It is written to once every earlier write
-   * has settled and if our host lease is good (docs/spec/algorithms.md 8, item 27).
+   * The whole device as one area, whose geometry is not used. A write waits until every earlier
+   * write has settled, and needs a valid host lease (docs/spec/algorithms.md 8, item 27).
    */
   private LeaseArea device() {
     return new LeaseArea(store, 0, Geometry.SECTOR_512);

@@ -45,7 +45,7 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class IndexManager implements ResourceIndexes, DeviceLeases {
   private static final Duration LONG = Duration.ofHours(1);
 
-  /** Between two tries for the guard of a lease device, at the most. */
+  /** The longest pause between two tries for the guard of a lease device. */
   private static final int LONGEST_PAUSE_MILLIS = 200;
 
   private final EnginePorts ports;
@@ -53,19 +53,21 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
   private final LockspaceDirectory directory;
   private final Notebook leases;
 
-  /** By the name of their lockspace. */
+  /** The running operations, by the name of their lockspace. */
   private final Map<Name, Operation> running = new ConcurrentHashMap<>();
 
-  /** See {@link dev.leasehold.engine.resource.HolderCommands#record}. */
+  /**
+   * Records leases in the journal; see {@link dev.leasehold.engine.resource.HolderCommands#record}.
+   */
   @FunctionalInterface
   public interface Notebook {
-    /** Puts a lease on record until the result is run. */
+    /** Records a lease in the journal until the returned action is run. */
     Runnable add(ResourceLocation where, MemberLockspace member) throws LeaseException;
   }
 
   /**
    * @param directory the joined lockspaces of the same engine
-   * @param leases where the lease of an index is on record while an operation has it
+   * @param leases records the lease of an index while an operation holds it
    */
   public IndexManager(
       EnginePorts ports, EngineConfig config, LockspaceDirectory directory, Notebook leases) {
@@ -109,11 +111,11 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
         return;
       } catch (LeaseException e) {
         if (!e.code().isInUse()) {
-          // Not as it is: the caller would take back an acquisition of the guard as his own.
+          // Rewrap it, or the caller would retract the guard's acquisition as if it were its own.
           throw new LeaseException(e.code(), e.detail(), e);
         }
         if (ports.clock().bootNanos() >= end || !wait.sleep(pause(most))) {
-          // Not its own code: that would say that the disk is in use.
+          // Do not keep the guard's error code, which would say that the disk is in use.
           throw ErrorCode.AIO_TIMEOUT.fault(
               ("no lease can be made on %s, since somebody has not finished making or removing one"
                       + " (%s); see whether a host is silent, or a \"leasehold cleanup\" stopped")
@@ -171,8 +173,8 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
   }
 
   /**
-   * Whether an operation works in this lockspace: its lease is not to be left meanwhile, and the
-   * watchdog stays armed.
+   * Whether an operation is in progress in this lockspace. The lockspace must not be left
+   * meanwhile, and the watchdog stays armed.
    */
   public boolean inUse(MemberLockspace lockspace) {
     return operationIn(lockspace).filter(Operation::works).isPresent();
@@ -183,7 +185,7 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
     return operationIn(lockspace).filter(Operation::unsettled).isPresent();
   }
 
-  /** In this very membership: there is one object for each join. */
+  /** Finds the operation that belongs to this very join of the lockspace. */
   private Optional<Operation> operationIn(MemberLockspace lockspace) {
     return running.values().stream()
         .filter(one -> one.member.equals(Optional.of(lockspace)))
@@ -226,27 +228,30 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
   }
 
   /**
-   * An operation from its start until nothing of it can reach the disk any more, which may be long
-   * after it is closed. One task at a time changes it; others look at it.
+   * An operation from its start until none of its writes can land any more, which may be long after
+   * it is closed. One task at a time changes it; others only read it.
    */
   private final class Operation implements AutoCloseable {
     private final IndexPlace place;
 
-    /** Empty if it works without a lockspace. */
+    /** The joined lockspace; empty if the operation works without one. */
     private final Optional<MemberLockspace> member;
 
     private volatile Optional<BlockStore> store = Optional.empty();
 
-    /** The private lease, once it has that. */
+    /** The index's private lease, once it is acquired. */
     private Optional<PaxosLease> guard = Optional.empty();
 
-    /** What of the private lease is still to be given back. */
+    /** The unfinished release or retraction of the private lease. */
     private volatile Optional<PendingRelease> pending = Optional.empty();
 
     private volatile Runnable offRecord = () -> {};
     private volatile boolean answered;
 
-    /** What it has in flight must not land when another host has the private lease. */
+    /**
+     * Whether a write is in flight that must not land after another host has taken the private
+     * lease.
+     */
     private volatile boolean mustNotBeLate;
 
     Operation(IndexPlace place, Optional<MemberLockspace> member) {
@@ -294,7 +299,10 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
       return file;
     }
 
-    /** Its caller has its answer; what does not succeed at once goes on in the background. */
+    /**
+     * Ends the operation for its caller. A release that does not succeed at once continues in the
+     * background.
+     */
     @Override
     public void close() {
       try {
@@ -314,7 +322,9 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
       }
     }
 
-    /** Goes on until nothing of it can reach the disk any more (3.5, 3.6). */
+    /**
+     * Retries the release and waits until no write of this operation can land any more (3.5, 3.6).
+     */
     private void settle() {
       Duration pause = ioTimeout();
       while (!clean()) {

@@ -10,10 +10,11 @@ import dev.leasehold.ondisk.Name;
  * Operations on resource indexes. Each blocks on storage, every wait bounded by an io timeout.
  * Thread-safe; in one lockspace one operation runs at a time, a second one is refused.
  *
- * <p>Beside what each method says: the errno of a path that cannot be opened; EBUSY (-16) another
- * index operation runs in that lockspace; RINDEX_MAGIC … RINDEX_OFFSET (-274 … -277) what is there;
- * I/O codes. Unless an operation says otherwise or {@code alone} is set, the lockspace must be
- * joined: ENOENT (-2) if it is not, ENOSPC (-28) if it is failing.
+ * <p>Besides its own errors, every method may throw these: the errno of a path that cannot be
+ * opened; EBUSY (-16) another index operation runs in that lockspace; RINDEX_MAGIC … RINDEX_OFFSET
+ * (-274 … -277) the index on the disk is not as expected; I/O codes. Unless an operation says
+ * otherwise or {@code alone} is set, the lockspace must be joined: ENOENT (-2) if it is not, ENOSPC
+ * (-28) if it is failing.
  */
 public interface ResourceIndexes {
 
@@ -28,8 +29,8 @@ public interface ResourceIndexes {
       throws LeaseException;
 
   /**
-   * Makes a new lease in the first free place of the index. Whether the name is there already is
-   * not looked at.
+   * Makes a new lease in the first free slot of the index. It does not check whether the name
+   * exists already.
    *
    * @param numHosts room for host ids, unsigned; 0 for all that fit
    * @return the offset of the new lease
@@ -46,23 +47,23 @@ public interface ResourceIndexes {
    */
   void delete(IndexPlace place, Name resource, AreaCheck check) throws LeaseException;
 
-  /** Looks whether there is an index at all. */
+  /** Checks that there is an index, and throws if there is none. */
   void check(IndexPlace place, boolean alone) throws LeaseException;
 
   /**
-   * What is recorded at the offset of {@code wanted}; if that is 0, the first entry of its name; if
-   * that is empty too, the first free place. The name of a free place is empty.
+   * Returns the entry at the offset of {@code wanted}. If that offset is 0, returns the first entry
+   * with its name; if the name is empty too, the first free entry. A free entry has an empty name.
    *
-   * @throws LeaseException RINDEX_OFFSET that is not a place of the index; ENOENT there is no such
-   *     name, or the index is full
+   * @throws LeaseException RINDEX_OFFSET if the offset is not a slot of the index; ENOENT if there
+   *     is no such name, or the index is full
    */
   IndexEntry lookUp(IndexPlace place, IndexEntry wanted, boolean alone) throws LeaseException;
 
   /**
-   * Records a name for a place, whatever is recorded there. The lease itself is not touched.
+   * Sets the name of a slot, replacing whatever is recorded there. The lease itself is not touched.
    *
-   * @param entry the name, or an empty one to free the place
-   * @throws LeaseException RINDEX_OFFSET if that is not a place of the index
+   * @param entry the offset and the name; an empty name frees the slot
+   * @throws LeaseException RINDEX_OFFSET if the offset is not a slot of the index
    */
   void put(IndexPlace place, IndexEntry entry, boolean alone) throws LeaseException;
 
@@ -77,10 +78,10 @@ public interface ResourceIndexes {
   boolean busy(Name lockspace);
 
   /**
-   * The sizes of a new lease area on a device if nobody says: 512 and 1 MiB for files and devices
-   * with such sectors, 4096 and 8 MiB for devices with those (docs/spec/wire.md 4.16).
+   * The default sizes of a new lease area: 512-byte sectors and 1 MiB for files and for devices
+   * with such sectors, 4096-byte sectors and 8 MiB for other devices (docs/spec/wire.md 4.16).
    *
-   * @throws LeaseException the errno if it cannot be opened for reading and writing
+   * @throws LeaseException the errno if the path cannot be opened for reading and writing
    */
   Geometry defaultGeometry(String path) throws LeaseException;
 }

@@ -10,8 +10,8 @@ import dev.leasehold.ondisk.Name;
 public interface DeviceLeases {
 
   /**
-   * Sees to it that the device has a lease of this name, which is then to be acquired like any
-   * other. Waits while others make or remove leases there, also for a host that died at it.
+   * Creates a lease of this name on the device unless it exists; the caller then acquires it like
+   * any other. Waits while others create or remove leases there, even if a host died doing so.
    *
    * @throws LeaseException ENOTDIR it is no lease device; ENOSPC it is full; AIO_TIMEOUT; I/O
    */

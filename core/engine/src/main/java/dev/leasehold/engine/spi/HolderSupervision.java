@@ -35,13 +35,14 @@ public interface HolderSupervision {
 
   /**
    * One step of killing, called every 200 ms: for each living holder with a lease in the lockspace,
-   * at most once a second and 100 times (4.6). Tells listeners what it does, and once who is stuck.
+   * at most once a second and 100 times (4.6). Tells listeners what it does, and tells them once
+   * about each holder that is stuck.
    */
   void killStep(MemberLockspace lockspace, KillPhase phase);
 
   /**
-   * Other hosts may take the leases of the lockspace soon: what its holders wrote, those that have
-   * ended and those that were killed, is never to land. May be repeated.
+   * Keeps the pending writes of exited and killed holders from landing, because other hosts may
+   * take the lockspace's leases soon. May be repeated.
    */
   void cutOff(MemberLockspace lockspace);
 

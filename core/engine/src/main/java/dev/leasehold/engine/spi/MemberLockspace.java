@@ -18,7 +18,7 @@ import dev.leasehold.ondisk.Name;
  */
 public interface MemberLockspace extends ValidityCheck, HostViews {
 
-  /** Its name. */
+  /** The name of the lockspace. */
   default Name name() {
     return spec().name();
   }
@@ -26,7 +26,7 @@ public interface MemberLockspace extends ValidityCheck, HostViews {
   /** Name, host id, path and offset. */
   LockspaceSpec spec();
 
-  /** Our host id in it. */
+  /** Our host id in the lockspace. */
   default long hostId() {
     return spec().hostId();
   }
@@ -41,44 +41,45 @@ public interface MemberLockspace extends ValidityCheck, HostViews {
     return environment().timing();
   }
 
-  /** Its sizes: the first guess for those of its leases. */
+  /** The lockspace's sizes, which are the first guess for the sizes of its leases. */
   Geometry geometry();
 
   /**
-   * The highest host id that was ever used, as far as the last look at the area shows; at least our
-   * own. For how many hosts a new lease needs room for now.
+   * The highest host id that was ever used, according to the last read of the area; at least our
+   * own. A new lease needs room for this many hosts.
    */
   long highestHostIdUsed();
 
-  /** All of this as a Paxos lease wants it; always the same object. */
+  /** This lockspace in the form that a Paxos lease needs; always the same object. */
   LeaseEnvironment environment();
 
   /** Whether a lease may be granted now. The same question as {@link #ensureValid}. */
   boolean usable();
 
   /**
-   * Checks that it is joined, not failing, and our host lease has not run out by the boot-time
-   * clock. To be asked after every wait and every I/O, before a lease is reported as held. If it
-   * has run out, the lockspace is failed for good by this very call.
+   * Checks that the lockspace is joined, not failing, and our host lease has not run out by the
+   * boot-time clock. To be asked after every wait and every I/O, before a lease is reported as
+   * held. If it has run out, the lockspace is failed for good by this very call.
    *
-   * @throws LeaseException ENOSPC (-28) with words
+   * @throws LeaseException ENOSPC (-28) with the reason
    */
   @Override
   void ensureValid() throws LeaseException;
 
   /**
-   * Checks that other hosts could see its file when this host looked last, an io timeout ago at
-   * most. Without that no lease may be taken; those that are held stay good. No I/O.
+   * Checks that other hosts could see the lockspace's file at the last check, at most an io timeout
+   * ago. Otherwise no new lease may be taken; held leases stay valid. Does no I/O.
    *
-   * @throws LeaseException ENOSPC (-28) with words
+   * @throws LeaseException ENOSPC (-28) with the reason
    */
   void ensureNamed() throws LeaseException;
 
   /**
-   * Looks at that now. To be asked before a lease file is made (perhaps all files were removed, and
-   * the lease is held), and after one was opened (perhaps it lies below a lost mount).
+   * Checks on the storage that the lockspace's path still leads to its file. Call this before
+   * creating a lease file (all files may have been removed while the lease is held), and after
+   * opening one (it may lie below a lost mount).
    *
-   * @throws LeaseException as {@link #ensureNamed}; AIO_TIMEOUT if it cannot be seen
+   * @throws LeaseException as {@link #ensureNamed}; AIO_TIMEOUT if the storage does not answer
    */
   void lookAtName() throws LeaseException;
 

@@ -23,9 +23,9 @@ public final class StopSwitch implements Pause {
   }
 
   /**
-   * One whose waits also end when something else is over.
+   * Creates a switch that also counts as called off while {@code over} is true.
    *
-   * @param signal raised by whoever ends that
+   * @param signal raised by whoever makes {@code over} true
    */
   public StopSwitch(Clock clock, Tasks.Signal signal, BooleanSupplier over) {
     this.clock = clock;

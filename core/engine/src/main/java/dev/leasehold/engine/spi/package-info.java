@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * What the halves of the engine want of each other: lockspaces on one side, holders and resources
- * on the other. For use inside the engine only.
+ * The interfaces between the two halves of the engine: lockspaces on one side, holders and
+ * resources on the other. For use inside the engine only.
  */
 @NullMarked
 package dev.leasehold.engine.spi;
