@@ -13,21 +13,24 @@ import java.util.OptionalInt;
 import java.util.stream.Stream;
 
 /**
- * A user of this host, with the group that is wanted for it.
+ * A user of this host, with the group to use for that user.
  *
- * @param user its name
+ * @param user the user's name
  */
 public record Account(String user, int uid, int gid) {
 
   /** Root and its group. */
   public static final Account ROOT = new Account("root", 0, 0);
 
-  /** Whom this process acts as, by the calling thread. */
+  /** The effective user and group of the calling thread; the name is empty. */
   public static Account current() {
     return new Account("", AccountCalls.effectiveUser(), AccountCalls.effectiveGroup());
   }
 
-  /** Who started this process: root can act as anybody, whatever it acts as now. */
+  /**
+   * The real user id, of the user who started this process. Root can act as anybody, whatever its
+   * effective id is now.
+   */
   public static int starter() {
     return AccountCalls.realUser();
   }
@@ -60,7 +63,7 @@ public record Account(String user, int uid, int gid) {
     return AccountCalls.group(name).stream().mapToInt(id -> id).findFirst();
   }
 
-  /** The same with another group. */
+  /** Returns a copy with another group. */
   public Account withGid(int other) {
     return new Account(user, uid, other);
   }

@@ -12,13 +12,14 @@ import java.util.function.LongSupplier;
 /**
  * Wakes threads at their deadlines. Thread-safe.
  *
- * <p>Hardly any deadline of a transfer is ever reached, so setting and cancelling must cost next to
- * nothing: one thread looks at all of them, and is woken only for one that is earlier than its next
- * look. A timed park of a virtual thread wakes a thread of the JVM each time (docs/decisions/0020).
+ * <p>Hardly any deadline of a transfer is ever reached, so setting and cancelling must be very
+ * cheap. One thread scans all alarms, and is woken only for an alarm that is due before its next
+ * scan. A timed park of a virtual thread would wake a thread of the JVM each time
+ * (docs/decisions/0020).
  *
- * <p>Deadlines may be of any clock. Threads are woken by one that stands still while the host is
- * suspended, so this one looks at least every {@link #LOOK}: nobody waits longer than that after
- * the host resumed.
+ * <p>Deadlines may use any clock. The scanning thread sleeps by a clock that stops while the host
+ * is suspended, so it scans at least every {@link #LOOK}: no alarm is later than that after the
+ * host has resumed.
  */
 public final class Alarms {
   private static final long LOOK = Duration.ofSeconds(1).toNanos();
@@ -26,12 +27,12 @@ public final class Alarms {
 
   private static final Set<Alarm> ALARMS = ConcurrentHashMap.newKeySet();
 
-  /** Whether {@link #nextLook} holds: else whoever sets an alarm wakes the one who looks. */
+  /** Whether {@link #nextLook} is valid. If not, setting an alarm wakes the scanning thread. */
   private static volatile boolean planned;
 
   private static volatile long nextLook;
 
-  /** Lives as long as the program, so that no wait is ever without it. */
+  /** The scanning thread. It lives as long as the program, so every wait can rely on it. */
   private static final Thread LOOKING =
       Thread.ofPlatform().daemon().name("leasehold-deadlines").start(Alarms::look);
 
@@ -49,13 +50,13 @@ public final class Alarms {
   }
 
   /**
-   * Parks the current thread until something holds or its deadline has passed. Whoever changes what
-   * it waits for unparks this thread, which must be known to him before the call. An interrupt does
-   * not cut the wait short; it is kept.
+   * Parks the current thread until a condition holds or the deadline has passed. Whoever changes
+   * the condition must unpark this thread, so register the thread before this call. An interrupt
+   * does not end the wait, but the interrupt flag is kept.
    *
-   * @param left nanoseconds until the deadline, zero or negative when it has passed; asked by
-   *     another thread too, and must not wait
-   * @return whether it holds
+   * @param left nanoseconds until the deadline, zero or negative when it has passed; also called by
+   *     another thread, and must not block
+   * @return whether the condition holds
    */
   public static boolean park(Object blocker, LongSupplier left, BooleanSupplier holds) {
     boolean interrupted = false;
@@ -77,7 +78,7 @@ public final class Alarms {
   /**
    * As {@link #park}, but an interrupt ends the wait.
    *
-   * @throws InterruptedException if the thread was interrupted before anything held
+   * @throws InterruptedException if the thread was interrupted before the condition held
    */
   public static boolean parkInterruptibly(Object blocker, LongSupplier left, BooleanSupplier holds)
       throws InterruptedException {
@@ -105,7 +106,7 @@ public final class Alarms {
   private static void look() {
     while (true) {
       try {
-        planned = false; // an alarm that this look misses wakes this thread again
+        planned = false; // an alarm that this scan misses wakes this thread again
         VarHandle.fullFence();
         long now = System.nanoTime(); // first: this thread may have to wait for a processor
         long next = ringDue();
@@ -113,12 +114,12 @@ public final class Alarms {
         planned = next != NEVER;
         LockSupport.parkNanos(nextLook - System.nanoTime());
       } catch (Throwable _) {
-        // Deadlines must be kept whatever happens, such as the end of memory.
+        // Deadlines must be kept whatever happens, even after an OutOfMemoryError.
       }
     }
   }
 
-  /** Rings what is due, and tells how long there is time until the next look. */
+  /** Wakes the waiters that are due, and returns the nanoseconds until the next scan. */
   private static long ringDue() {
     long next = NEVER;
     for (Alarm alarm : ALARMS) {

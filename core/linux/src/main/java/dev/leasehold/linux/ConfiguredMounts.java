@@ -11,35 +11,36 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The mounts that a host is to have, by fstab(5) and by the mount units of systemd. If one failed
- * at boot, the directory below it is there all the same. Nothing here touches the storage.
+ * The mounts that a host should have, according to fstab(5) and the mount units of systemd. If such
+ * a mount failed at boot, its mount point still exists as a local directory. Nothing here touches
+ * the storage.
  */
 public final class ConfiguredMounts {
   private static final List<String> UNITS =
       List.of("etc/systemd/system", "run/systemd/system", "run/systemd/generator");
   private static final String WHERE = "Where=";
 
-  /** The file that has it, by mount point. */
+  /** The file that configures each mount, by mount point. */
   private final Map<String, String> configured = new LinkedHashMap<>();
 
   private final Mounts mounted;
 
   /**
-   * A mount that is to be there.
+   * A configured mount that is not mounted.
    *
-   * @param source the file that says so
+   * @param source the file that configures it
    */
   public record Missing(String point, String source) {
-    /** For people. */
+    /** Describes the missing mount for a message. */
     public String words() {
       return "nothing is mounted at " + point + ", for which " + source + " has a mount";
     }
   }
 
   /**
-   * Reads them; what cannot be read counts as empty.
+   * Reads the configured and the actual mounts; a file that cannot be read counts as empty.
    *
-   * @param root what {@code /etc} and {@code /proc} are below
+   * @param root the directory that contains {@code /etc} and {@code /proc}
    */
   public ConfiguredMounts(Path root) {
     for (String line : lines(root.resolve("etc/fstab"))) {
@@ -80,7 +81,7 @@ public final class ConfiguredMounts {
   }
 
   /**
-   * The mount that a directory is to be on, if it is not there.
+   * The configured mount above a directory, if that mount is missing.
    *
    * @param directory absolute, without links
    */
@@ -90,7 +91,7 @@ public final class ConfiguredMounts {
     }
     for (Path point = Path.of(directory); point != null; point = point.getParent()) {
       String path = point.toString();
-      // What autofs has there stands for a mount that did not come.
+      // An autofs entry is only the placeholder of a mount that did not happen.
       boolean isThere =
           mounted.at(path).filter(mount -> !mount.type().equals("autofs")).isPresent();
       if (isThere) {

@@ -9,16 +9,17 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * With whose rights files are reached, where somebody names them who has less than this process: a
- * client must not make root open what it could not open itself.
+ * The rights with which files are accessed on behalf of a less privileged client: a client must not
+ * make root open what it could not open itself.
  *
- * <p>The rights belong to a piece of work, and to all that {@link #kept} hands on from it: the
- * storage looks at them whenever it opens, makes or removes something. Without any it reaches files
- * as the user that the configuration names ({@link #reachFilesAs}), else as the process.
+ * <p>The rights belong to a piece of work, and to all work that inherits them through {@link
+ * #kept}. The storage applies them whenever it opens, creates or removes something. Work without
+ * such rights accesses files as the configured user ({@link #reachFilesAs}), or else as the
+ * process.
  *
  * @param uid user id
  * @param gid group id
- * @param groups further groups
+ * @param groups supplementary groups
  */
 public record FileRights(int uid, int gid, List<Integer> groups) {
   private static final ScopedValue<Optional<FileRights>> CURRENT = ScopedValue.newInstance();
@@ -31,9 +32,9 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
   }
 
   /**
-   * Takes the further groups of a user for this process, which stays who it is.
+   * Gives this process the supplementary groups of a user; its user id does not change.
    *
-   * @throws IOException if it may not do so
+   * @throws IOException if the process may not do so
    */
   public static void joinGroups(String user, int gid) throws IOException {
     String otherwise = "the groups of user " + user + " cannot be used";
@@ -41,9 +42,9 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
   }
 
   /**
-   * From now on the storage reaches files as this user where it would as root: as the original
-   * daemon does, so that a file server that squashes root lets it. The process stays root, and what
-   * it keeps for itself is out of that user's reach.
+   * From now on the storage accesses files as this user instead of root, as sanlock's daemon does,
+   * so that a file server that squashes root allows it. The process stays root, and its own files
+   * stay out of that user's reach.
    *
    * @throws IOException if this process may not do so
    */
@@ -52,27 +53,27 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
     usual = Optional.of(new FileRights(account.uid(), account.gid(), AccountCalls.groups()));
   }
 
-  /** As which user the storage reaches files where the work has no rights of its own. */
+  /** The user as which the storage accesses files when the work has no rights of its own. */
   public static int usualUser() {
     return usual.map(FileRights::uid).orElseGet(AccountCalls::effectiveUser);
   }
 
-  /** Those of the work that is being done; empty: the usual ones. */
+  /** The rights of the current work; empty if it has the default rights. */
   public static Optional<FileRights> current() {
     return CURRENT.orElse(Optional.empty());
   }
 
-  /** Does the work with these rights, or with the usual ones. */
+  /** Runs the work with these rights, or with the default rights if they are empty. */
   public static void with(Optional<FileRights> rights, Runnable work) {
     ScopedValue.where(CURRENT, rights).run(work);
   }
 
-  /** Does the work with the usual ones. */
+  /** Runs the work with the default rights. */
   public static <T> T without(Supplier<T> work) {
     return ScopedValue.where(CURRENT, Optional.<FileRights>empty()).call(work::get);
   }
 
-  /** The work with the rights of now, whoever does it later. */
+  /** Wraps the work so that it runs with the current rights, on whichever thread runs it later. */
   public static Runnable kept(Runnable work) {
     Optional<FileRights> rights = current();
     return () -> with(rights, work);
@@ -122,14 +123,19 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
     return AccountCalls.thisThreadReachesFilesAs(uid, gid, groups);
   }
 
-  /** Root may always do this; a thread that could not must not open anything for anybody. */
+  /**
+   * Restores these rights. Root can always do so; a thread that fails must not open anything more.
+   */
   private void takeBack() {
     if (!take()) {
       throw new IllegalStateException("this thread cannot get its own rights back");
     }
   }
 
-  /** Looked up when the first client needs others; until then every thread has these. */
+  /**
+   * The process's own rights, looked up when the first client needs others. Until then every thread
+   * has them.
+   */
   private static final class Own {
     static final FileRights RIGHTS =
         new FileRights(

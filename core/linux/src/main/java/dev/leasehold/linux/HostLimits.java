@@ -7,11 +7,14 @@ import java.io.File;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What a daemon asks of the host for itself. Every method says what it did not get. */
+/**
+ * Raises the limits and the priority of the daemon. Methods with a result return a message for each
+ * request that was refused.
+ */
 public final class HostLimits {
   private HostLimits() {}
 
-  /** Locked memory, real-time priority and core files without limit, as the original has them. */
+  /** Removes the limits on locked memory, real-time priority and core files, as sanlock does. */
   public static List<String> raise() {
     List<String> refused = new ArrayList<>();
     raise(ProcessCalls.LOCKED_MEMORY, "locked memory", refused);
@@ -45,7 +48,7 @@ public final class HostLimits {
                 + " locked memory (ulimit -l, LimitMEMLOCK=infinity in the systemd unit)");
   }
 
-  /** Puts the threads that exist, and those they start, before all that is not real-time. */
+  /** Gives all existing threads, and those that they start, this real-time priority. */
   public static List<String> highPriority(int priority) {
     List<String> refused = new ArrayList<>();
     String[] threads = new File("/proc/self/task").list();
@@ -58,9 +61,9 @@ public final class HostLimits {
     return refused;
   }
 
-  /** Leaves the terminal's session, so that its end does not end the daemon. */
+  /** Leaves the terminal's session, so that closing the terminal does not end the daemon. */
   public static void leaveTerminal() {
-    // Fails only for who leads a session already, which is as good.
+    // This fails only for a process that already leads its group or session.
     int _ = ProcessCalls.newSession();
   }
 }

@@ -11,7 +11,10 @@ public final class HostName {
 
   private HostName() {}
 
-  /** As {@code hostname} prints it; {@code localhost} if none is set. Asks no network. */
+  /**
+   * The host name as {@code hostname} prints it; {@code localhost} if none is set. Does not use the
+   * network.
+   */
   public static String current() {
     try {
       String name = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();

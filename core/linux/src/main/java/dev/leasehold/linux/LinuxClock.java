@@ -21,7 +21,7 @@ public final class LinuxClock implements Clock {
 
   private static final boolean MAY_STAND_STILL = mayBeVirtual(Path.of("/proc/cpuinfo"));
 
-  /** All instances are alike. */
+  /** Creates a clock; it has no state. */
   public LinuxClock() {}
 
   @Override
@@ -44,7 +44,9 @@ public final class LinuxClock implements Clock {
     return Instant.now();
   }
 
-  /** Processors of x86 tell whether there is a hypervisor; elsewhere it is not known. */
+  /**
+   * Whether this may be a virtual machine. Only x86 processors tell; elsewhere the answer is true.
+   */
   static boolean mayBeVirtual(Path cpuinfo) {
     try (Stream<String> lines = Files.lines(cpuinfo)) {
       Optional<String> flags = lines.filter(line -> line.startsWith("flags")).findFirst();

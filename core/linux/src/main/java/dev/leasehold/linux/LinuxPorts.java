@@ -31,7 +31,7 @@ public record LinuxPorts(
     LinuxProcesses processes) {
 
   /**
-   * @param failures told the names of tasks that ended by an exception, and the exception
+   * @param failures receives the name and the exception of each task that ends with an exception
    */
   public LinuxPorts(BiConsumer<String, Throwable> failures) {
     this(new LinuxStorage(), new VirtualTasks(new LinuxClock(), failures));

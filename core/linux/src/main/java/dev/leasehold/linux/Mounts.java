@@ -54,7 +54,7 @@ public record Mounts(Map<Integer, Mount> byId) {
       return Optional.empty();
     }
 
-    /** Whether a file server has it. */
+    /** Whether this is an NFS mount. */
     public boolean isNfs() {
       return type.equals("nfs") || type.equals("nfs4");
     }
@@ -170,7 +170,7 @@ public record Mounts(Map<Integer, Mount> byId) {
     return new Mounts(byId);
   }
 
-  /** Blanks and backslashes are written as three octal digits. */
+  /** Decodes a field in which blanks and backslashes are escaped as three octal digits. */
   static String plain(String escaped) {
     return ESCAPED
         .matcher(escaped)
@@ -212,7 +212,7 @@ public record Mounts(Map<Integer, Mount> byId) {
     return Optional.empty();
   }
 
-  /** A mount of that file system. */
+  /** Any mount of the file system with this device number. */
   public Optional<Mount> ofDevice(String device) {
     return byId.values().stream().filter(mount -> mount.device().equals(device)).findFirst();
   }

@@ -4,12 +4,12 @@ package dev.leasehold.linux;
 import dev.leasehold.engine.port.Watchdog;
 
 /**
- * Stands where a watchdog would: nothing is armed, and it says so. A lost lease is then guarded by
- * killing its holders only (algorithms.md 1.3, last sentence). Thread-safe.
+ * The watchdog of a host that has none: nothing is armed, and its description says so. A lost lease
+ * is then guarded only by killing its holders (algorithms.md 1.3, last sentence). Thread-safe.
  */
 public final class NoWatchdog implements Watchdog {
 
-  /** All instances are alike. */
+  /** Creates an instance; it has no state. */
   public NoWatchdog() {}
 
   @Override

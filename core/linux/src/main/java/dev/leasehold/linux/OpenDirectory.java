@@ -76,12 +76,12 @@ public final class OpenDirectory implements Closeable {
    */
   public record DirectoryEntry(
       int mode, int uid, int gid, int links, long size, long inode, Instant modified) {
-    /** Whether it is a regular file. */
+    /** Whether the entry is a regular file. */
     public boolean isRegularFile() {
       return (mode & 0170000) == 0100000;
     }
 
-    /** Whether it is a directory. */
+    /** Whether the entry is a directory. */
     public boolean isDirectory() {
       return (mode & 0170000) == 0040000;
     }
@@ -140,8 +140,8 @@ public final class OpenDirectory implements Closeable {
 
   /**
    * If this process is root's and the directory is another user's, works with that user's rights
-   * from now on. The rights stay as they were if the owner cannot use his own directory, as with
-   * NFS and Kerberos, where he has no ticket.
+   * from now on. The rights stay as they were if the owner cannot use the directory, as on NFS with
+   * Kerberos when the owner has no ticket.
    *
    * @return this directory, which is closed if an exception is thrown
    */
@@ -165,7 +165,9 @@ public final class OpenDirectory implements Closeable {
     }
   }
 
-  /** Like {@link #asOwner}, but fails where root would keep its rights in another user's place. */
+  /**
+   * Like {@link #asOwner}, but fails where root would keep its rights in another user's directory.
+   */
   public OpenDirectory strictlyAsOwner() throws IOException {
     if (asOwner().ownersRights.isPresent()) {
       return this;

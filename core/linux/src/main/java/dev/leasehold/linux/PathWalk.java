@@ -22,8 +22,8 @@ import java.util.stream.Stream;
  * directory of the one user who can replace it.
  *
  * <p>The path is opened name by name, and the kernel follows no link and no "..". To compare paths
- * afterwards would prove nothing: through {@code /proc/PID/root} a user can lead into a mount
- * namespace of his own, in which any directory has any path.
+ * afterwards would prove nothing: through {@code /proc/PID/root} a user can lead the walk into a
+ * private mount namespace, in which any directory has any path.
  */
 public final class PathWalk {
   private static final int MOST_LINKS = 40;
@@ -61,7 +61,7 @@ public final class PathWalk {
   /** The directories from "/" down to the one that the walk has reached. */
   private final List<Step> steps = new ArrayList<>();
 
-  /** The users but root who could have replaced a link that was followed. */
+  /** The users other than root who could have replaced a link that was followed. */
   private final Set<Integer> leaders = new HashSet<>();
 
   private PathWalk() {}

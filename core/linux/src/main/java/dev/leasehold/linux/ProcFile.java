@@ -15,13 +15,13 @@ import java.util.OptionalLong;
 /** What /proc tells of a process. */
 public final class ProcFile {
 
-  /** For {@link #id}: who has started a process. */
+  /** For {@link #id}: the real id, of the user who started the process. */
   public static final int REAL = 1;
 
-  /** Likewise: with whose rights it acts. */
+  /** For {@link #id}: the effective id. */
   public static final int EFFECTIVE = 2;
 
-  /** Likewise: with whose rights it reaches files. */
+  /** For {@link #id}: the file system id, with which the process accesses files. */
   public static final int OF_FILES = 4;
 
   /** Lists the children of the calling thread. A kernel without PROC_CHILDREN has no such file. */
@@ -43,14 +43,14 @@ public final class ProcFile {
     private static final long PF_EXITING = 4;
     private static final long PF_KTHREAD = 0x0020_0000;
 
-    /** Of a process or thread, by its directory in /proc. */
+    /** Reads the stat file of a process or thread, given its directory in /proc. */
     public static Stat of(Path task) throws IOException {
       return parse(Files.readString(task.resolve("stat"), StandardCharsets.ISO_8859_1));
     }
 
     /**
-     * The name stands in parentheses and may itself have spaces and parentheses, so the last ")"
-     * counts.
+     * Parses a stat line. The name is in parentheses and may itself contain spaces and parentheses,
+     * so the last ")" ends it.
      */
     static Stat parse(String line) {
       return new Stat(List.of(line.substring(line.lastIndexOf(')') + 1).strip().split(" ", -1)));
@@ -74,22 +74,25 @@ public final class ProcFile {
       return has(9) && (isDead() || (Long.parseLong(field(9)) & PF_EXITING) != 0);
     }
 
-    /** Whether it is a thread of the kernel. */
+    /** Whether the task is a kernel thread. */
     public boolean isKernel() {
       return (Long.parseLong(field(9)) & PF_KTHREAD) != 0;
     }
 
-    /** Whether it has ended; other threads of its process may live. */
+    /** Whether the task has exited; other threads of its process may still run. */
     public boolean isDead() {
       return field(3).equals("Z") || field(3).equals("X");
     }
 
-    /** How many its process has. */
+    /** The number of threads in the task's process. */
     public int threads() {
       return Integer.parseInt(field(20));
     }
 
-    /** Until exec(2) has put an environment in place, its start and end are 0. */
+    /**
+     * Whether the environment is really empty. Until exec(2) has set it up, its start and end are
+     * 0, and this is false.
+     */
     public boolean hasEmptyEnvironment() {
       return !field(51).equals("0") && field(50).equals(field(51));
     }
@@ -109,8 +112,8 @@ public final class ProcFile {
   }
 
   /**
-   * Whether a process runs no code of its own any more: it is gone, or on its way out, by the flag
-   * PF_EXITING, which is set before its files are closed.
+   * Whether a process no longer runs its own code: it is gone, or has the flag PF_EXITING, which is
+   * set before its files are closed.
    */
   public static boolean ending(int pid) {
     return stat(of(pid)).map(Stat::isEnding).orElse(true);
@@ -166,7 +169,7 @@ public final class ProcFile {
 
   /** Whether this process is in its terminal's foreground, where Ctrl-C goes to its whole group. */
   public static boolean isInForeground() {
-    // Its own process group, and that of the terminal.
+    // Compare the process's own group with the terminal's foreground group.
     return stat(Path.of("/proc/self")).filter(own -> own.field(5).equals(own.field(8))).isPresent();
   }
 
@@ -194,8 +197,8 @@ public final class ProcFile {
   }
 
   /**
-   * The same of its bytes. Users choose names that stand in them: with a carriage return, which
-   * ends no line here, or in no character set.
+   * Splits the bytes of a file in /proc into lines. Users choose names that appear there, so a line
+   * may contain a carriage return, which does not end it, or invalid UTF-8.
    */
   public static List<String> lines(byte[] text) {
     return List.of(new String(text, StandardCharsets.UTF_8).split("\n", -1));

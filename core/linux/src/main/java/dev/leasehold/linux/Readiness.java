@@ -9,8 +9,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Tells when one descriptor can be read or written. One thread waits for all of this program, by
- * epoll(7); it starts with the first and stays. Thread-safe.
+ * Tells when one descriptor can be read or written. One thread waits for all descriptors of this
+ * program with epoll(7); it starts at the first use and never ends. Thread-safe.
  */
 public final class Readiness implements AutoCloseable {
 
@@ -23,7 +23,10 @@ public final class Readiness implements AutoCloseable {
   private static final int EVENTS = 128;
   private static final AtomicLong LAST_KEY = new AtomicLong();
 
-  /** By key, and not by descriptor, whose number may be another file's when a report comes. */
+  /**
+   * The waiters by key, not by descriptor, whose number may belong to another file when an event
+   * arrives.
+   */
   private static final Map<Long, Readiness> AWAITED = new ConcurrentHashMap<>();
 
   private final long key = LAST_KEY.incrementAndGet();
@@ -33,7 +36,8 @@ public final class Readiness implements AutoCloseable {
   private boolean closed;
 
   /**
-   * @param ready called on the one thread for each {@link #await} that comes true; must not wait
+   * @param ready called on the epoll thread each time an {@link #await} is satisfied; must not
+   *     block
    */
   public Readiness(Descriptor descriptor, Runnable ready) {
     this.descriptor = descriptor;
@@ -41,11 +45,11 @@ public final class Readiness implements AutoCloseable {
   }
 
   /**
-   * Tells once, now or later, when one of these holds, or the descriptor is broken. What was asked
-   * before counts no more.
+   * Arranges one call of the callback as soon as one of these conditions holds, or the descriptor
+   * is broken. Replaces any earlier request.
    *
-   * @param mask of the constants here
-   * @return false if this is closed
+   * @param mask {@link #READABLE}, {@link #WRITABLE} or both
+   * @return false if this object is closed
    */
   public synchronized boolean await(int mask) {
     if (!closed) {
@@ -56,12 +60,12 @@ public final class Readiness implements AutoCloseable {
     return !closed;
   }
 
-  /** Tells nothing more. To be called before the descriptor is closed. */
+  /** Stops watching. Call this before the descriptor is closed. */
   @Override
   public synchronized void close() {
     closed = true;
     AWAITED.remove(key);
-    if (known) { // a copy that another process has would go on being watched
+    if (known) { // Otherwise a copy of the descriptor in another process would stay watched.
       int _ = descriptor.use(fd -> PollCalls.epollRemove(Loop.EPOLL, fd));
     }
   }
@@ -73,7 +77,7 @@ public final class Readiness implements AutoCloseable {
     return result;
   }
 
-  /** Begins with its first use. */
+  /** The epoll thread, which starts when this class is first used. */
   private static final class Loop {
     static final int EPOLL = checked(PollCalls.epollCreate());
 

@@ -13,12 +13,12 @@ import java.nio.file.StandardOpenOption;
 public final class SeLinux {
   private static final Path KERNEL = Path.of("/sys/fs/selinux");
 
-  /** Of the flags of an answer: the domain is permissive. */
+  /** The flag in an answer that says that the domain is permissive. */
   private static final int PERMISSIVE = 1;
 
   private SeLinux() {}
 
-  /** Whether it is there, and refuses what its policy does not allow. */
+  /** Whether SELinux is present and in enforcing mode. */
   public static boolean enforces() {
     try {
       return number("enforce") == 1;

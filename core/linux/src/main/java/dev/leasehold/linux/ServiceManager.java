@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** What systemd is told of this service (sd_notify(3)). Thread-safe, never blocks. */
+/** Sends notifications about this service to systemd (sd_notify(3)). Thread-safe, never blocks. */
 public final class ServiceManager {
   private final Optional<String> socket;
   private final Consumer<String> warning;
@@ -22,30 +22,30 @@ public final class ServiceManager {
     this.warning = warning;
   }
 
-  /** The service can be used. */
+  /** Tells systemd that the service is ready, with a status line. */
   public void ready(String status) {
     tell("READY=1\nSTATUS=" + status);
   }
 
-  /** What it is doing, for {@code systemctl status}. */
+  /** Sets the status line that {@code systemctl status} shows. */
   public void status(String status) {
     tell("STATUS=" + status);
   }
 
-  /** It needs so much longer to start or to end than its unit says; systemd 236 and later. */
+  /** Asks for this much more time to start or stop than the unit allows; systemd 236 and later. */
   public void extend(Duration more) {
     tell("EXTEND_TIMEOUT_USEC=" + more.toNanos() / 1000);
   }
 
-  /** It ends. */
+  /** Tells systemd that the service is stopping. */
   public void stopping() {
     tell("STOPPING=1");
   }
 
   /**
-   * Gives systemd a copy of a descriptor to keep while no process of the service runs: the next one
-   * finds it under that name ({@link dev.leasehold.linux.socket.HandedOver}). One whose other end
-   * hangs up is forgotten by itself.
+   * Gives systemd a copy of a descriptor to keep while no process of the service runs: the next
+   * process finds it under that name ({@link dev.leasehold.linux.socket.HandedOver}). Systemd drops
+   * a descriptor whose other end hangs up.
    *
    * @param name ASCII without a colon, at most 255 characters
    */
@@ -53,12 +53,12 @@ public final class ServiceManager {
     tell("FDSTORE=1\nFDNAME=" + name, descriptor);
   }
 
-  /** Systemd closes its copies of that name. */
+  /** Makes systemd close the descriptors that it keeps under that name. */
   public void keepNoMore(String name) {
     tell("FDSTOREREMOVE=1\nFDNAME=" + name);
   }
 
-  /** Whether somebody keeps descriptors: else nothing outlives the process. */
+  /** Whether there is a service manager. Without one, no descriptor outlives the process. */
   public boolean exists() {
     return socket.isPresent();
   }

@@ -13,7 +13,7 @@ import java.util.function.IntConsumer;
  * <p>The JDK has no supported way to handle a signal, except that these three start the JVM's
  * shutdown, which waits for its hooks. So this is a hook that stays until the process ends by
  * {@link Runtime#halt}. Which signal it was is told by the name of the thread that the JVM started
- * for it, and so are later signals. SIGQUIT cannot be had: the JVM prints its threads then.
+ * for it, and so are later signals. SIGQUIT cannot be handled: the JVM prints its threads then.
  */
 public final class Signals {
   private static final int SIGHUP = 1;
@@ -36,12 +36,15 @@ public final class Signals {
    * From now on these signals call {@code action} with their number, once each, on a thread of the
    * JVM. The process then ends only by {@link Runtime#halt}.
    */
-  @SuppressWarnings("SystemOut") // what else a command has
+  @SuppressWarnings("SystemOut") // a command has no other log
   public static void handle(IntConsumer action) {
     handle(action, System.err::println);
   }
 
-  /** The same. If {@code action} fails, {@code trouble} is told, and the process goes on. */
+  /**
+   * Like {@link #handle(IntConsumer)}. If {@code action} throws, {@code trouble} gets a message,
+   * and the process keeps running.
+   */
   public static void handle(IntConsumer action, Consumer<String> trouble) {
     Signals signals = new Signals(action, trouble);
     Runtime.getRuntime().addShutdownHook(new Thread(signals::stay, "signals"));
@@ -63,7 +66,10 @@ public final class Signals {
     }
   }
 
-  /** Should this fail, the hook would end, and with it the JVM and its hold on every lease. */
+  /**
+   * Runs the action and catches its exceptions. Otherwise the hook would end, and with it the JVM
+   * and its hold on every lease.
+   */
   void act(int number) {
     try {
       action.accept(number);

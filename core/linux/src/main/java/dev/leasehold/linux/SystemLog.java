@@ -3,11 +3,11 @@ package dev.leasehold.linux;
 
 import dev.leasehold.linux.ffi.ProcessCalls;
 
-/** syslog(3). May block while its reader does. Thread-safe. */
+/** Writes to syslog(3). A call may block while the log's reader does. Thread-safe. */
 public final class SystemLog {
 
   /**
-   * @param name under which the lines are found; there is one name in a process
+   * @param name the tag of the log lines; a process has only one
    */
   public SystemLog(String name) {
     ProcessCalls.openLog(name);

@@ -10,24 +10,27 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Runs a program of the system that takes no time, and waits for what it says. */
+/** Runs a short system program and waits for its output. */
 @FunctionalInterface
 public interface SystemProgram {
   /** A program that prints more bytes is ended, and counts as failed. */
   int MOST_OUTPUT = 1 << 20;
 
-  /** What it printed; empty if it could not be run, failed, or took too long. */
+  /**
+   * Returns the lines that the program printed; empty if it could not be run, failed, or took too
+   * long.
+   */
   Optional<List<String>> run(String... argv);
 
-  /** The real ones. */
+  /** Runs real programs, with a timeout of 2 seconds. */
   SystemProgram REAL = within(2);
 
-  /** The same with another patience. */
+  /** Runs real programs, with this timeout in seconds. */
   static SystemProgram within(int seconds) {
     return argv -> {
       try {
         Process process = silent(List.of(argv)).redirectOutput(Redirect.PIPE).start();
-        // It may hang like everything else here, and then ends what is read from it.
+        // The program may hang. Killing it also ends the read of its output.
         CompletableFuture.delayedExecutor(seconds, TimeUnit.SECONDS)
             .execute(process::destroyForcibly);
         byte[] said = process.getInputStream().readNBytes(MOST_OUTPUT + 1);
@@ -46,7 +49,7 @@ public interface SystemProgram {
     };
   }
 
-  /** How a program is started that reads nothing, and to which nobody listens. */
+  /** A builder for a program whose input is /dev/null and whose output is discarded. */
   static ProcessBuilder silent(List<String> argv) {
     return new ProcessBuilder(argv)
         .redirectInput(new File("/dev/null"))

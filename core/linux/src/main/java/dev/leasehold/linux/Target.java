@@ -12,7 +12,7 @@ public sealed interface Target {
 
   record Regular(Device fileSystem, long inode) implements Target {}
 
-  /** A directory, say. */
+  /** Anything else, such as a directory. */
   record Other(Device fileSystem, long inode) implements Target {}
 
   /**
@@ -22,7 +22,7 @@ public sealed interface Target {
    * @param minor as in {@code major:minor}
    */
   record Device(long major, long minor) {
-    /** From the kernel's encoding, as stat(2) has it in user space. */
+    /** Decodes a device number as stat(2) gives it. */
     public static Device of(long encoded) {
       return new Device(
           ((encoded >>> 8) & 0xfff) | ((encoded >>> 32) & ~0xfffL),
@@ -35,7 +35,7 @@ public sealed interface Target {
     }
   }
 
-  /** Follows symbolic links. */
+  /** Finds what a path leads to, following symbolic links. */
   static Target of(Path path) throws IOException {
     Map<String, Object> status = Files.readAttributes(path, "unix:mode,dev,rdev,ino");
     Device fileSystem = Device.of(number(status, "dev"));

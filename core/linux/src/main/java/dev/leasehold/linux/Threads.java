@@ -8,25 +8,25 @@ import java.util.function.Supplier;
 public final class Threads {
   private Threads() {}
 
-  /** Runs it on a thread of its own, which is no virtual one. */
+  /** Runs {@code body} on a new platform daemon thread. */
   public static Thread start(String name, Runnable body) {
     return Thread.ofPlatform().daemon().name(name).start(body);
   }
 
-  /** The same for work that has a result. */
+  /** Like {@link #start}, for work that has a result. */
   public static <T> CompletableFuture<T> supply(String name, Supplier<T> work) {
     return CompletableFuture.supplyAsync(work, task -> start(name, task));
   }
 
   /**
-   * Sleeps. An interrupt cuts that short and is forgotten: so this is for threads that nobody
-   * interrupts, and for those that may look again early.
+   * Sleeps. An interrupt ends the sleep and is discarded, so use this only on threads that nobody
+   * interrupts, or that may safely wake early.
    */
   public static void sleep(long millis) {
     try {
       Thread.sleep(millis);
     } catch (InterruptedException e) {
-      // It is no reason to give up watching or waiting.
+      // An interrupt is no reason to stop watching or waiting.
     }
   }
 }

@@ -22,21 +22,21 @@ import java.util.function.UnaryOperator;
  * @param clock measures waits
  * @param failures is told of every exception and error that a task did not catch, with the task's
  *     name, on the task that ends by it
- * @param prepared what is really run for a task
+ * @param prepared wraps the body of each task before it is started
  */
 public record VirtualTasks(
     Clock clock, BiConsumer<String, Throwable> failures, UnaryOperator<Runnable> prepared)
     implements Tasks {
 
-  /** Those that run as they are. */
+  /** Creates tasks whose bodies run unwrapped. */
   public VirtualTasks(Clock clock, BiConsumer<String, Throwable> failures) {
     this(clock, failures, UnaryOperator.identity());
   }
 
   /**
-   * The same for an engine: tasks go on with the {@link FileRights} of whoever started them. What a
-   * client's request begins, such as the renewals of its lockspace, has no more rights than the
-   * request.
+   * Returns tasks for an engine: each inherits the {@link FileRights} of the task that started it.
+   * So work that a client's request begins, such as the renewals of its lockspace, has no more
+   * rights than the request.
    */
   public VirtualTasks ofRequests() {
     return new VirtualTasks(clock, failures, FileRights::kept);
@@ -108,7 +108,7 @@ public record VirtualTasks(
 
     @Override
     public boolean await(long seen, Duration timeout) {
-      waiters.add(Thread.currentThread()); // before the look at the version
+      waiters.add(Thread.currentThread()); // before the version is checked
       try {
         return Alarms.park(this, leftOf(timeout), () -> version.get() != seen);
       } finally {

@@ -10,8 +10,8 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Users and groups, and as whom this process acts. Look-ups may ask a name service and block;
- * results of the others are zero or the negative errno.
+ * Users and groups, and as whom this process acts. Look-ups may ask a name service and block; the
+ * other calls return zero or the negative errno.
  */
 public final class AccountCalls {
 
@@ -69,7 +69,7 @@ public final class AccountCalls {
     return callInt("initgroups", user, gid);
   }
 
-  /** getgroups(2): the further groups of the calling thread. */
+  /** getgroups(2): the supplementary groups of the calling thread. */
   public static List<Integer> groups() {
     int[] list = new int[MOST_GROUPS];
     int count = Math.max(0, callInt("getgroups", list.length, list));
@@ -77,11 +77,11 @@ public final class AccountCalls {
   }
 
   /**
-   * The system calls themselves, which concern the calling thread alone: it is root's, reaches
-   * files as this user from now on, and stays root in all else, so that the user can neither signal
-   * nor trace it.
+   * Makes the calling thread, which must be root's, access files as this user from now on. It uses
+   * the raw system calls, which affect only this thread. The thread stays root in all other
+   * respects, so the user can neither signal nor trace it.
    *
-   * @return false if that may not be done; the thread must not open anything then
+   * @return false if that is not permitted; the thread must not open anything then
    */
   public static boolean thisThreadReachesFilesAs(int uid, int gid, List<Integer> groups) {
     int[] list = groups.stream().mapToInt(Integer::intValue).toArray();
@@ -90,7 +90,7 @@ public final class AccountCalls {
     }
     long _ = callLong("syscall", SYS_SETFSGID, gid, 0);
     long _ = callLong("syscall", SYS_SETFSUID, uid, 0);
-    // They report no errors, but whoever it was before; -1 changes nothing.
+    // These calls report no errors, but return the previous id; -1 changes nothing.
     return (int) callLong("syscall", SYS_SETFSGID, UNCHANGED, 0) == gid
         && (int) callLong("syscall", SYS_SETFSUID, UNCHANGED, 0) == uid;
   }

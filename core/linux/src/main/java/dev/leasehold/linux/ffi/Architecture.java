@@ -6,7 +6,7 @@ enum Architecture {
   X86_64,
   AARCH64;
 
-  /** The one this program runs on. */
+  /** The architecture that this program runs on. */
   static final Architecture CURRENT = of(System.getProperty("os.arch", "?"));
 
   static Architecture of(String arch) {

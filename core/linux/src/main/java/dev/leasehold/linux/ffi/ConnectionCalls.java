@@ -30,7 +30,7 @@ public final class ConnectionCalls {
   private static final int REQUEST_ALL = 0x301;
   private static final int REQUEST_AND_ANSWER = 0x5;
 
-  // Bytes of struct nlmsghdr and of struct inet_diag_sockid, and places in the latter.
+  // Bytes of struct nlmsghdr and of struct inet_diag_sockid, and offsets in the latter.
   private static final int HEADER = 16;
   private static final int ID = 48;
   private static final int PORT = 2;
@@ -48,11 +48,12 @@ public final class ConnectionCalls {
   /**
    * Finds the connections to a port of another host.
    *
-   * @param address its 4 or 16 bytes
+   * @param address the host's address, 4 or 16 bytes
    * @param states a bit for each state of TCP that is wanted
-   * @param destroy those that are found: what they have not sent is dropped
-   * @param found gets the kernel's own number of each, which no later one has
-   * @return zero, or the negative errno; with {@code destroy} also that of one that stays
+   * @param destroy whether to destroy the connections that are found, which drops their unsent data
+   * @param found gets the kernel's cookie of each connection, which is never reused
+   * @return zero, or the negative errno; with {@code destroy} also if a connection could not be
+   *     destroyed
    */
   public static int find(byte[] address, int port, int states, boolean destroy, Set<Long> found) {
     int socket =
@@ -82,7 +83,7 @@ public final class ConnectionCalls {
     }
   }
 
-  /** struct nlmsghdr and struct inet_diag_req_v2. */
+  /** Builds a request: struct nlmsghdr and struct inet_diag_req_v2. */
   private static byte[] request(int type, int flags, int family, int states, byte[] id) {
     ByteBuffer request = ByteBuffer.allocate(HEADER + 8 + ID).order(ByteOrder.nativeOrder());
     request.putInt(request.capacity()).putShort((short) type).putShort((short) flags).putLong(0);

@@ -15,7 +15,7 @@ public final class Descriptor {
   private final IntConsumer closer;
   private int users;
 
-  /** Whether the owner has let go. */
+  /** Whether the owner has called {@link #close}. */
   private boolean closed;
 
   /**
@@ -37,7 +37,7 @@ public final class Descriptor {
     return !closed;
   }
 
-  /** The number; only valid between {@link #acquire} and {@link #release}. */
+  /** The descriptor's number; only valid between {@link #acquire} and {@link #release}. */
   public int number() {
     return fd;
   }
@@ -70,7 +70,7 @@ public final class Descriptor {
     }
   }
 
-  /** The owner lets go. Idempotent. */
+  /** Gives up ownership. The descriptor is closed now, or when its last use ends. Idempotent. */
   public void close() {
     boolean last;
     synchronized (this) {

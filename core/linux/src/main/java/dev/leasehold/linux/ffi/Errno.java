@@ -84,9 +84,9 @@ public final class Errno {
   }
 
   /**
-   * The result of a call that has succeeded.
+   * Returns the result of a system call, or throws if it is a negative errno.
    *
-   * @param otherwise how the message begins if it has not
+   * @param otherwise the start of the exception's message
    */
   public static int check(int result, String otherwise) throws IOException {
     if (result < 0) {

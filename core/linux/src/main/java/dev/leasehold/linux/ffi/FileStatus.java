@@ -15,7 +15,7 @@ package dev.leasehold.linux.ffi;
 public record FileStatus(
     int mode, long links, long device, long inode, long size, long directAlign) {
 
-  /** Value of {@link #directAlign} where nobody tells. */
+  /** The value of {@link #directAlign} if the kernel or the file system does not report it. */
   public static final long UNKNOWN = -1;
 
   /** S_ISGID, among the permission bits. */
@@ -45,7 +45,7 @@ public record FileStatus(
     return (mode & SET_GROUP_ID) != 0;
   }
 
-  /** By anybody. */
+  /** Whether any execute bit is set. */
   public boolean isExecutable() {
     return (mode & EXECUTE) != 0;
   }
@@ -56,8 +56,8 @@ public record FileStatus(
   }
 
   /**
-   * The same for the same file as long as this host runs. File systems of the network get another
-   * device with each mount, so theirs does not count.
+   * An id that stays the same for a file until this host reboots. Network file systems get a new
+   * device number with each mount, so their device is left out.
    */
   public String id() {
     return (device >>> 32 == 0 ? "" : device + ".") + inode;

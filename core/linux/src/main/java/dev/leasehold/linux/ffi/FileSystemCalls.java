@@ -170,7 +170,7 @@ public final class FileSystemCalls {
     return callInt("flock", fd, LOCK_EX | LOCK_NB);
   }
 
-  /** The same beside others that ask so: whether somebody has it exclusive. */
+  /** Like {@link #tryLock}, but shared: fails only if somebody holds the lock exclusively. */
   public static int tryLockShared(int fd) {
     return callInt("flock", fd, LOCK_SH | LOCK_NB);
   }

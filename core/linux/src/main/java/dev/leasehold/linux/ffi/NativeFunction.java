@@ -37,12 +37,12 @@ final class NativeFunction {
   private static final long ERRNO =
       CALL_STATE.byteOffset(StructLayout.PathElement.groupElement("errno"));
 
-  /** By name. Each takes the room for errno and six numbers. */
+  /** The linked functions by name. Each takes a buffer for errno and six numbers. */
   private static final Map<String, MethodHandle> LINKED = new ConcurrentHashMap<>();
 
   private NativeFunction() {}
 
-  @SuppressWarnings("restricted") // this package is the one room with native calls
+  @SuppressWarnings("restricted") // this is the only package with native calls
   private static MethodHandle link(String name) {
     Linker linker = Linker.nativeLinker();
     MemorySegment address =
@@ -69,7 +69,7 @@ final class NativeFunction {
   }
 
   /**
-   * @throws UnsupportedOperationException if the C library does not have it
+   * @throws UnsupportedOperationException if the C library has no such function
    */
   private static long call(String name, boolean returnsInt, Object... arguments) {
     MethodHandle function = LINKED.get(name);

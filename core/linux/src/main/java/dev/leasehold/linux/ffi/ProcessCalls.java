@@ -60,7 +60,7 @@ public final class ProcessCalls {
     return callInt("setrlimit", resource, new long[] {INFINITY, INFINITY});
   }
 
-  /** setsid(2): away from the terminal. */
+  /** setsid(2): starts a new session, without a controlling terminal. */
   public static int newSession() {
     return Math.min(callInt("setsid"), 0);
   }
@@ -76,7 +76,7 @@ public final class ProcessCalls {
   }
 
   /**
-   * mlockall(2) with MCL_CURRENT and MCL_ONFAULT: pages of today's mappings stay in memory once
+   * mlockall(2) with MCL_CURRENT and MCL_ONFAULT: pages of the current mappings stay in memory once
    * they are there.
    */
   public static int lockAllOnFault() {

@@ -20,10 +20,10 @@ public final class ScsiCalls {
   private static final int SENSE = 32;
   private static final int COMPARE_AND_WRITE = 0x89;
 
-  /** The answer comes when the blocks are on the medium. */
+  /** Force unit access: the command completes only when the blocks are on the medium. */
   private static final int FUA = 0x8;
 
-  /** They need not stay in the cache; some devices refuse to be told. */
+  /** Disable page out: the blocks need not stay in the cache. Some devices refuse this flag. */
   private static final int DPO = 0x10;
 
   private static final int CHECK_CONDITION = 2;
@@ -71,7 +71,7 @@ public final class ScsiCalls {
       header.putLong(32, sense.address());
       header.putInt(40, seconds * 1000);
       int result = callInt("ioctl", fd, SG_IO, header);
-      // No SCSI device, or a kind of mapping through which no command gets.
+      // Not a SCSI device, or a device mapping that does not pass commands through.
       return result == -Errno.ENOTTY || result == -Errno.EINVAL
           ? -Errno.EOPNOTSUPP
           : result < 0 ? result : outcome(header, sense);
@@ -87,7 +87,7 @@ public final class ScsiCalls {
     if (status != CHECK_CONDITION) {
       return status == 0 ? 0 : -Errno.EIO;
     }
-    // Of fixed format, or with a descriptor.
+    // The sense data has either the fixed or the descriptor format.
     boolean fixed = (sense.get(JAVA_BYTE, 0) & 0x7F) < 0x72;
     return switch (sense.get(JAVA_BYTE, fixed ? 2 : 1) & 0xF) {
       case MISCOMPARE -> -Errno.EILSEQ;

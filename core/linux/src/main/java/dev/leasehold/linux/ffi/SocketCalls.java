@@ -99,8 +99,8 @@ public final class SocketCalls {
   /**
    * getsockname(2).
    *
-   * @param path gets that of the socket's file; begins with NUL if it has none. {@link #MAX_PATH}
-   *     bytes and one
+   * @param path a buffer of {@link #MAX_PATH} + 1 bytes that receives the socket's path; it begins
+   *     with NUL if the socket has none
    */
   public static int name(int socket, byte[] path) {
     ByteBuffer address = struct(2 + path.length);
@@ -195,7 +195,10 @@ public final class SocketCalls {
     }
   }
 
-  /** The next one that {@link #sendDescriptor} has sent, closed on exec; negative if none is. */
+  /**
+   * Receives the next descriptor that {@link #sendDescriptor} has sent, closed on exec; negative if
+   * there is none.
+   */
   public static int receiveDescriptor(int socket) {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment rights = rights(arena, -Errno.EAGAIN);
@@ -236,7 +239,8 @@ public final class SocketCalls {
    * getsockopt(2) SO_PEERCRED and SO_PEERGROUPS: the process that connected, as it was then.
    *
    * @param ids gets its pid, 0 where that is of another namespace, its uid, its gid, and its
-   *     further groups; none of these if the kernel does not tell: fewer groups are fewer rights
+   *     supplementary groups. The groups are left out if the kernel does not report them, which
+   *     only reduces rights
    */
   public static int peer(int socket, List<Integer> ids) {
     int result = option(socket, SO_PEERCRED, 3, ids);
@@ -247,7 +251,7 @@ public final class SocketCalls {
   /**
    * getsockopt(2) SO_PEERSEC: the security label of the other end.
    *
-   * @param label gets it, with zeros behind it
+   * @param label receives the label, followed by zeros
    */
   public static int peerLabel(int socket, byte[] label) {
     return callInt("getsockopt", socket, SOL_SOCKET, SO_PEERSEC, label, new int[] {label.length});
@@ -278,7 +282,7 @@ public final class SocketCalls {
   }
 
   /**
-   * @param room numbers that are expected; more are had as well
+   * @param room how many numbers are expected; the call is repeated if there are more
    */
   private static int option(int socket, int option, int room, List<Integer> numbers) {
     int[] values = new int[room];

@@ -28,7 +28,10 @@ public final class SpawnCalls {
   private static final int FD_CLOEXEC = 1;
   private static final int SIG_SETMASK = 2;
 
-  /** Above what scripts and shells use, and below what their own descriptors begin with. */
+  /**
+   * The lowest number for a descriptor that a program inherits: above those that scripts use, and
+   * below a shell's own.
+   */
   private static final int KEPT = 30;
 
   /** Above every number that a program is to have. */
@@ -59,7 +62,7 @@ public final class SpawnCalls {
       int _ = callInt("posix_spawn_file_actions_init", actions);
       int _ = callInt("posix_spawnattr_init", attributes);
       try {
-        // By way of numbers that are out of the way, so that none is overwritten before it is
+        // Copy each descriptor to a high number first, so that none is overwritten before it is
         // copied.
         for (Map.Entry<Integer, Integer> wanted : descriptors.entrySet()) {
           int copy = callInt("fcntl", wanted.getValue(), F_DUPFD_CLOEXEC, ASIDE);
@@ -123,7 +126,7 @@ public final class SpawnCalls {
     }
   }
 
-  /** To C strings of these bytes, whatever text they are; a null pointer is the last. */
+  /** An array of pointers to C strings with these bytes, ending with a null pointer. */
   private static long[] pointers(Arena arena, List<byte[]> texts) {
     long[] pointers = new long[texts.size() + 1];
     for (int i = 0; i < texts.size(); i++) {
@@ -141,7 +144,7 @@ public final class SpawnCalls {
   public static int await(int pid) {
     int[] status = {0};
     while (callInt("waitpid", pid, status, 0) == -Errno.EINTR) {
-      // It has not ended yet.
+      // Interrupted before the child exited: wait again.
     }
     int signal = status[0] & 0x7F;
     return signal == 0 ? status[0] >> 8 & 0xFF : 0x80 + signal;

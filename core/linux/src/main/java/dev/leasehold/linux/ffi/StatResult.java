@@ -4,13 +4,13 @@ package dev.leasehold.linux.ffi;
 /** How a statx call ended. */
 public sealed interface StatResult {
 
-  /** It told. */
+  /** The call succeeded. */
   record Ok(FileStatus status) implements StatResult {}
 
   /**
-   * It failed.
+   * The call failed.
    *
-   * @param errno positive
+   * @param errno the positive error number
    */
   record Failed(int errno) implements StatResult {}
 }

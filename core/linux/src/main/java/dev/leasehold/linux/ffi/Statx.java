@@ -33,12 +33,12 @@ public final class Statx {
     }
   }
 
-  /** Of an open file. */
+  /** The status of an open file. */
   public static StatResult ofDescriptor(int fd, Freshness freshness) {
     return statx(fd, "", AT_EMPTY_PATH | freshness.flag);
   }
 
-  /** Of what a path leads to, symbolic links followed. */
+  /** The status of the file at a path, following symbolic links. */
   public static StatResult ofPath(String path, Freshness freshness) {
     return statx(AT_FDCWD, path, freshness.flag);
   }
@@ -46,7 +46,7 @@ public final class Statx {
   /**
    * Which device an open device file stands for.
    *
-   * @return major and minor number, "8:1"; "0:0" if it is none, or cannot be looked at
+   * @return major and minor number, "8:1"; "0:0" if the file is not a device, or the call fails
    */
   public static String deviceOf(int fd) {
     ByteBuffer out = struct(SIZE);

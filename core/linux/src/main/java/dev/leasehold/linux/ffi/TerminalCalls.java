@@ -26,7 +26,10 @@ public final class TerminalCalls {
 
   private TerminalCalls() {}
 
-  /** The settings of the terminal, to be given back to {@link #set}; empty if it is none. */
+  /**
+   * The settings of the terminal, to be given back to {@link #set}; empty if the descriptor is not
+   * a terminal.
+   */
   public static Optional<byte[]> settings(int descriptor) {
     byte[] termios = new byte[TERMIOS];
     return callInt("tcgetattr", descriptor, termios) < 0 ? Optional.empty() : Optional.of(termios);
@@ -37,7 +40,10 @@ public final class TerminalCalls {
     return callInt("tcsetattr", descriptor, TCSADRAIN, settings);
   }
 
-  /** The same settings, but each key is read as it comes, is not shown, and sends no signal. */
+  /**
+   * Returns a copy of the settings in which each key is read at once, has no echo, and sends no
+   * signal.
+   */
   public static byte[] keyByKey(byte[] settings) {
     byte[] changed = settings.clone();
     ByteBuffer termios = ByteBuffer.wrap(changed).order(ByteOrder.nativeOrder());
@@ -47,7 +53,9 @@ public final class TerminalCalls {
     return changed;
   }
 
-  /** Rows and columns, both at least 1; empty if it is none, or does not know. */
+  /**
+   * The rows and columns, both at least 1; empty if this is not a terminal or its size is unknown.
+   */
   public static Optional<int[]> size(int descriptor) {
     ByteBuffer window = struct(8);
     int _ = callInt("ioctl", descriptor, TIOCGWINSZ, window); // it stays zero if that fails

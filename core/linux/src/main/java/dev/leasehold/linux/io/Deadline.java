@@ -8,11 +8,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /**
- * Until when a caller waits. An interrupt does not cut a wait short: the port knows no outcome for
- * it. It is kept.
+ * The time until which a caller waits. An interrupt does not cut a wait short: the port has no
+ * outcome for that. The interrupt flag is kept.
  *
- * <p>By the clock that stands still while the host is suspended, as the storage does then. Whether
- * a lease is still good after a wait is judged by boot time, and not here (safety rule 4 of
+ * <p>It uses the clock that stands still while the host is suspended, as the storage does then.
+ * Whether a lease is still good after a wait is judged by boot time, and not here (safety rule 4 of
  * docs/design.md).
  *
  * @param nanos a moment of {@link System#nanoTime}
@@ -32,16 +32,16 @@ record Deadline(long nanos) {
   }
 
   /**
-   * Parks until something holds. Whoever changes that unparks this thread, which must be known to
-   * him before the call.
+   * Parks until a condition holds. Whoever changes the condition must unpark this thread, so
+   * register the thread before this call.
    *
-   * @return whether it held in time
+   * @return whether the condition held in time
    */
   boolean park(Object blocker, BooleanSupplier holds) {
     return Alarms.park(blocker, this::left, holds);
   }
 
-  /** Whether a permit was got in time. */
+  /** Acquires a permit; returns false if the deadline passed first. */
   boolean acquire(Semaphore semaphore) {
     boolean interrupted = false;
     try {

@@ -16,8 +16,8 @@ import java.nio.file.Path;
 
 /**
  * The system calls of this package; a test overrides some, to let them hang, fail and be late. Each
- * may block for ever; each result is zero or positive, or the negative errno. What the kernel asks
- * rights for is done with those of the work ({@link FileRights}).
+ * may block for ever; each result is zero or positive, or the negative errno. Calls that need
+ * permissions are made with the rights of the current work ({@link FileRights}).
  */
 class FileCalls {
   /** Less than the usual io timeout: a command that the kernel gives up has an outcome. */
@@ -52,7 +52,7 @@ class FileCalls {
       return -Errno.EOPNOTSUPP;
     }
     boolean itself = place.device().equals(device);
-    // The command asks no right to write; and udev looks anew at a disk that was open for writing.
+    // The command needs no write access, and udev rescans a disk that was opened for writing.
     int flags = OpenFlags.READ_ONLY | OpenFlags.CLOSE_ON_EXEC;
     int disk = itself ? fd : open("/dev/block/" + place.device(), flags, 0);
     if (disk < 0) {
@@ -66,12 +66,12 @@ class FileCalls {
     return result == 0 ? pair.byteSize() : result;
   }
 
-  /** Of an open file. */
+  /** The status of an open file. */
   StatResult status(int fd, Freshness freshness) {
     return Statx.ofDescriptor(fd, freshness);
   }
 
-  /** Of what a path leads to. */
+  /** The status of the file at a path. */
   StatResult statusOf(String path, Freshness freshness) {
     return FileRights.reach(
         () -> Statx.ofPath(path, freshness), new StatResult.Failed(Errno.EPERM));
@@ -82,7 +82,7 @@ class FileCalls {
     return FileSystemCalls.sectorSize(fd);
   }
 
-  /** Of the file system that an open file is on, such as 0x6969 for NFS. */
+  /** The type of the file system that an open file is on, such as 0x6969 for NFS. */
   long fileSystemType(int fd) {
     return FileSystemCalls.fileSystemType(fd);
   }

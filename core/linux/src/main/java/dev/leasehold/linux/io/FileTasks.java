@@ -21,7 +21,7 @@ import java.util.function.Consumer;
  * waits no longer than its deadline. How many of one path may be under way is bounded: storage that
  * hangs for hours, and is tried again and again, must not use up all threads. Thread-safe.
  *
- * @param slots of each path with which an operation is under way
+ * @param slots a semaphore for each path on which an operation is under way
  */
 record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
   /** At most so many operations with one path are under way. */
@@ -36,7 +36,8 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
     /**
      * Runs once, on a thread that may hang.
      *
-     * @param abandoned whether the caller has gone: then it had better not begin anything new
+     * @param abandoned whether the caller has stopped waiting; the operation should then begin
+     *     nothing new
      */
     T run(BooleanSupplier abandoned) throws StorageException;
   }
@@ -44,13 +45,13 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
   /** What the caller gets if the deadline passes first. */
   interface Late<T> {
     /**
-     * Is asked once, at the deadline.
+     * Called once, at the deadline.
      *
      * @param underWay whether the operation has not ended yet
      */
     T result(BooleanSupplier underWay) throws StorageException;
 
-    /** Where lateness is a fault. */
+    /** Reports a missed deadline as a timeout error. */
     static <T> Late<T> fault(String path, String cannot) {
       return _ -> {
         throw Words.timedOut(path, cannot);
@@ -103,7 +104,9 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
     }
   }
 
-  /** Somebody who comes just now may find another semaphore than the others: so be it. */
+  /**
+   * Frees the slot. A concurrent caller may get another semaphore for the path, which is tolerated.
+   */
   private void leave(String path, Semaphore slot) {
     slot.release();
     slots.computeIfPresent(path, (_, one) -> one.availablePermits() == PER_PATH ? null : one);
@@ -121,7 +124,10 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
     private final Optional<FileRights> rights = FileRights.current();
     private final Thread caller = Thread.currentThread();
 
-    /** Whoever completes it first, caller at its deadline or operation at its end, has the say. */
+    /**
+     * Completed by the caller at its deadline or by the operation at its end, whichever comes
+     * first.
+     */
     private final CompletableFuture<T> result = new CompletableFuture<>();
 
     private volatile boolean done;
@@ -150,13 +156,16 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
         }
       } catch (StorageException e) {
         result.completeExceptionally(said(e));
-      } catch (Throwable e) { // the caller waits: it must hear of everything
+      } catch (Throwable e) { // the caller is waiting and must learn of every failure
         result.completeExceptionally(
             Words.of(Errno.EIO, path, "the operation failed: " + Reason.of(e)));
       }
     }
 
-    /** Root reads the log, and may open it himself: he must see whose rights are meant. */
+    /**
+     * Adds to a permission error whose rights were used. Root, who reads the log, may well be able
+     * to open the file.
+     */
     private StorageException said(StorageException error) {
       boolean ofRights = error.errno() == Errno.EACCES || error.errno() == Errno.EPERM;
       return rights.isPresent() && ofRights

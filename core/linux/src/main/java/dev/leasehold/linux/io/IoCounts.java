@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.function.ObjLongConsumer;
 
 /**
- * How many transfers were what at their deadline, since the start; one that was late and landed
+ * Counts transfers since the start by their outcome at the deadline. A late transfer that landed
  * after all stays counted as unknown (safety rule 2 of docs/design.md). Thread-safe.
  */
 public final class IoCounts {
@@ -17,7 +17,7 @@ public final class IoCounts {
   private final Map<Key, LongAdder> counts = new ConcurrentHashMap<>();
 
   /**
-   * What is counted by itself, in words.
+   * The labels of one counter.
    *
    * @param kind "file" or "device"
    * @param operation "read" or "write"
@@ -45,7 +45,7 @@ public final class IoCounts {
     counts.computeIfAbsent(key, _ -> new LongAdder()).increment();
   }
 
-  /** Tells all of them, those of nothing too. */
+  /** Passes every counter to {@code reader}, including those that are zero. */
   public void forEach(ObjLongConsumer<Key> reader) {
     counts.forEach((key, count) -> reader.accept(key, count.sum()));
   }

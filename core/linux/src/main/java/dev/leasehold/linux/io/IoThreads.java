@@ -27,7 +27,7 @@ class IoThreads {
   private final ThreadFactory threads =
       Thread.ofPlatform().daemon().name("leasehold-io-", 1).stackSize(STACK_BYTES).factory();
 
-  /** Whoever takes a worker from here gives it a job. */
+  /** The idle workers. Whoever takes one from here must give it a job. */
   private final ConcurrentLinkedDeque<Worker> idle = new ConcurrentLinkedDeque<>();
 
   private final AtomicInteger live = new AtomicInteger();
@@ -40,16 +40,16 @@ class IoThreads {
     this.whenIdle = whenIdle;
   }
 
-  /** What a thread is for. Neither half may throw. */
+  /** Work for a thread. Neither method may throw. */
   @FunctionalInterface
   interface Job {
 
-    /** May hang. */
+    /** Does the work; may hang. */
     void run();
 
     /**
-     * Tells whoever waits that it has run; must not hang. The thread is free for the next job by
-     * then: who is told, and starts one at once, gets this very thread, still awake.
+     * Wakes the waiter after {@link #run}; must not hang. The thread is idle again by then, so a
+     * waiter that starts another job at once gets this thread while it is still awake.
      */
     default void publish() {}
   }
@@ -115,8 +115,8 @@ class IoThreads {
     /** The next job, or null when none came for {@link #keepAlive} and this thread has to end. */
     private @Nullable Job awaitJob() {
       Deadline end = Deadline.in(keepAlive);
-      boolean taken = false; // from idle: the job is about to come
-      while (job == null) { // looked at before each park: a lock may have used up the permit
+      boolean taken = false; // taken from the idle list: a job is about to come
+      while (job == null) { // Check before each park: a lock may have used up the permit.
         long left = end.left();
         if (taken) {
           LockSupport.park(this);

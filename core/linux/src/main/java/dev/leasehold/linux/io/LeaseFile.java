@@ -15,10 +15,10 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Owner and mode of lease files that exist. Whoever may write to a lease directory can put a hard
- * link there to any file of the same file system, and root would give that away. So only an open
- * file is changed, and only if it is seen to be a lockspace or lease, has one name, and cannot be
- * executed.
+ * Changes the owner and mode of existing lease files. Whoever may write to a lease directory can
+ * put a hard link there to any file of the same file system, and root would give that away. So only
+ * an open file is changed, and only if it is seen to be a lockspace or lease, has one name, and
+ * cannot be executed.
  */
 public final class LeaseFile {
 
@@ -32,9 +32,9 @@ public final class LeaseFile {
   /**
    * Gives a file to a user and group, with the rights of this process. May hang.
    *
-   * @param uid -1 leaves it as it is
-   * @param gid likewise
-   * @param permissions permission bits that it gets besides those that it has
+   * @param uid the new owner, or -1 to keep it
+   * @param gid the new group, or -1 to keep it
+   * @param permissions permission bits to add
    */
   public static void give(String path, int uid, int gid, int permissions) throws StorageException {
     int flags =
@@ -73,7 +73,7 @@ public final class LeaseFile {
     return result;
   }
 
-  /** What an open file is, if its owner and mode may be changed. */
+  /** The status of an open file, if its owner and mode may be changed. */
   static Optional<FileStatus> changeable(FileCalls calls, int fd) {
     return calls.status(fd, Freshness.FRESH) instanceof StatResult.Ok(FileStatus file)
             && file.isRegularFile()
@@ -86,7 +86,7 @@ public final class LeaseFile {
 
   private static boolean isLease(FileCalls calls, int fd) {
     try (Arena arena = Arena.ofConfined()) {
-      // Aligned, since it may be open for direct I/O.
+      // Aligned, because the file may be open for direct I/O.
       MemorySegment head = arena.allocate(SECTOR, SECTOR);
       return calls.pread(fd, head, 0) == SECTOR
           && MAGIC.contains(LeaderRecord.decode(head, 0).magic());

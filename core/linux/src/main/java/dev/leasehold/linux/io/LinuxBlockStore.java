@@ -120,7 +120,7 @@ final class LinuxBlockStore implements BlockStore {
   }
 
   /**
-   * Starts what has a slot, which it gives back in any case.
+   * Starts a job for which a slot was acquired. The slot is released in any case.
    *
    * @return 0, EBADF if the file was closed, or EAGAIN if there is no thread for it
    */
@@ -149,11 +149,11 @@ final class LinuxBlockStore implements BlockStore {
     return outcome;
   }
 
-  /** Counts a transfer by what it is at its deadline. */
+  /** Counts a transfer by its outcome at the deadline. */
   private void count(Transfer transfer, Outcome outcome) {
     boolean differs =
         outcome instanceof Outcome.Failed failed && failed.errno() == Outcome.Failed.MISCOMPARE;
-    // That the storage found something else is no failure of it.
+    // A miscompare is not a failure of the storage.
     io.counts().add(blockDevice(), transfer.isWrite(), differs ? Outcome.Done.DONE : outcome);
   }
 
@@ -198,7 +198,7 @@ final class LinuxBlockStore implements BlockStore {
 
   @Override
   public boolean awaitWritesSettled(Duration timeout) {
-    settling.add(Thread.currentThread()); // before the look at the writes
+    settling.add(Thread.currentThread()); // before the writes are checked
     try {
       return Deadline.in(timeout).park(this, this::noneInFlight);
     } finally {
@@ -217,7 +217,7 @@ final class LinuxBlockStore implements BlockStore {
     file.close();
   }
 
-  /** Of the open file; may hang. */
+  /** The status of the open file; may hang. */
   StatResult status(Freshness freshness) {
     if (!file.acquire()) {
       return new StatResult.Failed(Errno.EBADF);
@@ -260,7 +260,7 @@ final class LinuxBlockStore implements BlockStore {
 
     private volatile boolean done;
 
-    /** Nobody waits for it any more. */
+    /** Whether the transfer has missed its deadline. */
     private volatile boolean late;
 
     /**
@@ -273,7 +273,7 @@ final class LinuxBlockStore implements BlockStore {
       this.memory = block.begin();
     }
 
-    /** "read of 512 bytes at 1024". */
+    /** Describes the transfer, for example "read of 512 bytes at 1024". */
     String operation() {
       return direction.verb + " of " + memory.byteSize() + " bytes at " + offset;
     }
@@ -282,7 +282,7 @@ final class LinuxBlockStore implements BlockStore {
       return direction != Direction.READ;
     }
 
-    /** What the end of its series is, when it is late. */
+    /** The exception that ends a series when this transfer is late. */
     BrokenOffException brokenOff() {
       return new BrokenOffException(operation());
     }
@@ -293,7 +293,7 @@ final class LinuxBlockStore implements BlockStore {
       slots.release();
     }
 
-    /** Makes it on this thread. */
+    /** Makes the transfer on this thread. */
     Outcome make() {
       Outcome made = callKernel();
       settle();
@@ -336,7 +336,7 @@ final class LinuxBlockStore implements BlockStore {
       return switch (direction) {
         case READ -> calls.pread(fd, memory, offset);
         case WRITE -> calls.pwrite(fd, memory, offset);
-        // It opens the disk under a volume, which a client who may use the volume may not.
+        // This opens the disk under the volume, for which the client may have no rights.
         case COMPARE_AND_WRITE ->
             FileRights.without(() -> calls.compareAndWrite(fd, memory, offset, ioUnit));
       };
@@ -358,7 +358,7 @@ final class LinuxBlockStore implements BlockStore {
     }
 
     Outcome await(Deadline deadline) {
-      waiters.add(Thread.currentThread()); // before the look at done, which publish() sets first
+      waiters.add(Thread.currentThread()); // before done is checked, which publish() sets first
       if (deadline.park(this, () -> done)) {
         return outcome;
       }
@@ -369,25 +369,25 @@ final class LinuxBlockStore implements BlockStore {
 
   private sealed interface State {}
 
-  /** The kernel has a transfer of a series. */
+  /** A transfer of the series is in the kernel. */
   private record Transferring(Transfer transfer, Deadline deadline) implements State {}
 
-  /** It has none. */
+  /** No transfer of the series is in the kernel. */
   private enum Idle implements State {
-    /** Something is being decided, or done on another store. */
+    /** The work is computing, or using another store. */
     WORKING,
-    /** The issuer has gone on: nothing more may be done. */
+    /** The issuer has stopped waiting: the work must do nothing more. */
     BROKEN_OFF
   }
 
   /**
    * A series of transfers on this store, made by one thread of {@link IoThreads} together with what
-   * is decided between them, while its issuer waits: he and the thread change places once, not at
-   * every transfer (docs/decisions/0064). It owns a slot of the store and a use of the descriptor
-   * until its last transfer has returned, however late.
+   * is decided between them, while its issuer waits: control passes between the two threads once,
+   * not at every transfer (docs/decisions/0064). It owns a slot of the store and a use of the
+   * descriptor until its last transfer has returned, however late.
    *
-   * <p>The issuer watches the deadline of the transfer that is under way. When it passes, either he
-   * breaks the series off or the thread goes on, never both: {@link #state} decides.
+   * <p>The issuer watches the deadline of the transfer that is under way. When it passes, either
+   * the issuer breaks the series off or the thread continues, never both: {@link #state} decides.
    */
   private final class Series<T> implements IoThreads.Job {
     private final Supplier<T> work;
@@ -411,7 +411,7 @@ final class LinuxBlockStore implements BlockStore {
 
     @Override
     public void run() {
-      // What the work does on other stores counts for the same user.
+      // The work uses the issuer's rights on other stores too.
       FileRights.with(rights, () -> ScopedValue.where(CURRENT, this).run(this::work));
       slots.release();
     }
@@ -419,7 +419,7 @@ final class LinuxBlockStore implements BlockStore {
     private void work() {
       try {
         result = work.get();
-      } catch (Throwable t) { // the issuer's, if he still waits
+      } catch (Throwable t) { // rethrown to the issuer, if that still waits
         failure = t;
       }
     }
@@ -449,7 +449,7 @@ final class LinuxBlockStore implements BlockStore {
     T await(Duration timeout) {
       Deadline look = Deadline.in(timeout);
       while (!look.park(this, () -> done)) {
-        // A transfer that begins after this look has its deadline after the next.
+        // A transfer that begins after this check has its deadline after the next check.
         look = Deadline.in(timeout);
         if (state.get() instanceof Transferring under) {
           look = under.deadline();

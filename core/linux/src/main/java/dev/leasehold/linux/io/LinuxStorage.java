@@ -34,10 +34,12 @@ public final class LinuxStorage implements Storage {
   private static final String REMOVING = "cannot be removed";
   private static final String LISTING = "cannot be listed";
 
-  /** For the entries of a directory. */
+  /** The size of the buffer for directory entries. */
   private static final int BUFFER = 32 * 1024;
 
-  /** Of the heap for one listing, since other hosts write the names: some 170,000 leases. */
+  /**
+   * The heap that one listing may use, because other hosts write the names: some 170,000 leases.
+   */
   private static final int MOST_LISTED_BYTES = 16 << 20;
 
   private static final int BYTES_A_NAME = 64;
@@ -68,7 +70,7 @@ public final class LinuxStorage implements Storage {
     this.tasks = new FileTasks(threads);
   }
 
-  /** What it has read and written. */
+  /** The counters of this storage's reads and writes. */
   public IoCounts counts() {
     return io.counts();
   }
@@ -159,7 +161,7 @@ public final class LinuxStorage implements Storage {
 
   private boolean sameFile(String path, LinuxBlockStore store) throws StorageException {
     FileStatus open = Words.told(store.status(Freshness.FRESH), path, LOOKING);
-    // NFS goes by names that it remembers until it sees that their directory has changed.
+    // NFS caches names until it sees that their directory has changed.
     StatResult _ = io.calls().statusOf(directory(path), Freshness.FRESH);
     return switch (io.calls().statusOf(path, Freshness.FRESH)) {
       // No link left: a cached name of NFS still leads there, but the server has removed it.

@@ -23,7 +23,7 @@ final class NfsSharing {
 
   private final FileCalls calls;
 
-  /** By device: to ask costs a round trip to the server. */
+  /** Whether a device is NFS, cached because asking costs a round trip to the server. */
   private final Map<Long, Boolean> nfs = new ConcurrentHashMap<>();
 
   NfsSharing(FileCalls calls) {
@@ -31,8 +31,8 @@ final class NfsSharing {
   }
 
   /**
-   * Sets the bit if it is missing. Only its owner may do that: for others the file works as well,
-   * until the server is restarted.
+   * Sets the set-group-ID bit if it is missing. Only the file's owner may do that: for others the
+   * file works as well, until the server is restarted.
    *
    * @param fd open for reading and writing
    */
@@ -43,7 +43,9 @@ final class NfsSharing {
     }
   }
 
-  /** Gives a file that this process has just made its mode, on NFS with the bit. */
+  /**
+   * Sets the mode of a file that this process has just created, on NFS with the set-group-ID bit.
+   */
   int setModeOfNew(int fd, int mode) {
     boolean shared =
         calls.status(fd, Freshness.CACHED) instanceof StatResult.Ok(FileStatus file)

@@ -17,13 +17,13 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.ToIntFunction;
 
-/** Opens what exists; every method may hang. Thread-safe. */
+/** Opens existing files and devices; every method may hang. Thread-safe. */
 final class Opener {
 
   private static final int SMALL_UNIT = 512;
   private static final int LARGE_UNIT = 4096;
 
-  /** As many as Linux follows. */
+  /** The most symbolic links that are followed, as in Linux. */
   private static final int MOST_LINKS = 40;
 
   private static final String LINK = "unix:uid,ino,ctime";
@@ -54,14 +54,14 @@ final class Opener {
       this.words = words;
     }
 
-    /** For messages. */
+    /** The start of an error message for this kind of access. */
     String words() {
       return words;
     }
   }
 
   LinuxBlockStore open(String path, Access access) throws StorageException {
-    // Looked at first: merely opening a device can have effects, such as arming a watchdog.
+    // Check the type first: merely opening a device can have effects, such as arming a watchdog.
     requireFileOrDevice(
         path, Words.told(io.calls().statusOf(path, Freshness.CACHED), path, access.words));
     int flags =
@@ -97,13 +97,11 @@ final class Opener {
   }
 
   /**
-   * Opens a file, also behind links of root's, who follows his own ones alone: whoever else may
-   * write to a lease directory could lead him with a link to any file, and to the lease of any
-   * other disk.
+   * Opens a file as root, following only symbolic links that root owns. Otherwise anybody who can
+   * write to a lease directory could lead root to any file, or to the lease of another disk.
    *
-   * @param opener opens what has this name, and gives ELOOP if that is a link; else a descriptor or
-   *     another error
-   * @throws StorageException if a link is of somebody else
+   * @param opener opens a name and returns the descriptor or a negative errno, ELOOP for a link
+   * @throws StorageException if a link belongs to another user
    */
   private static int followOwn(String path, ToIntFunction<String> opener) throws StorageException {
     String name = path;
@@ -192,7 +190,10 @@ final class Opener {
     return known == null ? probe(path, fd, status.device()) : known;
   }
 
-  /** Kernels before 6.1, and some file systems, do not tell: so see which read they take. */
+  /**
+   * Finds the smallest direct read that works. Kernels before 6.1, and some file systems, do not
+   * report it.
+   */
   private int probe(String path, int fd, long device) throws StorageException {
     for (int unit : new int[] {SMALL_UNIT, LARGE_UNIT}) {
       long result = read(fd, unit);

@@ -10,10 +10,13 @@ final class PooledBlock implements Block {
   private final BlockPool.Slab slab;
   private final MemorySegment memory;
 
-  /** A transfer has the memory. */
+  /** Whether a transfer is using the memory. */
   private boolean inFlight;
 
-  /** The borrower has let go of it: it is the pool's, after the transfer if there is one. */
+  /**
+   * Whether the borrower has closed the block. The memory returns to the pool once no transfer uses
+   * it.
+   */
   private boolean closed;
 
   PooledBlock(BlockPool pool, BlockPool.Slab slab, int length) {
@@ -63,7 +66,7 @@ final class PooledBlock implements Block {
     closed = true;
   }
 
-  /** Whether its memory is one of {@code pool}. */
+  /** Whether this block belongs to the given pool. */
   boolean isOf(BlockPool other) {
     return pool == other;
   }

@@ -79,7 +79,7 @@ record Publisher(
       fd = io.calls().open(name, flags, 0600);
     }
     if (fd == -Errno.EINVAL) {
-      io.calls().unlink(name); // made all the same, before direct I/O was refused
+      io.calls().unlink(name); // the file was created before direct I/O was refused
       throw Words.noDirectIo(path);
     }
     if (fd < 0) {
@@ -117,7 +117,7 @@ record Publisher(
   }
 
   /**
-   * @param unit smallest transfer that it takes, in bytes
+   * @param unit the smallest transfer that the file takes, in bytes
    */
   private void requireUnit(int unit) throws StorageException {
     boolean fits =
@@ -207,7 +207,10 @@ record Publisher(
     };
   }
 
-  /** A link that leads nowhere is in the way for ever, though nothing is found by its name. */
+  /**
+   * Reports that the name is taken. A dangling symbolic link is an error, because it would block
+   * the name for ever.
+   */
   private Publication taken() throws StorageException {
     if (io.calls().statusOf(path, Freshness.CACHED) instanceof StatResult.Failed(int errno)
         && errno == Errno.ENOENT
@@ -227,8 +230,8 @@ record Publisher(
   }
 
   /**
-   * It has its name. It is opened anew by that: a file that is open by its temporary name would
-   * keep a hidden second name on NFS when that is removed.
+   * Opens the file again by its final name. On NFS, a file that is open by its temporary name would
+   * keep a hidden second name when that name is removed.
    */
   private Publication openNamed(Draft draft) {
     try {
@@ -249,7 +252,7 @@ record Publisher(
         && opened.sameFile(own);
   }
 
-  /** The name itself to stable storage. */
+  /** Flushes the directory, so that the new name is on stable storage. */
   private boolean syncDirectory() {
     int flags = OpenFlags.READ_ONLY | OpenFlags.DIRECTORY | OpenFlags.CLOSE_ON_EXEC;
     int directory = io.calls().open(LinuxStorage.directory(path), flags, 0);

@@ -9,8 +9,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A place on the disk that gets the SCSI commands for it: their block numbers know nothing of
- * partitions and logical volumes.
+ * A position on the whole disk, to which SCSI commands are sent: their block numbers know nothing
+ * of partitions and logical volumes.
  *
  * @param device major and minor number of the disk, "8:0"
  * @param offset bytes from its start
@@ -20,13 +20,14 @@ record ScsiDisk(String device, long offset) {
   private static final Pattern SEGMENT = Pattern.compile("(\\d+) (\\d+) linear (\\d+:\\d+) (\\d+)");
 
   /**
-   * Looks a place up; may hang. Each time anew: a volume grows and moves while it is in use.
+   * Maps an offset in a device to the underlying disk; may hang. Nothing is cached, because a
+   * volume can grow and move while it is in use.
    *
    * @param sys /sys/dev/block
-   * @param dmsetup asked about logical volumes
-   * @param device that it is a place of
-   * @param offset bytes from the start of that
-   * @throws IOException if it is not known where that is
+   * @param dmsetup runs dmsetup, for logical volumes
+   * @param device the device's {@code major:minor}
+   * @param offset bytes from the start of that device
+   * @throws IOException if the offset cannot be mapped
    */
   static ScsiDisk of(Path sys, SystemProgram dmsetup, String device, long offset)
       throws IOException {
@@ -37,7 +38,7 @@ record ScsiDisk(String device, long offset) {
       return new ScsiDisk(disk, start + offset);
     }
     Path mapped = known.resolve("dm/uuid");
-    // All paths to a disk are that disk.
+    // A multipath device counts as the disk itself.
     if (!Files.exists(mapped) || Files.readString(mapped).startsWith("mpath-")) {
       return new ScsiDisk(device, offset);
     }

@@ -7,7 +7,7 @@ import dev.leasehold.linux.ffi.StatResult;
 import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.storage.StorageException;
 
-/** Errors of files in words: what is wrong with which path, and what to do. */
+/** Builds the error messages for file operations: what is wrong with which path, and what to do. */
 final class Words {
 
   /** Longer paths are shortened in messages. */
@@ -25,7 +25,7 @@ final class Words {
   }
 
   /**
-   * What the kernel said.
+   * The exception for an errno, with a remedy.
    *
    * @param cannot e.g. "cannot be opened"
    */
@@ -33,7 +33,7 @@ final class Words {
     return of(errno, path, cannot + " (" + Errno.describe(errno) + ")" + remedy(errno));
   }
 
-  /** What was found out about a file. */
+  /** Returns the status from a statx result, or throws its error. */
   static FileStatus told(StatResult result, String path, String cannot) throws StorageException {
     return switch (result) {
       case StatResult.Ok(FileStatus status) -> status;
@@ -46,9 +46,9 @@ final class Words {
   }
 
   /**
-   * The deadline passed.
+   * The exception for a missed deadline.
    *
-   * @param cannot as above
+   * @param cannot e.g. "cannot be opened"
    */
   static StorageException timedOut(String path, String cannot) {
     return of(

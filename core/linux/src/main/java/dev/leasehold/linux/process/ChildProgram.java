@@ -22,8 +22,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
 /**
- * A program that this process has started, and tells things line by line. It may inherit open
- * descriptors, which a {@link ProcessBuilder} cannot hand on. Thread-safe.
+ * A child process to which this process sends lines of text. It may inherit open descriptors, which
+ * a {@link ProcessBuilder} cannot hand on. Thread-safe.
  */
 public final class ChildProgram {
   /** The number that the program usually knows an inherited descriptor by. */
@@ -45,8 +45,8 @@ public final class ChildProgram {
   }
 
   /**
-   * Starts one that is told things on its standard input. Its output and errors go where those of
-   * this process go.
+   * Starts a program that reads those lines from its standard input. Its output and errors go where
+   * those of this process go.
    *
    * @param argv path of the program, and its arguments
    * @param inherited descriptors of this process that it is to have, from {@link #INHERITED} on
@@ -79,7 +79,7 @@ public final class ChildProgram {
       int pidfd = Errno.check(pid < 0 ? pid : ProcessCalls.pidfdOpen(pid), argv.getFirst());
       return new ChildProgram(pid, owned(pidfd), ours);
     } catch (IOException | RuntimeException e) {
-      ours.close(); // should it run, it ends by itself at the end of its input
+      ours.close(); // if the child runs, it exits at the end of its input
       throw e;
     } finally {
       FileSystemCalls.close(ends[1]);
@@ -92,7 +92,7 @@ public final class ChildProgram {
 
   /**
    * Turns this process into a program, in place of the JVM: the pid stays, and so do descriptors
-   * that were told to (execv(2); the path is not searched for).
+   * without close-on-exec (execv(2); the path is not searched for).
    *
    * @param argv path and arguments
    * @return errno, if it could not be done
@@ -118,7 +118,7 @@ public final class ChildProgram {
     return lines;
   }
 
-  /** An argument or a line of the environment as this process would have got it. */
+  /** Encodes an argument or an environment entry in the encoding of this process's own. */
   public static byte[] bytes(String text) {
     return text.getBytes(Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8")));
   }
@@ -143,33 +143,35 @@ public final class ChildProgram {
     ended.complete(code);
   }
 
-  /** Its process id; another process may have it once this one has ended. */
+  /** The child's process id, which may be reused once the child has exited. */
   public int pid() {
     return pid;
   }
 
-  /** Completed when it has ended: its exit code, or 128 and the signal that killed it. */
+  /**
+   * Completes when the child has exited: with its exit code, or 128 plus the signal that killed it.
+   */
   public CompletableFuture<Integer> ended() {
     return ended;
   }
 
-  /** Whether it has not ended yet. */
+  /** Whether the child is still running. */
   public boolean isAlive() {
     return !ended.isDone();
   }
 
-  /** Sends a line, whole or not at all; never waits. One that has ended is told nothing. */
+  /** Sends a line, whole or not at all; never waits. Does nothing if the child has exited. */
   public void tell(String line) {
     byte[] bytes = (line + "\n").getBytes(StandardCharsets.US_ASCII);
     int _ = input.use(fd -> SocketCalls.send(fd, bytes, 0, bytes.length));
   }
 
-  /** Kills it, if it has not ended. */
+  /** Sends SIGKILL to the child, unless it has exited. */
   public void kill() {
     signal(SIGKILL);
   }
 
-  /** Sends it a signal, if it has not ended. */
+  /** Sends a signal to the child, unless it has exited. */
   public void signal(int number) {
     int _ = pidfd.use(fd -> ProcessCalls.pidfdSendSignal(fd, number));
   }

@@ -10,8 +10,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * A small process beside this one that knows what is to be done when this one dies, since its input
- * ends then. If somebody kills it, another is started, and told the same. Thread-safe.
+ * A small child process that acts when this process dies, which it notices by the end of its input.
+ * If the guard is killed, a new one is started and sent the same state. Thread-safe.
  */
 public final class GuardProcess {
   private static final int PATIENCE_SECONDS = 2;
@@ -25,12 +25,12 @@ public final class GuardProcess {
   private boolean done;
 
   /**
-   * Starts it.
+   * Starts the guard.
    *
    * @param argv path of the program, and its arguments
    * @param inherited see {@link ChildProgram#start}
-   * @param onLoss called when it was killed and another one took its place
-   * @throws IOException if it cannot be started
+   * @param onLoss called after a guard was killed and replaced
+   * @throws IOException if the guard cannot be started
    */
   public GuardProcess(
       List<String> argv, Map<String, String> environment, List<Integer> inherited, Runnable onLoss)
@@ -39,13 +39,16 @@ public final class GuardProcess {
     this.environment = Map.copyOf(environment);
     this.inherited = List.copyOf(inherited);
     this.onLoss = onLoss;
-    synchronized (this) { // it may end before it is known here
+    synchronized (this) { // The guard may exit before it is stored in the field.
       this.process = ChildProgram.start(argv, environment, inherited);
       replaceOnceEnded(process);
     }
   }
 
-  /** At once, and on this very thread, if it has ended already: it must be {@link #process}. */
+  /**
+   * Replaces the guard when it exits. If it has exited already, that happens at once on this
+   * thread, so it must already be stored in {@link #process}.
+   */
   private void replaceOnceEnded(ChildProgram started) {
     var _ = started.ended().thenAccept(code -> replace(started, code));
   }
@@ -59,19 +62,19 @@ public final class GuardProcess {
         process = ChildProgram.start(argv, environment, inherited);
         replaceOnceEnded(process);
       } catch (IOException e) {
-        return; // this process still does all that the guard would do while it lives
+        return; // while this process lives, it does all that the guard would do
       }
       told.values().forEach(process::tell);
     }
     if (code != 0) {
-      onLoss.run(); // else it has done its work: this process was frozen, and will say so
+      onLoss.run(); // 0: the guard has acted because this process was frozen
     }
   }
 
   /**
-   * Tells it how something is now.
+   * Sends the guard the current value of one item of state.
    *
-   * @param what the first word of the line, which counts until the next one with that word
+   * @param what the first word of the line; the line is valid until the next one with that word
    */
   public synchronized void tell(String what, String how) {
     String line = what + " " + how;
@@ -79,13 +82,13 @@ public final class GuardProcess {
     process.tell(line);
   }
 
-  /** Lets it do what is left to do once this process has ended. */
+  /** Tells the guard to finish the remaining work once this process has exited. */
   public synchronized void leaving() {
     done = true;
     process.tell("leaving");
   }
 
-  /** Ends it: nothing is left to guard. */
+  /** Ends the guard, because nothing is left to guard. */
   public void done() {
     ChildProgram last;
     synchronized (this) {

@@ -20,12 +20,12 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A file that everybody may read, and that is locked (flock(2)) from the moment on at which it has
- * its name, until the last process has ended that this one became or started with the lock. Such a
- * file is never locked a second time.
+ * A world-readable file that is locked (flock(2)) from the moment it gets its name. The lock lasts
+ * until every process that inherited it from this one has exited. Such a file is never locked a
+ * second time.
  *
- * @param file which its owner may write to
- * @param descriptor the lock, for a program that is to have it too
+ * @param file the file, which its owner may write to
+ * @param descriptor the locked descriptor, for programs that are to inherit it
  */
 public record InheritedLock(Path file, int descriptor) implements AutoCloseable {
   private static final int OWN = 0600;
@@ -75,9 +75,9 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
   }
 
   /**
-   * What is in such a file. It may be anybody's, so nothing is waited for: neither the other end of
-   * a FIFO that was put there a moment ago, nor an owner who has the kernel ask him first whenever
-   * somebody opens it (F_SETLEASE, fcntl(2)).
+   * Reads a lock file. Any user may have created it, so nothing is waited for: neither the other
+   * end of a FIFO that was put there a moment ago, nor an owner whose file lease makes the kernel
+   * delay every open (F_SETLEASE, fcntl(2)).
    *
    * @param owner the user to whom the file must belong
    * @param most the maximum size of the file, in bytes

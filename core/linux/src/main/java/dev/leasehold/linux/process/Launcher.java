@@ -30,7 +30,7 @@ final class Launcher {
 
   private final Predicate<List<String>> starter;
 
-  /** Starts that took longer: whoever asks for the same again waits for that one. */
+  /** Starts that are overdue. A second request for the same command waits for the first. */
   private final Map<List<String>, CompletableFuture<Boolean>> overdue = new ConcurrentHashMap<>();
 
   Launcher() {
@@ -63,14 +63,16 @@ final class Launcher {
       return false;
     }
     boolean _ = overdue.remove(key, started);
-    return started.join(); // it may have ended a moment after the wait for it
+    return started.join(); // the start may have finished just after the wait
   }
 
-  /** Runs a program that takes no time, and waits: whether it ended with 0 within some seconds. */
+  /**
+   * Runs a short program and waits for it. Returns whether it exited with 0 within a few seconds.
+   */
   boolean succeeds(List<String> argv) {
     SystemProgram trial = SystemProgram.within(TRIAL_SECONDS);
     return Threads.supply(THREAD, () -> trial.run(argv.toArray(String[]::new)).isPresent())
-        // One that hangs on storage may not end even if it is killed.
+        // A program that hangs on storage may not exit even if it is killed.
         .completeOnTimeout(false, TRIAL_SECONDS + 1, TimeUnit.SECONDS)
         .join();
   }

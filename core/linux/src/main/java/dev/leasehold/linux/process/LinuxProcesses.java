@@ -58,8 +58,8 @@ public final class LinuxProcesses implements Processes {
   }
 
   /**
-   * The start time is read after the pidfd was opened, and counts only if the process of the pidfd
-   * lived on after that: until then its number was its own, so the time is its own too.
+   * Reads the identity of a pinned process. The start time is read after the pidfd was opened, and
+   * counts only if the process is still alive afterwards: then its pid cannot have been reused.
    */
   private static Optional<ProcessId> identify(int pid, int pidfd) {
     OptionalLong startTicks = ProcFile.startTicks(pid);
@@ -68,7 +68,7 @@ public final class LinuxProcesses implements Processes {
         : Optional.empty();
   }
 
-  /** Anything else than "gone" must not look like a process that has ended. */
+  /** Throws unless the errno means "no such process". No other error may look like an exit. */
   private static void requireNoSuchProcess(int errno, int pid) {
     switch (errno) {
       case Errno.ESRCH, Errno.EINVAL, Errno.ENOENT -> {
@@ -111,7 +111,9 @@ public final class LinuxProcesses implements Processes {
     return launcher.start(argv);
   }
 
-  /** Runs a program that takes no time, and waits: whether it ended with 0 within some seconds. */
+  /**
+   * Runs a short program and waits for it. Returns whether it exited with 0 within a few seconds.
+   */
   public boolean succeeds(List<String> argv) {
     return launcher.succeeds(argv);
   }

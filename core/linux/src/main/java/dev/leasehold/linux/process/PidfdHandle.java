@@ -36,9 +36,9 @@ final class PidfdHandle implements Handle {
   }
 
   /**
-   * Of a process that has ended while nobody watched it.
+   * A handle for a process that exited while nobody watched it.
    *
-   * @param writer what may still land of it
+   * @param writer tracks the writes of that process that may still land
    */
   static PidfdHandle ended(ProcessId id, Tasks tasks, LateWrites lateWrites, Writer writer) {
     Descriptor none = new Descriptor(-1, _ -> {});
@@ -54,7 +54,7 @@ final class PidfdHandle implements Handle {
     return id;
   }
 
-  /** Also false after {@link #close}: nothing is known of it any more. */
+  /** Whether the process is running. Always false after {@link #close}. */
   @Override
   public boolean alive() {
     return pidfd.use(fd -> isAlive(fd) ? 1 : 0) == 1;
@@ -72,7 +72,7 @@ final class PidfdHandle implements Handle {
   @Override
   public void noteWrites() {
     if (end.isDone() && writer().isPresent()) {
-      return; // more cannot be known of it
+      return; // nothing more can be learnt about it
     }
     Writer watched = lateWrites.watch(id.pid(), this::alive);
     Optional<Writer> before;
@@ -92,7 +92,10 @@ final class PidfdHandle implements Handle {
     return !alive() || ProcFile.ending(id.pid());
   }
 
-  /** Without {@link #noteWrites} nothing is known of what it wrote, and its end is all. */
+  /**
+   * Without {@link #noteWrites}, no writes are tracked, and the process is settled when it has
+   * exited.
+   */
   @Override
   public boolean settled() {
     return writer().map(Writer::settled).orElseGet(() -> !alive());
@@ -119,7 +122,7 @@ final class PidfdHandle implements Handle {
 
   @Override
   public boolean signal(int signal) {
-    // The last chance to see where it writes to.
+    // This is the last chance to see which files the process writes to.
     writer().ifPresent(Writer::look);
     // A zombie would take the signal without effect.
     return pidfd.use(fd -> isAlive(fd) ? ProcessCalls.pidfdSendSignal(fd, signal) : -Errno.ESRCH)

@@ -12,7 +12,7 @@ import java.util.function.Consumer;
  *
  * @param listener where clients come from
  * @param admit serves or refuses a connection, quickly: the next one waits for that
- * @param trouble is told in words what went wrong
+ * @param trouble receives a message for each error
  */
 public record AcceptLoop(
     StreamListener listener, Consumer<StreamConnection> admit, Consumer<String> trouble)

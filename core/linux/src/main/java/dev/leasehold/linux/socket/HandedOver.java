@@ -20,14 +20,15 @@ public record HandedOver(List<Descriptor> left) {
   private static final int FIRST = 3;
 
   /**
-   * One of them.
+   * One descriptor that was handed over.
    *
-   * @param name that of its unit, or the one it was kept under; may be empty
+   * @param name the name of its unit, or the name it was kept under; may be empty
    */
   public record Descriptor(String name, int number) {}
 
   /**
-   * All of them; from now on no program that this process starts inherits them.
+   * Collects all descriptors that were handed over. From now on no program that this process starts
+   * inherits them.
    *
    * @param variables the environment of this process
    * @param pid of this process
@@ -54,14 +55,14 @@ public record HandedOver(List<Descriptor> left) {
     return new HandedOver(all);
   }
 
-  /** The first one of that name, if there is one. */
+  /** Takes the first descriptor of that name, if there is one. */
   public synchronized Optional<Integer> take(String name) {
     Optional<Descriptor> found = left.stream().filter(one -> one.name().equals(name)).findFirst();
     found.ifPresent(left::remove);
     return found.map(Descriptor::number);
   }
 
-  /** The only one, if there is one and nothing says what it is for. */
+  /** Takes the remaining descriptor, if it is the only one and is not named after a socket unit. */
   public synchronized Optional<Integer> takeUnnamed() {
     boolean ofUnit = left.stream().anyMatch(one -> one.name().endsWith(".socket"));
     return left.size() == 1 && !ofUnit
@@ -69,14 +70,14 @@ public record HandedOver(List<Descriptor> left) {
         : Optional.empty();
   }
 
-  /** All whose names begin like that. */
+  /** Takes all descriptors whose names start with the prefix. */
   public synchronized List<Descriptor> takeAll(String prefix) {
     List<Descriptor> found = left.stream().filter(one -> one.name().startsWith(prefix)).toList();
     left.removeAll(found);
     return found;
   }
 
-  /** Closes what nobody has taken, and tells what that was. */
+  /** Closes the descriptors that nobody has taken, and returns them. */
   public synchronized List<Descriptor> closeRest() {
     List<Descriptor> closed = List.copyOf(left);
     closed.forEach(one -> FileSystemCalls.close(one.number()));

@@ -12,7 +12,7 @@ import java.util.Optional;
  * @param pid process id as seen in our pid namespace; 0 if it is not seen there
  * @param uid effective user id
  * @param gid effective group id
- * @param groups further groups
+ * @param groups supplementary groups
  */
 public record PeerProcess(int pid, int uid, int gid, List<Integer> groups) {
 
@@ -22,8 +22,8 @@ public record PeerProcess(int pid, int uid, int gid, List<Integer> groups) {
   }
 
   /**
-   * With which the files are opened that it names: its own, unless it is root, or of the user of
-   * this process.
+   * The rights with which to open the files that this peer names: its own, or empty if it is root
+   * or has the same user as this process.
    */
   public Optional<FileRights> fileRights() {
     return uid == 0 || uid == Account.current().uid()

@@ -15,12 +15,12 @@ import java.util.OptionalInt;
  */
 public record SocketFile(Path path, int mode, OptionalInt uid, OptionalInt gid, int backlog) {
 
-  /** The same at another path. */
+  /** Returns a copy with another path. */
   public SocketFile at(Path other) {
     return new SocketFile(other, mode, uid, gid, backlog);
   }
 
-  /** For this user alone. */
+  /** A socket file that only this process's user can connect to. */
   public static SocketFile ownedByUs(Path path) {
     return new SocketFile(path, 0600, OptionalInt.empty(), OptionalInt.empty(), 128);
   }

@@ -53,15 +53,15 @@ public class StreamConnection implements AutoCloseable {
   private final Set<StreamConnection> all;
   private final Set<Thread> waiters = ConcurrentHashMap.newKeySet();
 
-  /** What is waited for, of the constants of {@link Readiness}. */
+  /** The conditions being waited for, as a mask of the constants of {@link Readiness}. */
   private int wanted;
 
-  /** Counts when waiters are to look again. */
+  /** Incremented whenever waiters should check again. */
   private volatile int changes;
 
   /**
-   * @param descriptor open; it is this socket's from now on
-   * @param all has this socket until it is closed
+   * @param descriptor an open socket, owned by this object from now on
+   * @param all the set that contains this connection until it is closed
    */
   StreamConnection(int descriptor, Set<StreamConnection> all) {
     this.descriptor = new Descriptor(descriptor, FileSystemCalls::close);
@@ -70,8 +70,8 @@ public class StreamConnection implements AutoCloseable {
     all.add(this);
   }
 
-  /** Takes the place of another one, which is closed. */
-  @SuppressWarnings("this-escape") // to those who wait for it, of whom there are none yet
+  /** Takes over the socket of another connection, and closes that connection. */
+  @SuppressWarnings("this-escape") // it escapes only to waiters, and there are none yet
   protected StreamConnection(StreamConnection former) {
     this(SocketCalls.duplicate(former.descriptor()), former.all);
     former.close();
@@ -118,7 +118,7 @@ public class StreamConnection implements AutoCloseable {
     }
   }
 
-  /** Who is woken for nothing waits again. */
+  /** Wakes all waiters. One whose own condition does not hold waits again. */
   private void changed() {
     synchronized (this) {
       wanted = 0;
@@ -128,7 +128,7 @@ public class StreamConnection implements AutoCloseable {
   }
 
   /**
-   * Who connected.
+   * The process that connected.
    *
    * @throws IOException if the kernel does not tell
    */
@@ -164,8 +164,8 @@ public class StreamConnection implements AutoCloseable {
   }
 
   /**
-   * Before Linux 6.5 it cannot be told whether the pid has gone to another process since. It is the
-   * same user's at least, so nobody can have a process killed that he could not kill himself.
+   * Whether the peer's pid still belongs to the same user. Before Linux 6.5 reuse of the pid cannot
+   * be detected, but this check keeps a user from having another user's process killed.
    */
   private boolean isUsersOwn() {
     try {
@@ -181,7 +181,7 @@ public class StreamConnection implements AutoCloseable {
   /**
    * Reads what there is, at least one byte; waits as long as it takes.
    *
-   * @return how many bytes, or {@link #END}, also when the other end is gone without a good-bye
+   * @return how many bytes, or {@link #END}, also when the other end has reset the connection
    */
   public int read(byte[] into, int offset, int length) throws IOException {
     return read(into, offset, length, FOREVER);
@@ -269,7 +269,7 @@ public class StreamConnection implements AutoCloseable {
     succeeded(call(fd -> SocketCalls.keepOnExec(fd, keep)), "change");
   }
 
-  /** Its number in this process, for messages and for programs that inherit it. */
+  /** The descriptor's number in this process, for messages and for programs that inherit it. */
   public int descriptor() {
     return descriptor.number();
   }

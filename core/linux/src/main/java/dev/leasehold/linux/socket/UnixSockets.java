@@ -82,7 +82,7 @@ public final class UnixSockets implements AutoCloseable {
     return new StreamConnection(descriptor, all);
   }
 
-  /** Waits as a connection does. */
+  /** A listening socket, wrapped in a connection in order to use its way of waiting. */
   private record Listener(StreamConnection socket, Set<StreamConnection> all)
       implements StreamListener {
 
@@ -164,7 +164,7 @@ public final class UnixSockets implements AutoCloseable {
   }
 
   /**
-   * Gives the file of a socket to who is to have it; {@link #listen} does so by itself.
+   * Sets the owner, group and mode of a socket file; {@link #listen} does so by itself.
    *
    * @throws IOException if it may not be given away, or is not there
    */
@@ -204,9 +204,9 @@ public final class UnixSockets implements AutoCloseable {
     return listener(descriptor);
   }
 
-  /** Where others connect to a socket of this process; empty if it has no name. */
+  /** The path of a socket of this process; empty if it has none. */
   public static Optional<Path> path(int descriptor) throws IOException {
-    // Not by /proc/net/unix: any user can write lines there, by the name of a socket of his.
+    // Do not use /proc/net/unix: any user can inject lines there through the name of a socket.
     byte[] bytes = new byte[SocketCalls.MAX_PATH + 1];
     Errno.check(SocketCalls.name(descriptor, bytes), "descriptor " + descriptor + " has no name");
     String name = new String(bytes, StandardCharsets.UTF_8).split("\0", -1)[0];

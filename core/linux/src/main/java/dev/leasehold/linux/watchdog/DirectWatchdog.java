@@ -30,20 +30,20 @@ public final class DirectWatchdog implements Watchdog {
   private final Set<DirectTest> tests = new HashSet<>();
   private Optional<WatchdogDevice> device = Optional.empty();
 
-  /** Guards nothing, but cannot be stopped. */
+  /** A device that guards nothing but cannot be stopped, so it is still pinged. */
   private Optional<WatchdogDevice> idle = Optional.empty();
 
   private boolean failing;
   private boolean running;
 
-  /** The program before this one has left the timer running, and nobody has taken it over yet. */
+  /** Whether the previous process left the timer running, and nobody has taken it over yet. */
   private boolean leftRunning;
 
   /**
-   * @param opener of the device
+   * @param opener opens the device
    * @param clock CLOCK_MONOTONIC decides, as in wdmd
    * @param fireTimeout W, which the device must take
-   * @param alarm told what nobody may miss
+   * @param alarm receives urgent messages for the administrator
    */
   public DirectWatchdog(
       WatchdogDevice.Opener opener, Clock clock, int fireTimeout, Consumer<String> alarm) {
@@ -87,11 +87,11 @@ public final class DirectWatchdog implements Watchdog {
   }
 
   /**
-   * Goes on with a test of the program before this one. The device is taken over with the next look
-   * at all tests: if one has expired, or is about to, nothing is done to the device before it is
+   * Resumes a test of the previous process. The device is taken over at the next check of all
+   * tests. If a test has expired or is about to, the device is not touched until that test is
    * cleared, so that the host is reset as it must be.
    *
-   * @param expireSeconds as that program told it last
+   * @param expireSeconds the last expiry that the previous process set, in CLOCK_MONOTONIC seconds
    */
   public synchronized Test goOn(String name, long expireSeconds) {
     DirectTest test = new DirectTest(name);
@@ -153,7 +153,7 @@ public final class DirectWatchdog implements Watchdog {
             + " s after its end this host is reset unless it runs again by then");
   }
 
-  /** Seconds between two looks at the tests: wdmd's, by W. */
+  /** The seconds between two checks of the tests, derived from W as wdmd does. */
   static int interval(int fireTimeout) {
     return fireTimeout >= 60 ? 10 : fireTimeout >= 30 ? 5 : fireTimeout >= 10 ? 2 : 1;
   }
@@ -172,9 +172,9 @@ public final class DirectWatchdog implements Watchdog {
   }
 
   /**
-   * One look at the tests.
+   * Checks all tests once, and pings the device if none is expiring.
    *
-   * @return false if there is nothing to look at any more
+   * @return false if nothing is left to check
    */
   synchronized boolean step() {
     if (tests.isEmpty()) {
@@ -191,7 +191,7 @@ public final class DirectWatchdog implements Watchdog {
     return true;
   }
 
-  /** The timer is stopped; one that was left running is taken back for that. */
+  /** Stops the timer, reopening the device if it was left running. Returns false if that fails. */
   private boolean stopped() {
     try {
       if ((failing || leftRunning) && device.isEmpty()) {
@@ -268,7 +268,7 @@ public final class DirectWatchdog implements Watchdog {
     if (test.expire == 0) {
       tests.remove(test);
     }
-    // Else it fails at its expiry, as one of wdmd whose client died: nobody can repair it.
+    // An armed test stays, and fails at its expiry, like a test of wdmd whose client has died.
   }
 
   private final class DirectTest implements Test {

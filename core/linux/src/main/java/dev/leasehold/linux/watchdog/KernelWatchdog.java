@@ -17,9 +17,9 @@ public record KernelWatchdog(String path, int fd, boolean stoppable) implements 
   private static final byte MAGIC = 'V';
 
   /**
-   * Opens it, which starts the timer.
+   * Opens the device, which starts the timer.
    *
-   * @throws IOException if it cannot be, e.g. because another program has it
+   * @throws IOException if the device cannot be opened, e.g. because another program has it
    */
   public static WatchdogDevice open(String path) throws IOException {
     int fd = FileSystemCalls.open(path, WRITE_ONLY | OpenFlags.CLOSE_ON_EXEC, 0);

@@ -19,19 +19,19 @@ public interface WatchdogDevice {
   /** Starts the timer anew. */
   void ping() throws IOException;
 
-  /** Whether {@link #disarm} stops the timer; if not, whoever lets go of it has the host reset. */
+  /** Whether {@link #disarm} stops the timer. If not, closing the device leads to a reset. */
   boolean stoppable();
 
   /** Stops the timer and closes. */
   void disarm();
 
-  /** Closes and leaves the timer running: it was started anew a last time. */
+  /** Closes the device and leaves the timer running, which restarts it one last time. */
   void abandon();
 
-  /** Opens it. */
+  /** Opens a watchdog device. */
   @FunctionalInterface
   interface Opener {
-    /** The device, with its timer running. */
+    /** Returns the open device, with its timer running. */
     WatchdogDevice open() throws IOException;
   }
 }

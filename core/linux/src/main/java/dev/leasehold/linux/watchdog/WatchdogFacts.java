@@ -6,8 +6,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * What the kernel says of a watchdog device without its being opened, which would start it. A
- * kernel that does not say it ({@code CONFIG_WATCHDOG_SYSFS}) has an ordinary one.
+ * What the kernel says of a watchdog device without its being opened, which would start it. Without
+ * {@code CONFIG_WATCHDOG_SYSFS} the device is assumed to be stoppable and not running.
  *
  * @param stoppable whether its timer ends with an orderly close; not with {@code nowayout}: then it
  *     resets the host whenever nobody pings it
@@ -18,10 +18,10 @@ public record WatchdogFacts(boolean stoppable, boolean running) {
   public static final Path WATCHDOGS = Path.of("/sys/class/watchdog");
 
   /**
-   * Looks.
+   * Reads the facts from sysfs.
    *
    * @param watchdogs usually {@link #WATCHDOGS}
-   * @param device e.g. {@code /dev/watchdog}, which is the first one
+   * @param device e.g. {@code /dev/watchdog}, which is the first watchdog
    */
   public static WatchdogFacts of(Path watchdogs, String device) {
     String name = device.substring(device.lastIndexOf('/') + 1);

@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * (docs/spec/algorithms.md 6). Thread-safe.
  */
 public final class Wdmd implements Watchdog {
-  /** Where it listens. */
+  /** The socket on which wdmd listens. */
   public static final Path SOCKET = Path.of("/run/wdmd/wdmd.sock");
 
   /** How long wdmd may take to answer; it answers from its main loop, at once. */
@@ -39,7 +39,7 @@ public final class Wdmd implements Watchdog {
   }
 
   /**
-   * One whose tests can outlive this process.
+   * Creates a client whose tests can outlive this process.
    *
    * @param patience usually {@link #PATIENCE}
    */
@@ -69,7 +69,8 @@ public final class Wdmd implements Watchdog {
   @Override
   public Connected open(String name) throws WatchdogException {
     StreamConnection connection = connect();
-    // First: the test belongs to the connection, and whoever has that can go on with it.
+    // Keep the connection first: a test belongs to its connection, and whoever has that can resume
+    // it.
     String kept = keeper.keep(name, connection.descriptor());
     try {
       WdmdTest test = new WdmdTest(connection, name, kept);
@@ -91,9 +92,9 @@ public final class Wdmd implements Watchdog {
   }
 
   /**
-   * The same.
+   * Like {@link #inherited(StreamConnection, String)}, for a connection that a keeper has.
    *
-   * @param kept its name at the {@link Keeper}
+   * @param kept the connection's name at the {@link Keeper}
    */
   public Test inherited(StreamConnection connection, String name, String kept) {
     WdmdTest test = new WdmdTest(connection, name, kept);
@@ -117,13 +118,13 @@ public final class Wdmd implements Watchdog {
 
   /** Keeps copies of connections while no process of this service runs. */
   public interface Keeper {
-    /** Nobody does. */
+    /** A keeper that keeps nothing. */
     Keeper NONE = new Keeper() {};
 
     /**
      * Keeps a copy of the connection of a test.
      *
-     * @return its name there
+     * @return the name under which it is kept
      */
     default String keep(String test, int descriptor) {
       return "";
@@ -136,8 +137,8 @@ public final class Wdmd implements Watchdog {
   /** A test, and the connection that it belongs to. */
   public interface Connected extends Test {
     /**
-     * The connection in this process. wdmd takes the test for alive as long as any process has it
-     * open, so one that is to outlive this one can inherit it.
+     * The connection's descriptor in this process. wdmd considers the client alive as long as any
+     * process has it open, so a process that is to outlive this one can inherit it.
      */
     int descriptor();
   }
@@ -161,8 +162,9 @@ public final class Wdmd implements Watchdog {
     }
 
     /**
-     * Newer ones arm the device at OPEN and answer it, older ones have it armed for ever and do not
-     * know the command: the answer to STATUS tells which it is (docs/spec/algorithms.md 6.1).
+     * Checks that wdmd has our fire timeout. Newer versions of wdmd arm the device at OPEN and
+     * answer that command; older ones keep it armed and ignore the command. The order of the
+     * answers tells which version this is (docs/spec/algorithms.md 6.1).
      */
     void handshake() throws WatchdogException {
       try {
@@ -221,8 +223,9 @@ public final class Wdmd implements Watchdog {
     }
 
     /**
-     * Returns when wdmd has done it. When a client hangs up, wdmd handles one more of its messages
-     * and drops the rest: a clearing that is still among them would be lost, and the host reset.
+     * Disarms the test, and returns when wdmd has handled that. When a client hangs up, wdmd
+     * handles one more of its messages and drops the rest: a clearing that is still among them
+     * would be lost, and the host reset.
      */
     @Override
     public synchronized void clear() throws WatchdogException {
@@ -231,7 +234,7 @@ public final class Wdmd implements Watchdog {
           send(WdmdMessage.live(0, 0));
           send(WdmdMessage.of(WdmdMessage.REFCOUNT_CLEAR));
           for (int i = 0; i <= unread; i++) {
-            ask(); // so often that one of the answers heard is to a question of ours
+            ask(); // often enough that one of the answers read is to our own question
           }
           WdmdMessage _ = lastAnswer();
           registered = false; // live() sets the refcount again
@@ -250,7 +253,9 @@ public final class Wdmd implements Watchdog {
       }
     }
 
-    /** If it is armed still, wdmd lets the host be reset; that is what the connection is for. */
+    /**
+     * Closes the connection. If the test is still armed, wdmd lets the host be reset, as intended.
+     */
     @Override
     public synchronized void close() {
       if (!closed) {
@@ -262,13 +267,15 @@ public final class Wdmd implements Watchdog {
         if (unanswered == 0) {
           connection.close();
         } else {
-          // What was sent last, perhaps the clearing, would be dropped now.
+          // Closing now would drop the last messages, perhaps the one that clears the test.
           Thread.ofVirtual().name("wdmd " + name).start(this::closeOnceHeard);
         }
       }
     }
 
-    /** Nobody else uses the connection any more. */
+    /**
+     * Reads the outstanding answers, then closes the connection. No other thread uses it any more.
+     */
     private void closeOnceHeard() {
       try {
         for (int left = unanswered * WdmdMessage.SIZE - filled; left > 0; ) {

@@ -30,7 +30,7 @@ record WdmdMessage(int command, int fireTimeout, long renewal, long expire, Stri
   private static final int NAME_AT = 48;
   private static final int LONGEST_NAME = 127;
 
-  /** One with nothing but a command. */
+  /** A message with only a command. */
   static WdmdMessage of(int command) {
     return new WdmdMessage(command, 0, 0, 0, "");
   }
@@ -56,7 +56,7 @@ record WdmdMessage(int command, int fireTimeout, long renewal, long expire, Stri
     return bytes.array();
   }
 
-  /** Of what wdmd sent; it sends no name. */
+  /** Decodes a message from wdmd, which never sends a name. */
   static WdmdMessage decode(byte[] bytes) {
     ByteBuffer buffer = ByteBuffer.wrap(bytes).order(ByteOrder.nativeOrder());
     return new WdmdMessage(

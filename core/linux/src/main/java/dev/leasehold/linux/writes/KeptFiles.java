@@ -12,28 +12,34 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Files on NFS, opened while their server answers, for another process that may have to cut it off
- * when it does not ({@link LateWrites#kept}): then no file can be opened. They wait in a socket, as
- * a message that is not read yet. So whoever has the socket keeps them open, but can start programs
- * without hanging on the server (docs/spec/late-writes.md 7). Thread-safe.
+ * Keeps NFS files open for another process, which may have to cut their server off ({@link
+ * LateWrites#kept}). The files are opened while the server answers, because that is impossible
+ * later. The descriptors wait in a socket as unread messages. So a process that has the socket
+ * keeps the files open, but can start programs without hanging on the server
+ * (docs/spec/late-writes.md 7). Thread-safe.
  */
 public final class KeptFiles implements AutoCloseable {
   private final Descriptor entrance;
   private final Descriptor exit;
 
-  /** One of them, in the process that it was kept for. */
+  /** One kept file, as seen by the process that it was kept for. */
   public interface Watch {
-    /** Whether its writers have ended and nothing can land any more; to be asked until it is so. */
+    /**
+     * Whether the file's writers have exited and no write can land any more. Poll until it is true.
+     */
     boolean settled();
 
-    /** The leases are lost: see to it that nothing lands. Returns at once; may be repeated. */
+    /**
+     * Keeps pending writes from landing, because the leases are lost. Returns at once; may be
+     * repeated.
+     */
     void cutOff();
 
     /** Whether what was under way was ended by force, and not answered by the server. */
     boolean wasCutOff();
   }
 
-  /** None so far. */
+  /** Creates the socket, with no files in it yet. */
   public KeptFiles() throws IOException {
     int[] ends = new int[2];
     int result = SocketCalls.socketPair(ends);
@@ -72,7 +78,10 @@ public final class KeptFiles implements AutoCloseable {
     }
   }
 
-  /** Hangs with their server, unless another process still has the socket. */
+  /**
+   * Closes the socket. This hangs if a file's server does, unless another process still has the
+   * socket.
+   */
   @Override
   public void close() {
     entrance.close();

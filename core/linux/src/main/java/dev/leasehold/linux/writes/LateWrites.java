@@ -21,13 +21,16 @@ import java.util.function.Consumer;
  * servers off that do not answer, so that nothing does. Usage: {@link #watch} while the process
  * lives; after its end ask {@link Writer#settled} until it is true.
  *
- * <p>One thread looks every few seconds where the watched processes write to; it starts with the
- * first. Thread-safe.
+ * <p>One thread scans the open files of the watched processes every few seconds; it starts with the
+ * first process. Thread-safe.
  */
 public final class LateWrites {
   private static final long TICK_MILLIS = 1_000;
 
-  /** A process opens its disks soon after it got their leases: it is looked at every tick. */
+  /**
+   * For this many ticks a process is scanned at every tick, since it opens its disks soon after it
+   * gets their leases.
+   */
   private static final int YOUNG_TICKS = 15;
 
   private static final int TICKS_BETWEEN_LOOKS = 10;
@@ -38,7 +41,7 @@ public final class LateWrites {
   private boolean looking;
   private volatile Consumer<String> log = _ -> {};
 
-  /** Has it said there, from now on, which server was cut off, or why not; must not wait. */
+  /** Sets the log that is told which server was cut off, or why that failed. It must not block. */
   public void tellCuts(Consumer<String> to) {
     log = to;
   }
@@ -52,7 +55,7 @@ public final class LateWrites {
    */
   public Writer watch(int pid, BooleanSupplier alive) {
     Writer writer = new Writer(this, pid, alive, false);
-    // First, or its mounts could be taken for unused at this moment.
+    // Register the writer first, or its mounts could be taken for unused at this moment.
     watched.put(writer, 0);
     writer.look();
     keepLooking();
@@ -140,7 +143,7 @@ public final class LateWrites {
     watched.remove(writer);
   }
 
-  /** The mount that a file is on, once it is kept for that. */
+  /** The mount that a file is on, once {@link #pin} has recorded it. */
   synchronized Optional<ServerMount> mount(OpenFile file) {
     return Optional.ofNullable(mounts.get(file.device()));
   }
@@ -164,7 +167,7 @@ public final class LateWrites {
   }
 
   private boolean hasDrained(ServerMount mount) {
-    // Each is asked: that has it go on.
+    // Ask every writer, without a short circuit: the call also starts its draining.
     return watched.keySet().stream().filter(writer -> writer.isWaitedFor(mount)).count() == 0;
   }
 }

@@ -14,7 +14,7 @@ import java.util.Optional;
  */
 record OpenFile(String path, Optional<Mount> mount, String device, boolean direct) {
 
-  /** For a log. */
+  /** Describes the file's storage for a log. */
   String where() {
     return mount.map(on -> on.source() + " (" + on.type() + ")").orElse(path);
   }

@@ -26,7 +26,7 @@ import java.util.zip.CRC32C;
 
 /**
  * What a process can write to, by /proc/PID/fd, fdinfo and mountinfo. None of these touches the
- * storage, so it can be looked at while that hangs.
+ * storage, so they can be read while it hangs.
  *
  * @param files by the number of the descriptor
  * @param fileSystems that the process sees, {@code major:minor}
@@ -36,7 +36,7 @@ import java.util.zip.CRC32C;
 record OpenFiles(
     Map<Integer, OpenFile> files, Set<String> fileSystems, boolean asynchronous, boolean complete) {
 
-  /** Only this host writes there. Everything that is not known here may be shared. */
+  /** The types of file systems that only this host writes to. Any other type may be shared. */
   private static final Set<String> LOCAL =
       Set.of(
           """
@@ -47,23 +47,28 @@ record OpenFiles(
           """
               .split(" ", -1));
 
-  /** For each file that is wanted, so many descriptors are looked at. */
+  /** At most this many descriptors are examined for each file that is wanted. */
   private static final int DESCRIPTORS = 16;
 
-  /** Bytes of mountinfo: a process can have mounts of its own, as many as it likes. */
+  /**
+   * The most bytes read of mountinfo: a process can create as many mounts of its own as it likes.
+   */
   private static final int MOUNT_BYTES = 2 << 20;
 
-  /** Characters of the paths of all files together. One path can have 4096. */
+  /** The most characters in the paths of all files together. One path can have 4096. */
   private static final int PATH_CHARACTERS = 2 << 20;
 
-  /** Of fdinfo, where what is wanted comes first, and then every lock on the file. */
+  /**
+   * The most bytes read of fdinfo, which has the wanted fields first, and then every lock on the
+   * file.
+   */
   private static final int INFO_BYTES = 1024;
 
   private static final int ACCESS_MODE = 3;
 
   /**
-   * Looks at one process again and again. Its mount table is read only when the descriptors through
-   * which it can write have changed, because any local user can make each reading take minutes.
+   * Scans one process repeatedly. Its mount table is read only when the descriptors through which
+   * it can write have changed, because any local user can make each reading take minutes.
    * Thread-safe.
    */
   static final class Scanner {
@@ -92,7 +97,7 @@ record OpenFiles(
     }
 
     /**
-     * Looks at the process.
+     * Scans the open files of the process.
      *
      * @throws IOException if that is not permitted, or the process has ended
      */
@@ -198,7 +203,7 @@ record OpenFiles(
     } catch (NoSuchFileException e) {
       return Optional.empty(); // nothing reaches a file that has no name any more
     } catch (IOException e) {
-      // This process may not look: the name as it is has to do.
+      // This process may not resolve the path, so use the name as it is.
     }
     String real = path;
     return mounts
@@ -273,7 +278,7 @@ record OpenFiles(
     return file.mount().isEmpty() || fileSystems.contains(file.device());
   }
 
-  /** Each file once. */
+  /** The open files, without duplicates. */
   List<OpenFile> distinct() {
     return new ArrayList<>(Set.copyOf(files.values()));
   }

@@ -19,7 +19,10 @@ import java.util.Set;
  * (docs/spec/late-writes.md 7).
  */
 record ServerConnections(Kernel kernel) {
-  /** All but SYN-SENT and TIME-WAIT: such a one was not made yet, or has sent everything. */
+  /**
+   * All states but SYN-SENT and TIME-WAIT, in which a connection is not made yet or has sent
+   * everything.
+   */
   private static final int WITH_DATA = ConnectionCalls.ALL_STATES & ~((1 << 2) | (1 << 6));
 
   /** {@link ConnectionCalls#find} for one server. */
@@ -47,7 +50,7 @@ record ServerConnections(Kernel kernel) {
   }
 
   /**
-   * Whether there is any, in whatever state.
+   * Whether there is any connection to the server, in whatever state.
    *
    * @throws IOException if that is not known
    */
@@ -56,7 +59,7 @@ record ServerConnections(Kernel kernel) {
   }
 
   /**
-   * Destroys all that may have something to send; the client connects again by itself.
+   * Destroys all connections that may have something to send; the client connects again by itself.
    *
    * @throws IOException unless it is proven that nothing that was given to them is sent any more
    */

@@ -25,7 +25,7 @@ final class ServerMount {
   private static final long ROUND_MILLIS = 100;
   private static final long PATIENCE_NANOS = 8_000_000_000L;
 
-  /** So long a packet may wait below TCP for the hardware address of the next hop. */
+  /** How long a packet may wait below TCP for the hardware address of the next hop. */
   private static final long NEIGHBOUR_MILLIS = 5_000;
 
   /** A server that does not answer a question for so long is cut off. */
@@ -34,18 +34,20 @@ final class ServerMount {
   private final Mount mount;
   private final Consumer<String> log;
 
-  /** Why it could not be cut off: it is tried again and again, but each reason is told once. */
+  /**
+   * The reasons already logged for failed cuts. A cut is retried, but each reason is logged once.
+   */
   private final Set<String> told = new HashSet<>();
 
-  /** Keeps the mount from being really unmounted; negative if there is none. */
+  /** A descriptor that keeps the mount from being really unmounted; negative if there is none. */
   private int pin = -1;
 
   private boolean cutting;
 
-  /** Since when it is asked something; 0 if it is not. */
+  /** When the outstanding probe of the server began; 0 if there is none. */
   private long askedSince;
 
-  /** Requests were ended here whose data may still be in a connection. */
+  /** Whether requests were ended by force whose data may still be in a connection. */
   private boolean unclear;
 
   /**
@@ -57,7 +59,7 @@ final class ServerMount {
     this.log = log;
   }
 
-  /** To be called while the server answers; may hang. */
+  /** Opens the mount point, to keep the mount. Call this while the server answers; may hang. */
   void pin() {
     synchronized (this) {
       if (pin >= 0) {
@@ -78,9 +80,9 @@ final class ServerMount {
   }
 
   /**
-   * Nobody here writes to it any more: it may be unmounted.
+   * Releases the mount, to which no watched process writes any more.
    *
-   * @return false if it is needed still
+   * @return false if the mount is still needed
    */
   synchronized boolean unpin() {
     if (cutting || unclear || askedSince != 0) {
@@ -103,7 +105,10 @@ final class ServerMount {
     return !unclear;
   }
 
-  /** Whether the server leaves a question without an answer. Asks one; never waits. */
+  /**
+   * Whether the server has left a probe unanswered for too long. Starts a probe if none is
+   * outstanding; never waits.
+   */
   synchronized boolean silent() {
     if (pin < 0) {
       return false;
@@ -125,7 +130,7 @@ final class ServerMount {
     }
   }
 
-  /** Whether it can be cut off at all; if not, nothing is ended by force. */
+  /** Whether the server can be cut off at all; if not, no request is ended by force. */
   private boolean canBeCut() {
     String protocol = mount.option("proto").orElse("tcp");
     return mount.isNfs()
@@ -158,7 +163,7 @@ final class ServerMount {
     }
   }
 
-  /** Whether a cut is to begin now: {@link #cut} must follow. */
+  /** Claims the right to cut the server off now. If this returns true, {@link #cut} must follow. */
   synchronized boolean beginCut() {
     if (cutting || pin < 0) {
       return false;
@@ -168,11 +173,11 @@ final class ServerMount {
   }
 
   /**
-   * Cuts it off, on this thread, for up to some seconds. Only where connections can be destroyed:
-   * else it would be worse than before, since nobody could tell any more when a request has landed.
+   * Cuts the server off, on this thread, which takes some seconds. It does so only if the
+   * connections can be destroyed: otherwise nobody could tell any more when a request has landed.
    *
-   * @param drained whether the client has no request and no cached data any more of those for whom
-   *     this is done
+   * @param drained whether the NFS client has no more requests or cached data of the affected
+   *     writers
    */
   void cut(BooleanSupplier drained) {
     try {

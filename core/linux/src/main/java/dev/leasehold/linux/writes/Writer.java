@@ -26,15 +26,16 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One process, where it writes to, and whether something of that can still land after its end.
- * Thread-safe.
+ * Tracks which files one process writes to, and whether any of its writes can still land after it
+ * has exited. Thread-safe.
  *
  * <p>Each of its files on a file server is opened here, too, while it lives. After its end these
  * descriptors are used to wait until the kernel has no request and no cached data of it any more:
  * fsync for the latter, then a buffered read, which the kernel begins only when all direct writes
  * to the file have ended.
  *
- * <p>One lock guards all writers, that of {@link LateWrites}. Whoever has it never touches storage.
+ * <p>One lock guards all writers, that of {@link LateWrites}. No storage is touched while it is
+ * held.
  */
 public final class Writer implements KeptFiles.Watch, AutoCloseable {
   /**
@@ -45,10 +46,10 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   /** How long writes of io_uring to a device may take after a flush, when there is no more time. */
   private static final long DEVICE_PATIENCE = 2_000_000_000L;
 
-  /** How long after its end a write of a process that could not be looked at may land. */
+  /** How long after its exit a write may land from a process whose files could not be scanned. */
   private static final long BLIND_PATIENCE = 10_000_000_000L;
 
-  /** Files that are looked at. */
+  /** The most files of one process that are tracked. */
   private static final int MANY = 8192;
 
   private static final int NOT_OPEN = -Errno.EAGAIN;
@@ -67,7 +68,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   private final Map<OpenFile, Watched> files = new HashMap<>();
   private boolean seen;
 
-  /** Where it wrote to is being looked up by name, which may hang. */
+  /** Whether the process's files are still being looked up by name, which may hang. */
   private boolean toBeNamed;
 
   /** There were more files than are remembered: nobody knows what may land. */
@@ -83,7 +84,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   private boolean toCut;
   private boolean forced;
 
-  /** Another process has watched before, and may have been killed in the middle of a cut. */
+  /** Whether another process watched the files before, and may have been killed during a cut. */
   private volatile boolean inherited;
 
   /** The file that is waited for, and since when. */
@@ -103,13 +104,13 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   /** What is known of one of its files. */
   private static final class Watched {
-    /** Our own; or why there is none. Written by the thread at work. */
+    /** Our own descriptor of the file, or why there is none. Written by the worker thread. */
     private int descriptor = NOT_OPEN;
 
-    /** Looks since it was seen last. */
+    /** The number of scans since the file was last seen open. */
     private int missed;
 
-    /** The server does not give it any more, such as after a fail-over. */
+    /** Whether the server refuses access to the file now, as after a failover of the server. */
     private boolean refused;
   }
 
@@ -125,8 +126,8 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   }
 
   /**
-   * Looks where the process writes to, and touches no storage. Waits for the result only as long as
-   * the {@link ScanPatience} of all writers allows.
+   * Scans which files the process writes to, without touching storage. Waits for the result only as
+   * long as the {@link ScanPatience} of all writers allows.
    */
   public void look() {
     long begin = System.nanoTime();
@@ -170,7 +171,10 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     }
   }
 
-  /** It has ended, and wrote to these files. May hang; if they make no sense, time has to tell. */
+  /**
+   * Records the files that a process which has already exited wrote to. May hang. If the names
+   * cannot be resolved, only a timeout settles its writes.
+   */
   void named(List<String> names) {
     try {
       note(OpenFiles.named(names));
@@ -182,7 +186,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     }
   }
 
-  /** It stands for whoever writes to this file, which is open here already. */
+  /** Makes this object track all writers of a file that is already open in this process. */
   void inherit(OpenFile file, int descriptor) {
     synchronized (owner) {
       seen = true;
@@ -191,7 +195,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     }
   }
 
-  /** It writes there now. */
+  /** Records the files that the process has open for writing now. */
   void note(OpenFiles found) {
     Set<OpenFile> now = Set.copyOf(found.distinct());
     synchronized (owner) {
@@ -202,7 +206,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       more |= !found.complete();
       asynchronous |= found.asynchronous();
       now.forEach(file -> files.computeIfAbsent(file, _ -> new Watched()).missed = 0);
-      // One whose mount was taken away under the process ("umount -l") only looks closed.
+      // A file whose mount was detached under the process ("umount -l") only seems closed.
       files
           .entrySet()
           .removeIf(
@@ -216,11 +220,14 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     }
   }
 
-  /** A file that was closed may have a request under way: it counts until the next look. */
+  /**
+   * Whether to forget a file that is no longer open. It may have a request in flight, so it counts
+   * until the next scan.
+   */
   private boolean isForgotten(Watched file) {
     file.missed++;
     if (file.missed > 1 && file.descriptor >= 0) {
-      // May hang, and whoever looks must not.
+      // Closing may hang, and the scanning thread must not.
       Threads.start("leasehold-writes-" + pid, () -> close(file.descriptor));
     }
     return file.missed > 1;
@@ -232,8 +239,8 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   }
 
   /**
-   * Whether it has ended and nothing that it wrote can reach a disk any more. Cheap; never waits.
-   * Begins what finds that out.
+   * Whether the process has exited and none of its writes can reach a disk any more. Cheap; never
+   * waits. Starts the background work that finds the answer.
    */
   @Override
   public boolean settled() {
@@ -244,8 +251,8 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       long now = System.nanoTime();
       endedAt = endedAt == 0 ? now : endedAt;
       if (!seen) {
-        // Nobody could say what to wait for. The storage of a host that still has its leases
-        // answers, and what was sent before arrives within that time.
+        // The process's files are unknown. But the storage of a host that still has its leases
+        // answers, so earlier writes arrive within this time.
         settled = !toCut && now - endedAt > BLIND_PATIENCE;
         return settled;
       }
@@ -263,7 +270,10 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     return file.mount().isEmpty() || owner.mount(file).map(ServerMount::clear).orElse(true);
   }
 
-  /** Its leases are lost: see to it that nothing lands. Returns at once; may be repeated. */
+  /**
+   * Keeps pending writes from landing, because the leases are lost. Returns at once; may be
+   * repeated.
+   */
   @Override
   public void cutOff() {
     synchronized (owner) {
@@ -294,8 +304,8 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   }
 
   /**
-   * Cuts off each server that does not answer. One that does is left alone for some seconds: then
-   * everything lands or fails.
+   * Cuts off each server that does not answer. A server that answers is left alone for some
+   * seconds: then everything lands or fails.
    */
   private void cutIfSilent() {
     if (!toCut || settled) {
@@ -312,7 +322,9 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
         });
   }
 
-  /** Whether a cut of this mount waits for it: the kernel may still have something of it. */
+  /**
+   * Whether a cut of this mount must wait for this writer, whose data the kernel may still have.
+   */
   boolean isWaitedFor(ServerMount mount) {
     synchronized (owner) {
       if (!toCut
@@ -333,7 +345,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   /** One thread at a time does what may hang: opens files, and waits for what is under way. */
   private void work() {
-    // Before it is known which files, there would seem to be nothing to wait for.
+    // Until the files are known, there would seem to be nothing to wait for.
     if (!atWork && !closed && !toBeNamed) {
       atWork = true;
       Threads.start("leasehold-writes-" + pid, this::workNow);
@@ -348,7 +360,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       synchronized (owner) {
         all = ended || toCut ? Map.copyOf(files) : Map.of();
       }
-      boolean isEmpty = drain(all); // also while it lives: so it shows which server is silent
+      boolean isEmpty = drain(all); // also before the exit, to find an unresponsive server
       synchronized (owner) {
         drained |= ended && isEmpty;
       }
@@ -394,7 +406,8 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   }
 
   /**
-   * The very file of the process, if it lives, whatever its name leads to now.
+   * Opens the very file that the process has open, if the process is alive, whatever the name leads
+   * to now.
    *
    * @return the descriptor, {@link #NOTHING_WRITTEN}, or the negative errno
    */
@@ -405,12 +418,12 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
           .filter(entry -> entry.getValue().equals(file))
           .forEach(entry -> names.add("/proc/" + pid + "/fd/" + entry.getKey()));
     } catch (IOException | RuntimeException e) {
-      // it has ended: by its name, then
+      // The process has exited, so open the file by its name.
     }
     names.add(file.path());
     int result = NOT_OPEN;
     for (boolean asItself : new boolean[] {false, true}) {
-      // A server that takes root for nobody may let only the owner in.
+      // A server that squashes root may admit only the file's owner.
       if (asItself && !reachFilesAsProcess()) {
         break;
       }
@@ -453,7 +466,10 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     }
   }
 
-  /** This thread ends soon, and its rights with it. */
+  /**
+   * Gives this thread the file rights of the watched process. They need no reset: the thread ends
+   * soon.
+   */
   private boolean reachFilesAsProcess() {
     OptionalInt uid = ProcFile.id(ProcFile.of(pid), "Uid:", ProcFile.OF_FILES);
     OptionalInt gid = ProcFile.id(ProcFile.of(pid), "Gid:", ProcFile.OF_FILES);
@@ -463,7 +479,10 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
             uid.getAsInt(), gid.getAsInt(), AccountCalls.groups());
   }
 
-  /** Whether the kernel has nothing of these files any more; hangs for as long as it has. */
+  /**
+   * Flushes these files, and returns whether the kernel has no more data of them. Blocks while it
+   * has.
+   */
   private boolean drain(Map<OpenFile, Watched> all) {
     boolean empty = true;
     for (Map.Entry<OpenFile, Watched> file : all.entrySet()) {
@@ -482,16 +501,16 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       return true;
     }
     if (descriptor < 0) {
-      // It may not be opened, or not any more: the server has answered, and what was sent to it
-      // before has arrived.
+      // The file cannot be opened. If that error came from the server, the server answers, and
+      // earlier writes arrive in time.
       return ANSWERS.contains(-descriptor) && mayTrustTime();
     }
     int flushed = FileSystemCalls.fsync(descriptor);
     try (Arena arena = Arena.ofConfined()) {
       long read = FileSystemCalls.pread(descriptor, arena.allocate(1), 0);
       if (inherited && read >= 0) {
-        // Requests that were ended by force are not waited for, though their data may still be in
-        // a connection. This question is never answered from a cache, and is sent behind that.
+        // Requests that were ended by force are not waited for, though their data may still be in a
+        // connection. This request is never answered from a cache, and is sent after that data.
         read = FileSystemCalls.fileSystemType(descriptor);
       }
       if (flushed >= 0 && read >= 0) {
@@ -501,7 +520,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       boolean gone = ANSWERS.contains(Math.toIntExact(-read));
       synchronized (owner) {
         state.refused |= gone;
-        // Ended by force: what the process had is gone from here, with an error.
+        // Requests that were ended by force have failed, and have left the kernel's queues.
         boolean byForce = toCut && !clear(file);
         forced |= byForce;
         return byForce || (gone && mayTrustTime());
@@ -562,7 +581,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     open.forEach(file -> close(file.descriptor));
   }
 
-  /** Nobody asks any more. */
+  /** Stops tracking the process, and closes our descriptors of its files. */
   @Override
   public void close() {
     synchronized (owner) {
