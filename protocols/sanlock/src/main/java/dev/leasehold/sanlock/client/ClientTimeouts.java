@@ -7,18 +7,18 @@ import java.time.Duration;
 /**
  * How long a client waits for the daemon.
  *
- * @param connect until the daemon accepts
+ * @param connect the wait until the daemon accepts the connection
  * @param answer for commands that are answered at once or after a few I/Os of the daemon
  * @param decision for commands that wait for other hosts or for storage. With default times a dead
  *     owner is waited for up to 140 s, and joins may take as long.
  */
 public record ClientTimeouts(Duration connect, Duration answer, Duration decision) {
 
-  /** 5 s, 60 s, 10 minutes. */
+  /** 5 s to connect, 60 s for an answer, 10 minutes for a decision. */
   public static final ClientTimeouts DEFAULT =
       new ClientTimeouts(Duration.ofSeconds(5), Duration.ofSeconds(60), Duration.ofMinutes(10));
 
-  /** The same limit for everything. */
+  /** Uses one limit for all three waits. */
   public static ClientTimeouts all(Duration limit) {
     return new ClientTimeouts(limit, limit, limit);
   }

@@ -26,7 +26,7 @@ final class Connection implements ByteSource, AutoCloseable {
   private long deadline;
 
   /**
-   * Connects.
+   * Connects to the daemon's socket.
    *
    * @throws IOException if nobody listens there, or the queue stays full
    */
@@ -34,7 +34,7 @@ final class Connection implements ByteSource, AutoCloseable {
     this.stream = SOCKETS.connect(socket, limit);
   }
 
-  /** From now on every wait together lasts no longer than that. */
+  /** Sets a deadline, {@code limit} from now, for all further waits together. */
   void allow(Duration limit) {
     deadline = System.nanoTime() + limit.toNanos();
   }
@@ -43,7 +43,7 @@ final class Connection implements ByteSource, AutoCloseable {
     return Duration.ofNanos(Math.max(0, deadline - System.nanoTime()));
   }
 
-  /** Sends everything. */
+  /** Sends the whole message before the deadline. */
   void send(byte[] message) throws IOException {
     stream.write(message, 0, message.length, left());
   }
@@ -64,19 +64,19 @@ final class Connection implements ByteSource, AutoCloseable {
     return Arrays.copyOfRange(received, position - count, position);
   }
 
-  /** What was taken is done with. */
+  /** Discards the bytes that have been taken. */
   void consume() {
     System.arraycopy(received, position, received, 0, filled - position);
     filled -= position;
     position = 0;
   }
 
-  /** What was taken is to be taken again. */
+  /** Makes the bytes that were taken since the last {@link #consume} available again. */
   void rewind() {
     position = 0;
   }
 
-  /** Whoever takes the place of this process has it, too. */
+  /** Lets the program that this process executes inherit the connection. Returns its descriptor. */
   int keepOnExec() throws IOException {
     stream.keepOnExec(true);
     return stream.descriptor();

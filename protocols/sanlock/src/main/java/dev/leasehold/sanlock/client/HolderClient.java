@@ -13,8 +13,8 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * The leases of one registered process. One command at a time: the daemon refuses a second one with
- * EBUSY. Thread-safe as far as that goes.
+ * The leases of one registered process. Thread-safe, but the daemon runs only one command at a time
+ * for a holder, and refuses a second one with EBUSY.
  */
 @FunctionalInterface
 public interface HolderClient {
@@ -26,7 +26,7 @@ public interface HolderClient {
   /**
    * Sends a request about this holder.
    *
-   * @throws SanlockException if the daemon says no
+   * @throws SanlockException if the daemon refuses the request
    */
   default WireMessage ask(WireCommand command, int flags, int data, List<? extends WirePart> parts)
       throws IOException, SanlockException {
@@ -37,7 +37,7 @@ public interface HolderClient {
    * Acquires all of these leases or none; returns when that is decided.
    *
    * @param resources at most 8
-   * @param flags of the command
+   * @param flags the flags of the command
    * @param ownerName what the holder calls itself from now on, at most 48 bytes
    * @throws SanlockException among others ACQUIRE_IDLIVE held by a live host, EEXIST held on this
    *     host, EAGAIN being released here or shared, ENOSPC lockspace not joined

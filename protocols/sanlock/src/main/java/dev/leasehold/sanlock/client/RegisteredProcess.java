@@ -65,9 +65,9 @@ public final class RegisteredProcess implements HolderClient, AutoCloseable {
   }
 
   /**
-   * Has the program that takes the place of this process inherit the connection, and the leases.
+   * Lets the program that this process executes inherit the connection, and with it the leases.
    *
-   * @return the number of its descriptor
+   * @return the number of the connection's descriptor
    */
   public int keepOnExec() throws IOException {
     return connection.keepOnExec();

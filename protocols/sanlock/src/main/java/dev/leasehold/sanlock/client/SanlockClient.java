@@ -43,7 +43,7 @@ public final class SanlockClient {
     return at(Path.of(environment.getOrDefault("SANLOCK_RUN_DIR", DEFAULT_RUN_DIR), SOCKET));
   }
 
-  /** The same client with other timeouts. */
+  /** Returns a copy of this client with other timeouts. */
   public SanlockClient with(ClientTimeouts other) {
     return new SanlockClient(socket, other);
   }
@@ -55,18 +55,19 @@ public final class SanlockClient {
   }
 
   /**
-   * Whether the daemon answers a command at all. Sanlock's never answers one that it does not have,
-   * and takes the body for further commands (docs/spec/wire.md 1.5); commands 35 to 40 and 41 to 44
-   * are not in all of its versions. Our own daemon has all of them.
+   * Whether the daemon answers a command at all. sanlock's daemon never answers a command that it
+   * does not have, and takes the body for further commands (docs/spec/wire.md 1.5); commands 35 to
+   * 40 and 41 to 44 are not in all of its versions. Our own daemon has all of them.
    *
-   * @throws IOException if it does not answer anything
+   * @throws IOException if the daemon does not answer at all
    */
   public boolean has(WireCommand command) throws IOException {
     if (command.number() <= WireCommand.RENEWAL.number()) {
       return true;
     }
     try (Connection connection = connect()) {
-      // A command that does not exist, and in the same piece one that every daemon answers.
+      // Send a command that does not exist, followed in the same write by one that every daemon
+      // answers.
       Header version = Header.of(WireCommand.VERSION.number());
       connection.send(new WireMessage(Header.of(Header.NO_COMMAND), List.of(version)).encode());
       Header first = Header.read(connection);
@@ -76,7 +77,7 @@ public final class SanlockClient {
     }
   }
 
-  /** Asks on a connection of its own, and reads the reply whatever its result. */
+  /** Sends a request on a new connection, and reads the reply whatever its result. */
   public WireMessage exchange(
       WireCommand command, int flags, int data, int data2, List<? extends WirePart> parts)
       throws IOException {
@@ -88,9 +89,9 @@ public final class SanlockClient {
   }
 
   /**
-   * Asks on a connection of its own.
+   * Sends a request on a new connection, and returns its successful reply.
    *
-   * @throws SanlockException if the daemon says no, or does not have the command
+   * @throws SanlockException if the daemon refuses the request, or does not have the command
    */
   public WireMessage ask(
       WireCommand command, int flags, int data, int data2, List<? extends WirePart> parts)
@@ -101,7 +102,7 @@ public final class SanlockClient {
     return SanlockException.check(command, exchange(command, flags, data, data2, parts));
   }
 
-  /** Asks for what there is of a kind in a lockspace. */
+  /** Sends a request about a lockspace, and returns the reply's parts of one kind. */
   private <T extends WirePart> List<T> list(WireCommand command, Name lockspace, Class<T> kind)
       throws IOException, SanlockException {
     return ask(command, 0, 0, 0, List.of(WireLockspace.named(lockspace))).all(kind);
@@ -115,7 +116,7 @@ public final class SanlockClient {
   /**
    * The hosts of a joined lockspace that have a lease.
    *
-   * @throws SanlockException ENOENT not joined; EAGAIN not looked at yet
+   * @throws SanlockException ENOENT not joined; EAGAIN not read yet
    */
   public List<WireHost> hosts(Name lockspace) throws IOException, SanlockException {
     return list(WireCommand.GET_HOSTS, lockspace, WireHost.class);
@@ -152,8 +153,8 @@ public final class SanlockClient {
   }
 
   /**
-   * Registers this process as a holder of leases. Nothing is answered to that: that it went wrong
-   * shows with the first command.
+   * Registers this process as a holder of leases. The daemon sends no reply, so a failure shows
+   * only with the first command.
    */
   public RegisteredProcess register() throws IOException {
     Connection connection = connect();
@@ -167,9 +168,9 @@ public final class SanlockClient {
   }
 
   /**
-   * Acts for a process that is registered.
+   * Returns a client that acts for another registered process.
    *
-   * @param pid of that process
+   * @param pid the id of that process
    * @throws IllegalArgumentException if it is not positive
    */
   public HolderClient process(int pid) {

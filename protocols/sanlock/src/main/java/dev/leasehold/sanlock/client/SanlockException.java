@@ -6,7 +6,7 @@ import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireMessage;
 import java.util.Optional;
 
-/** The daemon said no. */
+/** The daemon answered a request with an error code. */
 public final class SanlockException extends Exception {
   private static final long serialVersionUID = 1L;
 
@@ -17,7 +17,7 @@ public final class SanlockException extends Exception {
     this.number = number;
   }
 
-  /** A reply that is none of an error. */
+  /** Returns the reply, or throws if its result is an error. */
   static WireMessage check(WireCommand command, WireMessage reply) throws SanlockException {
     if (reply.result() < 0) {
       throw new SanlockException(command, reply.result());
@@ -43,7 +43,7 @@ public final class SanlockException extends Exception {
     return ErrorCode.ofNumber(number);
   }
 
-  /** Whether it is this code. */
+  /** Whether the result is this code. */
   public boolean is(ErrorCode code) {
     return number == code.number();
   }

@@ -4,10 +4,10 @@ package dev.leasehold.sanlock.server;
 import dev.leasehold.sanlock.wire.WirePart;
 import java.util.List;
 
-/** What a command leads to. */
+/** The outcome of a command: what is sent, and what becomes of the connection. */
 sealed interface Answer {
 
-  /** These are sent, one after the other. */
+  /** The pieces are sent in order. */
   record Reply(List<? extends WirePart> pieces) implements Answer {
     /** Nothing is sent. */
     static final Reply SILENCE = new Reply(List.of());
@@ -17,9 +17,12 @@ sealed interface Answer {
     }
   }
 
-  /** The reply is sent, then this is done, and the connection is closed. */
+  /**
+   * The reply is sent, then the action is run, and the connection is closed unless it is
+   * registered.
+   */
   record Last(Reply reply, Runnable then) implements Answer {}
 
-  /** The reply is sent, and from then on events. */
+  /** The reply is sent, and from then on the connection receives events. */
   record Subscribed(Reply reply, EventConnections.Subscriber place) implements Answer {}
 }

@@ -25,17 +25,17 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * Keeps what is in use from being formatted, here or on another host, under whatever name and path:
- * what counts is what is written where the new area is to be. A host that takes a lease in the
- * moment between look and write is not seen.
+ * Refuses to format an area that is in use on any host, under whatever name and path: it reads what
+ * is on the disk where the new area is to be. A host that takes a lease between this check and the
+ * write is not detected.
  */
 record AreaGuard(LeaseManager manager) implements AreaCheck {
   private static final int SMALLEST = 1 << 20;
   private static final long LARGEST = 8 << 20;
 
   /**
-   * Nobody can use what reads like this. After every other fault, of the storage or of this host,
-   * there may be something all the same, and the write may succeed.
+   * The faults which prove that nobody can be using an area. After any other fault, of the storage
+   * or of this host, the area may be in use, and the write might still succeed.
    */
   private static final Set<ErrorCode> NOTHING =
       EnumSet.of(
@@ -47,10 +47,10 @@ record AreaGuard(LeaseManager manager) implements AreaCheck {
           ErrorCode.EMSGSIZE);
 
   /**
-   * Looks at every lease and lockspace that would be overwritten, also in part.
+   * Checks every lease and lockspace that would be overwritten, even in part.
    *
-   * @throws LeaseException EBUSY if a host uses one of them that lives, or may live; what is wrong
-   *     if that cannot be told
+   * @throws LeaseException EBUSY if a host that is or may be alive uses one of them; the underlying
+   *     fault if that cannot be determined
    */
   @Override
   public void check(BlockStore store, long offset, long length) throws LeaseException {
@@ -63,7 +63,9 @@ record AreaGuard(LeaseManager manager) implements AreaCheck {
     }
   }
 
-  /** An area that concerns us if it is longer than {@code reach}. */
+  /**
+   * Checks the area at {@code at}. It overlaps the new one only if it is longer than {@code reach}.
+   */
   private void checkArea(BlockStore store, long at, long reach) throws LeaseException {
     Optional<Geometry> lockspace = unlessNothing(() -> DeltaRecords.probe(store, at, 0, timeout()));
     if (lockspace.isEmpty()) {
@@ -103,7 +105,7 @@ record AreaGuard(LeaseManager manager) implements AreaCheck {
     }
   }
 
-  /** Piece by piece, since many may ask at once. */
+  /** The host ids in use. The area is read in pieces, because many clients may ask at once. */
   private List<Long> hostIdsInUse(LeaseArea area) throws LeaseException {
     Geometry geometry = area.geometry();
     List<Long> inUse = new ArrayList<>();
@@ -171,7 +173,10 @@ record AreaGuard(LeaseManager manager) implements AreaCheck {
     }
   }
 
-  /** The host may have joined, and taken the lease, after we last looked at its record. */
+  /**
+   * Whether an owner is certainly gone. A lower generation proves nothing: the host may have
+   * rejoined and taken the lease since we last read its record.
+   */
   private static boolean isGone(HostView host, long generation) {
     boolean left = host.state() == HostState.DEAD || host.state() == HostState.FREE;
     return host.generation() > generation || (host.generation() == generation && left);

@@ -12,8 +12,8 @@ import java.util.List;
 /**
  * A request that is being carried out.
  *
- * @param client whose connection it came in on
- * @param target whose leases it is about; for a command that is about nobody's, the client
+ * @param client the connection on which it arrived
+ * @param target the client whose leases it concerns; {@code client} if it concerns no holder
  */
 record Call(Client client, Client target, WireMessage request) {
 
@@ -34,7 +34,7 @@ record Call(Client client, Client target, WireMessage request) {
     return request.first(WireResource.class);
   }
 
-  /** It was done. */
+  /** A reply that reports success and has no body. */
   Answer.Reply done() {
     return result(0);
   }
@@ -44,9 +44,9 @@ record Call(Client client, Client target, WireMessage request) {
   }
 
   /**
-   * It was done, and this came of it.
+   * A reply that reports success and has a body.
    *
-   * @param data2 in the header
+   * @param data2 the value for the reply's header
    */
   Answer with(int data2, List<? extends WirePart> parts) {
     return reply(0, data2, parts);

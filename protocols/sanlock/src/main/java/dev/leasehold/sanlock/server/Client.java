@@ -42,7 +42,8 @@ final class Client {
   }
 
   /**
-   * Whether a refusal has other words than the one before: a client that waits asks every second.
+   * Whether a refusal differs from the previous one. A waiting client asks every second, which must
+   * not fill the log.
    */
   boolean isNewRefusal(String words) {
     boolean same = refusal.equals(words);
@@ -74,7 +75,7 @@ final class Client {
     holder = Optional.of(as);
   }
 
-  /** Whose leases go with it, since it is registered. */
+  /** The holder of this connection, which must be registered. */
   HolderId holder() {
     return holder.orElseThrow();
   }
@@ -112,7 +113,7 @@ final class Client {
   }
 
   /**
-   * The connection has ended.
+   * Records that the connection has ended.
    *
    * @return whether a command is still running
    */
@@ -130,13 +131,18 @@ final class Client {
     return ended;
   }
 
-  /** Whether the pid is appended to the kill program: once asked for it stays so (4.3). */
+  /**
+   * Whether the pid is appended to the kill program: once a client has asked for that, it stays on
+   * (4.3).
+   */
   synchronized boolean appendPid(boolean wanted) {
     appendPid |= wanted;
     return appendPid;
   }
 
-  /** What it calls itself, or what its last command was (docs/spec/wire.md 3). */
+  /**
+   * The name that the client gave itself, or else that of its last command (docs/spec/wire.md 3).
+   */
   Name ownerName() {
     return ownerName;
   }
@@ -145,7 +151,7 @@ final class Client {
     ownerName = name;
   }
 
-  /** Flags of its last RESTRICT. */
+  /** The flags of the client's last RESTRICT. */
   int restrictions() {
     return restrictions;
   }
@@ -173,12 +179,12 @@ final class Client {
     idleSince = System.nanoTime();
   }
 
-  /** From now on it is only told of events. */
+  /** Marks this connection as one that only receives events from now on. */
   void becomesEventConnection() {
     event = true;
   }
 
-  /** How long it has sent nothing, or -1 if it is not idle or may not be closed. */
+  /** How long the client has sent nothing; -1 if it is not idle or may not be closed. */
   long idleNanos(long now) {
     return working || event || registered() ? -1 : now - idleSince;
   }
@@ -208,7 +214,7 @@ final class Client {
   }
 
   /**
-   * Sends a message by ourselves, without waiting for the reader.
+   * Sends an unsolicited message, without waiting for the reader.
    *
    * @return false if that is not possible now
    */
@@ -219,7 +225,7 @@ final class Client {
     try {
       int sent = connection.writeNow(bytes, 0, bytes.length);
       if (sent > 0 && sent < bytes.length) {
-        // The rest must follow, or the reader takes the next message for it.
+        // The rest must follow, or the reader would take the next message for that rest.
         connection.write(bytes, sent, bytes.length - sent, limits.replyTime());
       }
       return sent > 0;
@@ -244,7 +250,7 @@ final class Client {
     return stopping;
   }
 
-  /** Drops what the client has sent but nobody will read: it would see a reset otherwise. */
+  /** Discards unread input, because closing would otherwise reset the client's connection. */
   void dropInput() {
     try {
       byte[] sink = new byte[Header.SIZE * 128];
@@ -255,7 +261,7 @@ final class Client {
         dropped += got;
       }
     } catch (IOException e) {
-      // It is closed in any case.
+      // The connection is about to be closed anyway.
     }
   }
 }

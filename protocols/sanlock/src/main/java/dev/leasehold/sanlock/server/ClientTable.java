@@ -14,7 +14,7 @@ import java.util.function.Predicate;
 
 /** The connections, by slot. Thread-safe. */
 final class ClientTable {
-  /** Slots 0 and 1 belong to the helper and the listener of the original. */
+  /** In sanlock, slots 0 and 1 belong to the helper and the listener. */
   static final int FIRST_SLOT = 2;
 
   private final ServerLimits limits;
@@ -24,7 +24,7 @@ final class ClientTable {
   private boolean closed;
 
   /**
-   * @param operators who may do more than look
+   * @param operators tells which peers may do more than read-only commands
    */
   ClientTable(ServerLimits limits, Predicate<PeerProcess> operators) {
     this.limits = limits;
@@ -32,9 +32,9 @@ final class ClientTable {
   }
 
   /**
-   * Lets a connection in, in the lowest free slot.
+   * Admits a connection into the lowest free slot.
    *
-   * @throws IOException if it is not let in, with words for the log
+   * @throws IOException if the connection is refused, with a message for the log
    */
   Client admit(StreamConnection connection) throws IOException {
     PeerProcess peer = connection.peer();
@@ -45,7 +45,7 @@ final class ClientTable {
       if (closed) {
         throw new IOException(who + "the daemon is stopping");
       }
-      // Nobody makes those go who have more rights than he.
+      // A client never evicts one that has more rights.
       boolean operator = operators.test(peer);
       List<Client> rivals =
           clients.values().stream().filter(one -> operator || !operators.test(one.peer())).toList();
@@ -55,7 +55,7 @@ final class ClientTable {
         if (evicted.isEmpty()) {
           throw new IOException(who + "all " + most + " connections are in use");
         }
-        // Its thread ends soon; its slot is given away at once.
+        // The evicted client's thread ends soon, but its slot is reused at once.
         remove(evicted.get());
       }
       client = new Client(taken.nextClearBit(FIRST_SLOT), connection, peer, limits);
@@ -94,14 +94,14 @@ final class ClientTable {
     return clients.size();
   }
 
-  /** No more are let in. */
+  /** Stops admitting connections. */
   synchronized void close() {
     closed = true;
   }
 
   /**
-   * The registered one that a pid stands for: that in the lowest slot, but rather one whose process
-   * still lives, so that a pid that was given out again does not mean its former owner.
+   * The registered client with this pid and the lowest slot. A client whose process is still alive
+   * is preferred, so that a reused pid does not select its former owner.
    */
   Optional<Client> registered(int pid) {
     List<Client> found =

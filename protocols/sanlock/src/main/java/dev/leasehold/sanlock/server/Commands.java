@@ -33,10 +33,10 @@ import java.util.Set;
 
 /**
  * How each command is carried out, and what the server checks first (wire.md 1.6, 3). Root and
- * operators may give every command, everybody else only those that look.
+ * operators may give every command, everybody else only the read-only ones.
  */
 final class Commands {
-  /** They change nothing, and open no file that the client names. */
+  /** The read-only commands: they change nothing, and open no file that the client names. */
   private static final Set<WireCommand> LOOKS =
       EnumSet.of(
           WireCommand.VERSION,
@@ -52,17 +52,19 @@ final class Commands {
   private final ServerContext context;
   private final Map<WireCommand, Rule> rules = new EnumMap<>(WireCommand.class);
 
-  /** What goes for a command besides what it does. */
+  /** How a command relates to its connection. */
   private enum Kind {
-    /** It is about the connection itself. */
+    /** The command concerns the connection itself. */
     SESSION,
-    /** It is about somebody who is registered: on this connection, or on one that is named. */
+    /** The command concerns a registered client: this connection, or one that the request names. */
     TIED,
-    /** From then on the connection is called by the command's number. */
+    /** The command's number becomes the connection's owner name. */
     NUMBERED,
-    /** From then on the connection is called by the command's name. */
+    /** The command's name becomes the connection's owner name. */
     NAMED,
-    /** Likewise, and it is closed after the reply, unless it is registered. */
+    /**
+     * Like {@link #NAMED}, and the connection is closed after the reply unless it is registered.
+     */
     LAST
   }
 
@@ -139,7 +141,7 @@ final class Commands {
     return rule(command).kind() == Kind.LAST;
   }
 
-  /** What the connection is called from this command on, if that changes. */
+  /** The owner name that the connection gets with this command; empty if it keeps its name. */
   Optional<String> ownerName(WireCommand command) {
     return switch (rule(command).kind()) {
       case SESSION, TIED -> Optional.empty();
@@ -154,7 +156,7 @@ final class Commands {
       requireMay(client, command);
       LeaseTerms.requireKnown(command.unknownFlags(request.header().flags()), "command", command);
       Call call = new Call(client, target(command, client, request.header()), request);
-      // Anybody may look, so that must not keep out the commands of the holder itself.
+      // Anybody may send INQUIRE, so it must not block the holder's own commands.
       return rule(command).kind() == Kind.TIED && command != WireCommand.INQUIRE
           ? claimed(command, call)
           : rule(command).work().answer(call);
@@ -181,11 +183,11 @@ final class Commands {
     boolean usual =
         switch (command) {
           case READ_LOCKSPACE -> denied; // "leasehold status" of every user
-          case READ_RESOURCE -> e.code() == ErrorCode.LEADER_MAGIC; // lvmlockd seeks a free place
+          case READ_RESOURCE -> e.code() == ErrorCode.LEADER_MAGIC; // lvmlockd seeks a free area
           case REGISTER -> denied; // the next command is refused, too
           default -> false;
         };
-    // What nobody needs to know of: a lookup that finds nothing.
+    // A lookup that finds nothing is not worth logging.
     usual |= e.code() == ErrorCode.ENOENT || e.code() == ErrorCode.EINPROGRESS;
     String words = command + ": " + e.getMessage();
     System.Logger.Level level = denied ? WARNING : INFO;
@@ -215,7 +217,7 @@ final class Commands {
     return new Answer.Reply(WireMessage.sized(request.header().reply(code.number()), echo));
   }
 
-  /** No other command runs for its target meanwhile. */
+  /** Runs a command while no other command may run for its target. */
   private Answer claimed(WireCommand command, Call call) throws LeaseException {
     Client target = call.target();
     if (!target.claim(command.number())) {
@@ -231,8 +233,9 @@ final class Commands {
   }
 
   /**
-   * If this daemon is killed, the next one owes the answer to whoever waits for it here: what the
-   * holder had before tells it whether the command took effect.
+   * Runs a command that the holder itself waits for. If this daemon is killed, the next one must
+   * answer it, so the holder's earlier leases are recorded: they show whether the command took
+   * effect.
    */
   private Answer owed(WireCommand command, Call call) throws LeaseException {
     HolderId holder = call.target().holder();
@@ -244,7 +247,10 @@ final class Commands {
     }
   }
 
-  /** Nothing if the holder is ending, and the command fails. */
+  /**
+   * Describes how the holder has the leases that the command names. Empty if the holder is ending,
+   * and then the command fails.
+   */
   private String memo(WireCommand command, Call call) {
     HolderId holder = call.target().holder();
     try {
@@ -258,7 +264,9 @@ final class Commands {
     }
   }
 
-  /** Whom a command is for, if no other one is running for him. */
+  /**
+   * The client that a command is for. Throws EBUSY if another command is running for that client.
+   */
   private Client target(WireCommand command, Client client, Header header) throws LeaseException {
     if (rule(command).kind() != Kind.TIED) {
       return client;

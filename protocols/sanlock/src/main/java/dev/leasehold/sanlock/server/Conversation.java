@@ -36,7 +36,7 @@ final class Conversation implements Runnable {
     this.client = client;
   }
 
-  /** Whether the connection goes on. */
+  /** Whether to read another request from the connection. */
   private enum Next {
     LISTEN,
     END
@@ -92,7 +92,10 @@ final class Conversation implements Runnable {
     }
   }
 
-  /** A newer client waits for an answer as long as it takes; the original gives it none (1.5). */
+  /**
+   * Answers an unknown command with an error. sanlock sends no answer, so a newer client would wait
+   * for ever (1.5).
+   */
   private Next unknownCommand(Header header, MessageSource source) throws IOException {
     drain(source, header.statedBody());
     boolean asksWhatThereIs = header.command() == Header.NO_COMMAND;
@@ -102,7 +105,9 @@ final class Conversation implements Runnable {
     return Next.LISTEN;
   }
 
-  /** A header that is none is dropped without a reply, and so is the body that goes with it. */
+  /**
+   * Drops an invalid header and its body without a reply, and closes the connection after too many.
+   */
   private Next badHeader(Header header, MessageSource source) throws IOException {
     badHeaders++;
     if (badHeaders > context.limits().badHeaders() && !client.registered()) {
@@ -139,7 +144,7 @@ final class Conversation implements Runnable {
       client.send(WireMessage.result(header, ErrorCode.ENOTCONN.number()).encode());
       return Next.END;
     }
-    // All long answers are last ones.
+    // Only commands that close the connection have long answers.
     if (!commands.isLast(command) || context.daemon().isOperator(client.peer())) {
       return sent(commands.answer(command, client, request), command);
     }
@@ -183,12 +188,17 @@ final class Conversation implements Runnable {
     }
   }
 
-  /** The leases of a registered connection go with it, so the daemon never closes one (1.3). */
+  /**
+   * Closes the connection after a last command, unless it is registered: its leases would end with
+   * it (1.3).
+   */
   private Next farewell() {
     return client.registered() ? Next.LISTEN : Next.END;
   }
 
-  /** The end of a registered connection is the end of its holder (algorithms.md 5.3). */
+  /**
+   * Cleans up after the connection. If it was registered, its holder ends too (algorithms.md 5.3).
+   */
   private void end() {
     client.connection().close();
     boolean running = client.registered() && client.endRegistration();

@@ -13,10 +13,13 @@ import java.util.Map;
 /** What the server needs to know of the daemon it belongs to, and tells it. Thread-safe. */
 public interface DaemonSide {
 
-  /** What it was told, for STATUS: the original's words in their order (docs/spec/wire.md 4.21). */
+  /**
+   * The daemon's options for STATUS, with sanlock's keys in sanlock's order (docs/spec/wire.md
+   * 4.21).
+   */
   Map<String, String> options();
 
-  /** More words for STATUS, which readers of the original's skip; without spaces. */
+  /** Further keys and values for STATUS, without spaces. sanlock's own readers skip them. */
   default Map<String, String> more() {
     return Map.of();
   }
@@ -30,12 +33,12 @@ public interface DaemonSide {
   /** CLOCK_MONOTONIC in whole seconds, as on disk. */
   long monotonicSeconds();
 
-  /** Whether it may do everything here, also to processes and lockspaces of others. */
+  /** Whether the peer may give every command, also for the processes and lockspaces of others. */
   default boolean isOperator(PeerProcess peer) {
     return peer.uid() == 0 || peer.uid() == Account.current().uid();
   }
 
-  /** A connection is registered: whoever keeps it open can go on with it in a later daemon. */
+  /** Called when a connection is registered. If it is kept open, a later daemon can resume it. */
   default void registered(HolderId holder, StreamConnection connection) {}
 
   /** A registered connection has ended. */
@@ -58,7 +61,7 @@ public interface DaemonSide {
   }
 
   /**
-   * What runs a program as the process that asks for it to be run when its leases are lost; see
+   * The wrapper command that runs a kill program with the rights of the peer that set it; see
    * {@code KillPath}.
    *
    * @throws LeaseException EPERM if that is not possible

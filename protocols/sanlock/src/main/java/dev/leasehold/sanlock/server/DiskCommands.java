@@ -22,14 +22,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Areas on storage, whether used or not (docs/spec/wire.md 4.15 – 4.17). */
+/** The commands that read and initialise areas on storage (docs/spec/wire.md 4.15 – 4.17). */
 record DiskCommands(ServerContext context) {
   Answer align(Call call) throws LeaseException {
     String path = LeaseTerms.path(call.request().first(WireDisk.class));
     return call.result(lockspaceSizes(path).alignSize());
   }
 
-  /** What cannot be opened as a lockspace is no device, for whatever reason. */
+  /**
+   * The default sizes of a lockspace at this path. Any failure to open it is reported as ENODEV.
+   */
   private Geometry lockspaceSizes(String path) throws LeaseException {
     if (path.isEmpty()) {
       throw ErrorCode.ENODEV.fault("an empty path leads nowhere");
@@ -74,7 +76,7 @@ record DiskCommands(ServerContext context) {
         wanted.isPresent()
             ? wanted.get()
             : context.indexes().defaultGeometry(where.disks().getFirst().path());
-    // The number of hosts is where the library sends the maximum of it (4.16).
+    // libsanlock sends num_hosts in the field that is meant for the maximum of hosts (4.16).
     long numHosts = Integer.toUnsignedLong(call.header().data());
     boolean clear = call.has(Flags.WRITE_CLEAR);
     context.leases().writeResource(where, geometry, numHosts, clear, context.guard());
@@ -148,7 +150,7 @@ record DiskCommands(ServerContext context) {
     return call.with(found.owners().size(), parts);
   }
 
-  /** Here, unlike in reading a resource, an empty name is not any name. */
+  /** Checks both names. Unlike in READ_RESOURCE, an empty name is not a wildcard here. */
   private static void checkNames(WireResource asked, LeaderRecord leader) throws LeaseException {
     if (!asked.lockspace().sameName(leader.spaceName())) {
       throw ErrorCode.LEADER_LOCKSPACE.fault("the lockspace's name must be given");

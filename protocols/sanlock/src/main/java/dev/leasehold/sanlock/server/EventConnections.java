@@ -16,9 +16,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Connections that are told of host events (docs/spec/wire.md 4.19). Thread-safe. */
+/** Connections that receive host events (docs/spec/wire.md 4.19). Thread-safe. */
 final class EventConnections {
-  /** How soon a client that has gone without a good-bye is noticed. */
+  /** How soon a client that has gone without unsubscribing is noticed. */
   private static final Duration LOOK = Duration.ofSeconds(1);
 
   private static final int NOTICE = 4;
@@ -30,7 +30,7 @@ final class EventConnections {
     this.manager = manager;
   }
 
-  /** One connection that is told of the events of one lockspace. */
+  /** One connection that receives the events of one lockspace. */
   static final class Subscriber {
     private final Client client;
     private final Name lockspace;
@@ -44,7 +44,7 @@ final class EventConnections {
       this.subscription = subscription;
     }
 
-    /** Looks, without waiting, whether the client wants no more events, and gives it up then. */
+    /** Ends the subscription if the client wants no more events. Does not wait. */
     synchronized void look() {
       if (!client.registered() && wantsNoMore()) {
         subscription.close();
@@ -66,7 +66,7 @@ final class EventConnections {
     }
   }
 
-  /** Takes a place. */
+  /** REG_EVENT: subscribes the connection to the events of a lockspace. */
   Answer register(Call call) throws LeaseException {
     Name lockspace = call.lockspace().name();
     Subscriber place = new Subscriber(call.client(), lockspace, subscribe(lockspace));
@@ -90,7 +90,7 @@ final class EventConnections {
     places.stream().filter(place -> place.lockspace.sameName(lockspace)).forEach(Subscriber::look);
   }
 
-  /** Gives up the places of those who have said that they want no more. */
+  /** END_EVENT: ends the subscriptions of clients that have said that they want no more events. */
   Answer end(Call call) throws LeaseException {
     Name lockspace = call.lockspace().name();
     if (lockspace.isEmpty()) {
@@ -104,10 +104,10 @@ final class EventConnections {
   }
 
   /**
-   * Tells a connection of events, once it has its reply: until the end of the subscription, or
-   * beside its requests if it is registered.
+   * Sends events to a connection that has got its reply. Blocks until the subscription ends; for a
+   * registered connection the events are sent in the background instead.
    *
-   * @return whether requests are to be read from it
+   * @return whether further requests are to be read from the connection
    */
   boolean serve(Client client, Subscriber place) {
     if (client.registered()) {
@@ -129,13 +129,13 @@ final class EventConnections {
         place.look();
       }
     } catch (IOException e) {
-      // It is gone; so is its place.
+      // The client is gone, so its subscription ends.
     } finally {
       abandon(place);
     }
   }
 
-  /** Gives a place up whose client could not even be told that it has it. */
+  /** Ends a subscription and forgets its subscriber. */
   void abandon(Subscriber place) {
     place.subscription.close();
     places.remove(place);

@@ -19,10 +19,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The resource index (docs/spec/wire.md 4.26), whether a client asks a daemon for it or a command
- * does it beside any daemon.
+ * The commands on a resource index (docs/spec/wire.md 4.26), both for clients of a daemon and for a
+ * command line that works without one.
  *
- * @param guard what must not be written over
+ * @param guard protects areas that must not be overwritten
  */
 public record IndexCommands(ResourceIndexes indexes, AreaCheck guard) {
 
@@ -75,7 +75,7 @@ public record IndexCommands(ResourceIndexes indexes, AreaCheck guard) {
     boolean add = Flags.has(header.flags(), Flags.INDEX_ADD);
     boolean complete = wanted.offset() != 0 && (!add || !wanted.name().isEmpty());
     if ((!add && !Flags.has(header.flags(), Flags.INDEX_REM)) || !complete) {
-      // What is wrong with the index itself is said first.
+      // A fault of the index itself is reported first.
       indexes.check(place, alone);
       throw ErrorCode.EINVAL.fault(
           "an update adds a name at an offset, or removes what is at an offset");

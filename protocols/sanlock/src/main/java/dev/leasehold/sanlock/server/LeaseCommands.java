@@ -47,7 +47,10 @@ record LeaseCommands(ServerContext context) {
 
   private static final String NOT_HELD = "-";
 
-  /** A former version has noted other words: its command counts as not done. */
+  /**
+   * The modes that a memo can name. An older version wrote other words; its command counts as not
+   * done.
+   */
   private static final Set<String> MODES =
       Set.of(HoldMode.EXCLUSIVE.name(), HoldMode.SHARED.name());
 
@@ -59,7 +62,10 @@ record LeaseCommands(ServerContext context) {
     return call.done();
   }
 
-  /** ACQUIRE2: one lease, and who has it if it is refused (docs/spec/sanlock-5.md 5.2). */
+  /**
+   * ACQUIRE2: acquires one lease, and names its owner if it is refused (docs/spec/sanlock-5.md
+   * 5.2).
+   */
   Answer acquireOrTellOwner(Call call) throws LeaseException {
     if (call.header().data() != 1) {
       throw ErrorCode.EINVAL.fault(call.header().data() + " resources, this command acquires one");
@@ -90,7 +96,7 @@ record LeaseCommands(ServerContext context) {
         }
       }
     } catch (LeaseException e) {
-      // It says who; that the lease is refused is known without it.
+      // The owner is only extra information; the refusal is sent without it.
     }
     return List.of();
   }
@@ -178,8 +184,9 @@ record LeaseCommands(ServerContext context) {
   }
 
   /**
-   * How a holder has the leases that a command names, before it is carried out. It is noted down
-   * with every command, so it has none of the thousands of others that he may have.
+   * Describes the modes in which a holder has the leases that a command names, before the command
+   * runs. This is journalled with every command, so it leaves out the holder's other leases, which
+   * may be thousands.
    */
   static String memo(List<ResourceId> named, Function<ResourceId, Optional<HoldMode>> mode) {
     return named.stream()
@@ -208,7 +215,7 @@ record LeaseCommands(ServerContext context) {
       String was = lease.substring(end + 1);
       String is = has.getOrDefault(lease.substring(0, Math.max(0, end)), NOT_HELD);
       if (acquire && is.equals(NOT_HELD)) {
-        return false; // he would write without this one
+        return false; // the holder would write without this lease
       }
       changed |=
           switch (asked) {
@@ -238,7 +245,7 @@ record LeaseCommands(ServerContext context) {
   Answer killPath(Call call) throws LeaseException {
     Client target = call.target();
     if (!target.equals(call.client())) {
-      // The original hangs here; nobody else can mean it.
+      // sanlock hangs on this request, so no client can rely on it.
       throw ErrorCode.EINVAL.fault("a kill program can only be set for oneself");
     }
     WireProgram wanted = call.request().first(WireProgram.class);
@@ -246,7 +253,7 @@ record LeaseCommands(ServerContext context) {
       throw ErrorCode.EINVAL.fault("the program's path is not in UTF-8");
     }
     String program = wanted.path().toString();
-    // Bytes beyond ASCII end the arguments; so they only need to stay what they are (4.3).
+    // Bytes beyond ASCII end the arguments, so ISO 8859-1 is enough to preserve them (4.3).
     String text = new String(wanted.arguments().bytes(), StandardCharsets.ISO_8859_1);
     boolean appendPid = target.appendPid(call.has(Flags.KILLPATH_PID));
     List<String> runner = context.daemon().runner(call.client().peer(), program);
@@ -258,8 +265,8 @@ record LeaseCommands(ServerContext context) {
   }
 
   /**
-   * When the leases are lost nobody learns any more that the program did not run. It is no error: a
-   * client of the original may set what is installed later.
+   * Warns now if the kill program cannot be run, because nobody would notice when the leases are
+   * lost. It is not an error: a client of sanlock may name a program that is installed later.
    */
   private void tryOut(Client client, List<String> runner, String program) {
     if (!context.daemon().canRun(runner, program)) {
@@ -301,7 +308,7 @@ record LeaseCommands(ServerContext context) {
     int wanted = call.header().data2();
     boolean whole = wanted == 0 || Integer.compareUnsigned(wanted, RequestReader.MAX_VALUE) > 0;
     byte[] sector = context.leases().getLvb(LeaseTerms.id(call.resource()), 0);
-    // The original reads beyond the value where more than a sector is wanted.
+    // sanlock reads beyond the value if more than a sector is wanted; we do not.
     int length = whole ? sector.length : Math.min(wanted, sector.length);
     return call.with(0, List.of(Octets.of(sector, 0, length)));
   }

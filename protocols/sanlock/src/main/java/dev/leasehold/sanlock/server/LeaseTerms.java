@@ -28,7 +28,10 @@ import java.util.Optional;
  * 4.4).
  */
 final class LeaseTerms {
-  /** Before a relative path; the dot marks where that begins, so that it can be shown as given. */
+  /**
+   * The prefix for a relative path. Its dot marks where that path begins, so that it can be shown
+   * as given.
+   */
   private static final String HERE = Path.of(".").toAbsolutePath() + "/";
 
   private LeaseTerms() {}
@@ -55,7 +58,7 @@ final class LeaseTerms {
     return new ResourceLocation(id(resource), disks);
   }
 
-  /** A lease as it is shown, without its version. */
+  /** Converts a lease to its wire form, without its version. */
   static WireResource wire(ResourceLocation where, HoldMode mode, int sectorSize) {
     List<WireDisk> disks = new ArrayList<>();
     for (DiskLocation disk : where.disks()) {
@@ -123,7 +126,7 @@ final class LeaseTerms {
     return geometry;
   }
 
-  /** Whether the sizes that are given are those. */
+  /** Whether the sizes in the flags, as far as any are given, match the geometry. */
   static boolean haveSizes(int flags, Geometry geometry) {
     return (Flags.sectorSize(flags) == 0 || Flags.sectorSize(flags) == geometry.sectorSize())
         && (Flags.alignSize(flags) == 0 || Flags.alignSize(flags) == geometry.alignSize());
@@ -134,8 +137,8 @@ final class LeaseTerms {
    * something by them.
    *
    * @param unknown the bits that are not known; 0 passes
-   * @param kind what they are flags of
-   * @param name which one that is
+   * @param kind the kind of thing that has the flags, for the message
+   * @param name the name of that thing
    * @throws LeaseException EINVAL
    */
   static void requireKnown(int unknown, String kind, Object name) throws LeaseException {
@@ -146,12 +149,12 @@ final class LeaseTerms {
     }
   }
 
-  /** The same for a lockspace that is to be made or joined. */
+  /** Refuses unknown flags of a lockspace that is to be initialised or joined. */
   static void requireKnownFlags(WireLockspace lockspace) throws LeaseException {
     requireKnown(lockspace.flags() & ~Flags.LS_BITS, "lockspace", lockspace.name());
   }
 
-  /** The same for a resource that is to be made or acquired. */
+  /** Refuses unknown flags of a resource that is to be initialised or acquired. */
   static void requireKnownFlags(WireResource resource) throws LeaseException {
     requireKnown(resource.flags() & ~Flags.RES_BITS, "resource", resource.name());
   }
@@ -165,10 +168,10 @@ final class LeaseTerms {
   }
 
   /**
-   * A path as the file system knows it; as in the original, a relative one begins where the daemon
-   * is.
+   * The absolute path of a disk. As in sanlock, a relative path starts at the daemon's working
+   * directory.
    *
-   * @throws LeaseException EINVAL if it has no end or is not UTF-8
+   * @throws LeaseException EINVAL if the path has no terminator or is not UTF-8
    */
   static String path(WireDisk disk) throws LeaseException {
     Optional<String> path = disk.usablePath();
@@ -178,12 +181,12 @@ final class LeaseTerms {
     return path.get().isEmpty() || path.get().startsWith("/") ? path.get() : HERE + path.get();
   }
 
-  /** A path as the client has given it, which compares the two. */
+  /** Restores a path to the form in which the client gave it, because clients compare the two. */
   static String given(String path) {
     return path.startsWith(HERE) ? path.substring(HERE.length()) : path;
   }
 
-  /** As {@link #path}, where an empty one is an error of its own. */
+  /** Like {@link #path}, but refuses an empty path with ENOENT. */
   static String pathSomewhere(WireDisk disk) throws LeaseException {
     String path = path(disk);
     if (path.isEmpty()) {

@@ -31,7 +31,7 @@ record LockspaceCommands(ServerContext context) {
   /** SET_CONFIG: the io timeout is in data2. */
   private static final int IO_TIMEOUT = 16;
 
-  /** SET_HOST: the host was made sure to be off. */
+  /** SET_HOST: the host is confirmed as fenced. */
   private static final int DEAD_EXT = 1;
 
   private static final Map<Integer, HostEventFlag> EVENT_FLAGS =
@@ -42,7 +42,7 @@ record LockspaceCommands(ServerContext context) {
           Flags.EVENT_REPLACE, HostEventFlag.REPLACE,
           Flags.EVENT_ALL_HOSTS, HostEventFlag.ALL_HOSTS);
 
-  // A century: the wait ends with what is waited for.
+  // A century, so that the wait has no limit in practice.
   private static final Duration UNLIMITED = Duration.ofDays(36_500);
 
   Answer add(Call call) throws LeaseException {
@@ -67,8 +67,8 @@ record LockspaceCommands(ServerContext context) {
   }
 
   /**
-   * Where a mount has failed, the directory below it is there all the same. libvirt's plugin makes
-   * a lockspace in it, which no other host sees.
+   * Refuses a lockspace below a mount that has failed. The mount point still exists, and libvirt's
+   * plugin creates a lockspace in it, which no other host sees.
    */
   private static void requireMounted(LockspaceSpec spec) throws LeaseException {
     Optional<ConfiguredMounts.Missing> missing =
@@ -91,7 +91,7 @@ record LockspaceCommands(ServerContext context) {
     LockspaceSpec spec = spec(call.lockspace());
     boolean unused = call.has(Flags.REM_UNUSED);
     if (context.indexes().busy(spec.name())) {
-      // Unknown ones are refused for that first.
+      // An unknown lockspace is reported as such first.
       context.lockspaces().inquireLockspace(spec);
       throw ErrorCode.EBUSY.fault(
           "an operation on a resource index of " + spec.name() + " is running");
@@ -115,7 +115,7 @@ record LockspaceCommands(ServerContext context) {
   }
 
   private static LockspaceSpec spec(WireLockspace lockspace) throws LeaseException {
-    // Beyond what a signed number holds there is no host id either.
+    // An id beyond the range of a signed number is invalid anyway.
     long hostId = lockspace.hostId() < 0 ? Long.MAX_VALUE : lockspace.hostId();
     return new LockspaceSpec(
         lockspace.name(), hostId, LeaseTerms.path(lockspace.disk()), lockspace.disk().offset());
@@ -160,8 +160,8 @@ record LockspaceCommands(ServerContext context) {
   }
 
   /**
-   * The original knows no hosts before its first renewal has been evaluated (4.13); ours may have
-   * looked before, but not seen ourselves.
+   * Throws EAGAIN until this host has seen its own renewal. sanlock knows no hosts before that
+   * (4.13), while we may have read the area during the join.
    */
   private void checkSeen(LockspaceView view) throws LeaseException {
     Name name = view.spec().name();
@@ -203,8 +203,8 @@ record LockspaceCommands(ServerContext context) {
   }
 
   /**
-   * By the io timeout in its record the other hosts know how long a host may live without a sign of
-   * life, and our watchdog and our own waits go by it too: it is not changed under running leases.
+   * Refuses to change the io timeout of a joined lockspace. Other hosts compute from it how long
+   * this host may live without a renewal, and our watchdog and our own waits depend on it too.
    */
   private Answer ioTimeout(Call call, Name name) throws LeaseException {
     int wanted = call.header().data2();
@@ -219,7 +219,10 @@ record LockspaceCommands(ServerContext context) {
     return call.with(wanted, List.of());
   }
 
-  /** Who means the host that is off must not have mixed it up with this one. */
+  /**
+   * Refuses a lockspace with another host id than ours: the caller may have mixed up this host and
+   * the fenced one.
+   */
   private void requireOwn(WireLockspace lockspace) throws LeaseException {
     Optional<LockspaceView> joined = context.lockspaces().find(lockspace.name());
     long own = joined.map(view -> view.spec().hostId()).orElse(lockspace.hostId());

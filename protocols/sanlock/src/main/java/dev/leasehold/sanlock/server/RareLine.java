@@ -4,8 +4,8 @@ package dev.leasehold.sanlock.server;
 import java.time.Duration;
 
 /**
- * Lines for the log that somebody can cause at will: some at once, then one a second, with how many
- * were kept back. So they do not push everybody else's out of the log.
+ * Rate-limits log lines that a client can cause at will, so that they do not push other lines out
+ * of the log. A few lines pass at once, then one a second, with the number of those suppressed.
  */
 final class RareLine {
   private static final long INTERVAL = Duration.ofSeconds(1).toNanos();

@@ -30,17 +30,23 @@ import java.util.function.Consumer;
  * The sanlock server: accepts connections and serves each on a thread of its own.
  *
  * <p>Registered clients are holders of the engine with the life of their connection. Closing the
- * server closes its connections but gives up no lease: what becomes of the holders is for who owns
- * the engine to say ({@link LeaseManager#close}).
+ * server closes its connections but gives up no lease: what becomes of the holders is decided by
+ * the owner of the engine ({@link LeaseManager#close}).
  */
 public final class SanlockServer implements AutoCloseable {
   private static final Duration PAUSE = Duration.ofMillis(20);
   private static final int LINES_AT_ONCE = 20;
 
-  /** To those who may only look; the daemon's memory is small. */
+  /**
+   * How many long answers to read-only clients may be under way at once; the daemon's heap is
+   * small.
+   */
   static final int LONG_ANSWERS = 4;
 
-  /** Of theirs, whose connections have been closed to make room. */
+  /**
+   * Extra threads for read-only clients whose connections were closed to make room, but have not
+   * ended.
+   */
   private static final int ENDING_THREADS = 100;
 
   /** The limit for all clients together that are neither root nor operators. */
@@ -53,14 +59,14 @@ public final class SanlockServer implements AutoCloseable {
   private final Commands commands;
   private final RareLine refused;
 
-  /** Of clients who may only look. */
+  /** Limits the threads of read-only clients. */
   private final Semaphore threads;
 
   /**
-   * A server that does not accept yet.
+   * Creates a server, which accepts no connections until {@link #start}.
    *
    * @param listener where clients come from; closed with the server
-   * @param manager what they come for
+   * @param manager the engine that carries out their commands
    * @param daemon the daemon that this server belongs to
    */
   public SanlockServer(
@@ -91,7 +97,10 @@ public final class SanlockServer implements AutoCloseable {
     ownThread().name("sanlock listener").start(loop); // it closes what it refuses
   }
 
-  /** For whatever a client can hold up in the kernel: see {@link StreamConnection}. */
+  /**
+   * A platform thread, for work that a client can block in the kernel: see {@link
+   * StreamConnection}.
+   */
   private static Thread.Builder ownThread() {
     return Thread.ofPlatform().daemon().stackSize(STACK_BYTES);
   }
@@ -106,9 +115,9 @@ public final class SanlockServer implements AutoCloseable {
   }
 
   /**
-   * Goes on with the connection of a client that was registered with the daemon before this one.
+   * Resumes the connection of a client that was registered with the previous daemon.
    *
-   * @param holder its registration, which the engine has gone on with
+   * @param holder the client's registration, which the engine has already resumed
    */
   public void goOn(StreamConnection connection, HolderSnapshot holder) {
     try {
@@ -126,10 +135,10 @@ public final class SanlockServer implements AutoCloseable {
   }
 
   /**
-   * Whatever a client asks for, and whatever that begins, has the client's rights on files.
+   * Starts the thread that serves a client. All work for the client has the client's file rights.
    *
-   * @param owed the command that the former daemon was carrying out for it, and what the holder had
-   *     before; empty if none
+   * @param owed the command that the previous daemon was running for the client, with the leases
+   *     that the holder had before it; empty if there is none
    */
   private void serve(Client client, String owed) throws IOException {
     Runnable work =
@@ -170,7 +179,7 @@ public final class SanlockServer implements AutoCloseable {
       result = e.code();
     }
 
-    // First, or the next daemon would answer once more.
+    // Clear the memo first, or the next daemon would answer a second time.
     context.leases().remember(holder, "");
     try {
       client.send(WireMessage.result(Header.of(command), result.number()).encode());
@@ -179,7 +188,7 @@ public final class SanlockServer implements AutoCloseable {
     }
   }
 
-  /** Its leases, as soon as it is known which of them it has still. */
+  /** The holder's leases. Waits until the engine has finished resuming them. */
   private List<GrantedLease> known(HolderId holder) throws LeaseException {
     while (true) {
       try {

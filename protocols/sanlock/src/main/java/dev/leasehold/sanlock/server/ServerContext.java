@@ -11,8 +11,9 @@ import java.util.concurrent.Semaphore;
 /**
  * What the parts of the server share.
  *
- * @param linesOfOthers what may be said of those who may only look
- * @param longAnswers to them, under way at the same time: each may have a MiB that nobody reads
+ * @param linesOfOthers the rate-limited log for read-only clients
+ * @param longAnswers limits the long answers to those clients that are under way at once: each may
+ *     have a MiB that nobody reads
  * @param messagesOfOthers the budget that all clients share who are no operators
  */
 record ServerContext(
@@ -35,12 +36,12 @@ record ServerContext(
     return manager.leases();
   }
 
-  /** What a client must not write over. */
+  /** The check that keeps clients from overwriting areas that are in use. */
   AreaGuard guard() {
     return new AreaGuard(manager);
   }
 
-  /** Says something of a connection. Only root and operators may say as much as they like. */
+  /** Logs a line about a connection. Lines are rate-limited, except for root and operators. */
   void say(System.Logger.Level level, Client client, String words) {
     String line = "client " + client.slot() + " pid " + client.peer().pid() + ": " + words;
     if (daemon.isOperator(client.peer())) {

@@ -11,11 +11,11 @@ import java.time.Duration;
  *
  * @param connections open at once; when all are taken, the longest idle one without a registration
  *     makes room, or else the new one is closed
- * @param others how many of them those can have who may only look
+ * @param others how many of the connections may belong to read-only clients
  * @param idle how long a connection without a registration must have sent nothing to make room
  * @param messageTime how long a message may take from its first byte to its last
  * @param replyTime how long a client may take to read a reply
- * @param badHeaders how many headers that are none are dropped before the connection is closed
+ * @param badHeaders how many invalid headers are dropped before the connection is closed
  * @param drain bytes that are read and dropped at most, to find the next header
  */
 public record ServerLimits(
@@ -27,7 +27,7 @@ public record ServerLimits(
     int badHeaders,
     int drain) {
 
-  /** 4000 connections, 100 of others; 10 s for a message, 30 s for a reply. */
+  /** 4000 connections, 100 of them for read-only clients; 10 s for a message, 30 s for a reply. */
   public static final ServerLimits DEFAULT =
       new ServerLimits(
           4000,

@@ -19,11 +19,14 @@ record SessionCommands(ServerContext context) {
   /** The version of sanlock that we are compatible with: 3.8.5. */
   static final int VERSION = 0x03080500;
 
-  /** Makes the connection a registered client. Nothing is sent back; the client has gone on. */
+  /**
+   * Makes the connection a registered client. No reply is sent, since the client does not wait for
+   * one.
+   */
   Answer register(Call call) {
     Client client = call.client();
     if (client.registered()) {
-      // The original forgets the leases then; we keep them.
+      // sanlock forgets the leases in this case; we keep them.
       context.say(WARNING, client, "registers again; nothing changes");
       return Answer.Reply.SILENCE;
     }
@@ -73,7 +76,7 @@ record SessionCommands(ServerContext context) {
     }
   }
 
-  /** The flags of a RESTRICT that has led to this. */
+  /** The flags of a RESTRICT that results in these restrictions. */
   static int flags(Restrictions restrictions) {
     return (restrictions.all() ? Flags.RESTRICT_ALL : 0)
         | (restrictions.sigkill() ? Flags.RESTRICT_SIGKILL : 0)
@@ -87,7 +90,7 @@ record SessionCommands(ServerContext context) {
         Flags.has(flags, Flags.RESTRICT_SIGTERM));
   }
 
-  /** Answered whatever version the client has. */
+  /** Answers VERSION, whatever protocol version the client has. */
   Answer version(Call call) {
     return new Answer.Reply(Header.request(WireCommand.VERSION, 0, 0, 0, VERSION));
   }

@@ -31,7 +31,7 @@ final class StateRecord {
     return add(key, Long.toHexString(value));
   }
 
-  /** A number that stays with a thing as long as it is shown. */
+  /** Adds an id that stays the same for {@code thing} as long as it is shown. */
   StateRecord id(String key, Object thing) {
     return add(key, thing.hashCode() >>> 1);
   }

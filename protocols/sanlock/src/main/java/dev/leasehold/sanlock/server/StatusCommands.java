@@ -40,7 +40,7 @@ record StatusCommands(ServerContext context) {
   private static final int FLAG_NO_SIGKILL = 0x8;
   private static final int FLAG_NO_SIGTERM = 0x10;
 
-  /** Of a connection on which nothing has ever happened. */
+  /** The fields of a connection on which nothing has ever happened. */
   private static final String IDLE =
       " fd=-1 pid=-1 flags=0 restricted=0 cmd_active=0 cmd_last=0 pid_dead=0 kill_count=0"
           + " kill_last=0 suspend=0 need_free=0";
@@ -72,7 +72,7 @@ record StatusCommands(ServerContext context) {
     return new Answer.Reply(Stream.<WirePart>concat(Stream.of(header), states).toList());
   }
 
-  /** The record of the daemon itself, word for word in the original's order (4.21). */
+  /** The record of the daemon itself, word for word in sanlock's order (4.21). */
   private WireState daemon() {
     Name name = context.manager().config().hostName();
     long now = context.daemon().monotonicSeconds();
@@ -111,7 +111,9 @@ record StatusCommands(ServerContext context) {
         .state(WireState.CLIENT, pid, 0, client.ownerName());
   }
 
-  /** Those that are joined, then those being added, then those being removed. */
+  /**
+   * The records of the lockspaces: joined ones, then those being added, then those being removed.
+   */
   private List<WireState> lockspaces(List<LockspaceView> all) {
     return Stream.of(LockspaceState.JOINED, LockspaceState.ADDING, LockspaceState.REMOVING)
         .flatMap(state -> all.stream().filter(view -> view.state() == state))
@@ -154,7 +156,7 @@ record StatusCommands(ServerContext context) {
             .add("renewal_last_attempt", view.lastAttempt())
             .add("renewal_last_success", view.lastSuccess());
     if (view.missing()) {
-      words.add("file_missing", true); // this word and the next two are ours
+      words.add("file_missing", true); // this key and the next two are not sanlock's
     }
     view.goodUntil().ifPresent(seconds -> words.add("good_until", seconds));
     if (view.survivesOutage()) {
@@ -165,8 +167,8 @@ record StatusCommands(ServerContext context) {
   }
 
   /**
-   * One record per holder of those that are held or being acquired, then those being released, then
-   * orphans; the newest first in each list.
+   * The records of the resources: one per holder for those that are held or being acquired, then
+   * those being released, then orphans. Each list has the newest first.
    */
   private List<WireState> resources(EngineSnapshot engine, Map<HolderId, HolderSnapshot> holders) {
     List<LeaseSnapshot> leases = engine.resources().leases().reversed();
@@ -211,7 +213,7 @@ record StatusCommands(ServerContext context) {
     Optional<Geometry> geometry =
         lease.hold().map(PaxosHold::geometry).or(() -> geometry(engine, id.lockspace()));
     int sectorSize = geometry.map(Geometry::sectorSize).orElse(0);
-    // The original tells the number of a descriptor here as well; we do not.
+    // sanlock also reports a descriptor number here; we do not.
     return new StateRecord()
         .add("list", list(lease))
         .hex("flags", flags)
@@ -248,7 +250,7 @@ record StatusCommands(ServerContext context) {
             .unsigned("timestamp", host.timestamp())
             .add("io_timeout", host.ioTimeout())
             .add("owner_name", host.ownerName().toString());
-    if (!host.respite().extra().isZero()) { // these two words are ours
+    if (!host.respite().extra().isZero()) { // these two keys are not sanlock's
       words.add("respite", host.respite().extra().toSeconds());
       words.add("promised", host.respite().promised().toSeconds());
     }

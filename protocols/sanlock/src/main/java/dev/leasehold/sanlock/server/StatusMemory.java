@@ -15,8 +15,8 @@ import java.util.SequencedMap;
 import java.util.Set;
 
 /**
- * Small facts that STATUS shows and the engine does not keep: when a lockspace was joined, whose an
- * orphan was. Nothing depends on them. Thread-safe.
+ * Small facts that STATUS shows and the engine does not keep: when a lockspace was joined, which
+ * process held an orphan. Nothing depends on them. Thread-safe.
  */
 final class StatusMemory implements LeaseListener {
   /** A daemon runs for months and sees many disks; those granted longest ago are forgotten. */
@@ -40,7 +40,7 @@ final class StatusMemory implements LeaseListener {
     return joined.computeIfAbsent(lockspace.spec(), _ -> lockspace.lastSuccess());
   }
 
-  /** A process has acquired leases. */
+  /** Records that a process has acquired these leases. */
   synchronized void granted(List<GrantedLease> leases, int pid) {
     leases.forEach(lease -> granted(lease.where().id(), pid));
   }
@@ -52,7 +52,7 @@ final class StatusMemory implements LeaseListener {
     }
   }
 
-  /** Whose a resource was that has no holder any more; 0 if that is not known. */
+  /** The pid of the last holder of a resource that has none any more; 0 if that is not known. */
   synchronized int lastHolder(ResourceId resource) {
     return holders.getOrDefault(resource, 0);
   }

@@ -2,7 +2,7 @@
 
 /**
  * The server for clients of the sanlock socket: reads requests, makes each one call of the engine,
- * and writes the reply that the original gives (docs/spec/wire.md).
+ * and writes the reply that sanlock gives (docs/spec/wire.md).
  *
  * <p>Each connection has a virtual thread of its own, so no client waits for another one. The
  * server decides nothing about leases: it checks what belongs to the protocol (who may act for

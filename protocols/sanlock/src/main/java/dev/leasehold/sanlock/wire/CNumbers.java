@@ -13,7 +13,9 @@ public final class CNumbers {
   private static final BigInteger MIN_SIGNED = BigInteger.valueOf(Long.MIN_VALUE);
   private static final BigInteger MAX_UNSIGNED = BigInteger.TWO.pow(64).subtract(BigInteger.ONE);
 
-  /** White space and a sign. More than a hundred digits saturate in any case. */
+  /**
+   * The start of a number: white space and a sign. More than a hundred digits saturate in any case.
+   */
   private static final String START = "[ \t-\r]*([-+]?)";
 
   private static final Pattern DECIMAL = Pattern.compile(START + "([0-9]{1,100})");

@@ -9,7 +9,10 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Backslashes in texts (docs/spec/wire.md 6.4), and what stands between colons that have none. */
+/**
+ * Backslash escapes in sanlock's text formats (docs/spec/wire.md 6.4), and splitting at unescaped
+ * colons.
+ */
 public final class Escapes {
   private static final Pattern ESCAPED = Pattern.compile("(?s)\\\\(.)");
   private static final Pattern ESCAPED_OR_SPECIAL = Pattern.compile("(?s)\\\\(.)|([ :])");
@@ -17,10 +20,7 @@ public final class Escapes {
 
   private Escapes() {}
 
-  /**
-   * A path as texts have it: a backslash before each space and colon that is not behind one
-   * already.
-   */
+  /** Escapes a path: puts a backslash before each space and colon that does not have one yet. */
   public static String exported(String path) {
     return ESCAPED_OR_SPECIAL.matcher(path).replaceAll("\\\\$1$2");
   }
@@ -30,7 +30,7 @@ public final class Escapes {
     return text.replace("\\", "");
   }
 
-  /** What stands behind each backslash, without it. */
+  /** Removes each escaping backslash, and keeps the character after it. */
   static String unescaped(String text) {
     return ESCAPED.matcher(text).replaceAll("$1");
   }
@@ -50,7 +50,10 @@ public final class Escapes {
     return parts;
   }
 
-  /** So many parts, where what is missing is empty, and the last one has all the rest. */
+  /**
+   * Splits into exactly {@code count} parts. Missing parts are empty, and the last has all the
+   * rest.
+   */
   static List<String> fields(String text, int count) {
     List<String> parts = split(text, count);
     while (parts.size() < count) {
@@ -59,12 +62,12 @@ public final class Escapes {
     return parts;
   }
 
-  /** A name from a text, as far as there is room for it. */
+  /** Converts a text to a name, truncated to the size of the field. */
   static Name name(String text) {
     return Name.ofBytes(cut(text, Name.SIZE));
   }
 
-  /** The same for a place on a disk. */
+  /** Converts an escaped path and an offset to a disk; the path is truncated to its field. */
   static WireDisk place(String path, long offset) {
     Octets field = Octets.of(cut(imported(path), WireDisk.PATH_SIZE - 1));
     return new WireDisk(field, offset, 0, 0);

@@ -5,9 +5,9 @@ package dev.leasehold.sanlock.wire;
  * What the daemon sends on an event connection by itself: 80 bytes (docs/spec/wire.md 4.19).
  *
  * @param header command 1, length 80
- * @param event as the other host told it; the host id is our own
- * @param fromHostId who told it
- * @param fromGeneration of that host
+ * @param event the event as the other host sent it; the host id is our own
+ * @param fromHostId the sender's host id
+ * @param fromGeneration the sender's generation
  */
 public record EventMessage(Header header, WireHostEvent event, long fromHostId, long fromGeneration)
     implements WirePart {
@@ -37,7 +37,7 @@ public record EventMessage(Header header, WireHostEvent event, long fromHostId, 
     out.u64(fromHostId).u64(fromGeneration);
   }
 
-  /** Whether it is one. */
+  /** Whether the header is that of an event message. */
   public boolean isValid() {
     return header.hasMagic() && header.command() == COMMAND && header.length() == SIZE;
   }

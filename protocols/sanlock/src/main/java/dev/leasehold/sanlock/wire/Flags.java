@@ -77,10 +77,10 @@ public final class Flags {
   public static final int ACQUIRE_BITS =
       ACQUIRE_LVB | ACQUIRE_ORPHAN | ACQUIRE_ORPHAN_ONLY | OWNER_NOWAIT | FOR_CLIENT_ID;
 
-  /** RELEASE: everything. */
+  /** RELEASE: all leases of the holder. */
   public static final int RELEASE_ALL = 0x1;
 
-  /** RELEASE: the first, under the name of the second. */
+  /** RELEASE: release the first resource, and give it the name of the second. */
   public static final int RELEASE_RENAME = 0x2;
 
   /** RELEASE: orphans. */
@@ -102,7 +102,7 @@ public final class Flags {
   /** ADD: do not wait after writing the record. We wait all the same: slower, and safe. */
   public static final int ADD_NODELAY = 0x2;
 
-  /** ADD: without a watchdog. Ours stays: it does no harm. */
+  /** ADD: join without a watchdog. We keep our watchdog, which does no harm. */
   public static final int ADD_NO_WATCHDOG = 0x4;
 
   /** GET_HOSTS: this host alone. */
@@ -111,14 +111,14 @@ public final class Flags {
   /** REM: only if no lease of it is in use. */
   public static final int REM_UNUSED = 0x2;
 
-  /** INQ: wait while it is being added or removed. */
+  /** INQ: wait while the lockspace is being added or removed. */
   public static final int INQ_WAIT = 0x1;
 
-  /** All that a resource may have in a request. */
+  /** All flags that a resource may have in a request. */
   public static final int RES_BITS =
       SIZE_BITS | RES_LVER | RES_NUM_HOSTS | RES_SHARED | RES_PERSISTENT;
 
-  /** All that a lockspace may have in a request: its sizes, and what a reply says of it. */
+  /** All flags that a lockspace may have in a request: its sizes, and the flags of replies. */
   public static final int LS_BITS = SIZE_BITS | LS_ADD | LS_REM | LS_NO_TIMEOUT;
 
   /** Host, in replies: it was declared dead. */
@@ -145,16 +145,16 @@ public final class Flags {
   /** SET_EVENT: fill in the generation last seen. */
   public static final int EVENT_CUR_GENERATION = 0x1;
 
-  /** SET_EVENT: tell that host no more. */
+  /** SET_EVENT: stop notifying that host. */
   public static final int EVENT_CLEAR_HOSTID = 0x2;
 
   /** SET_EVENT: forget the event. */
   public static final int EVENT_CLEAR_EVENT = 0x4;
 
-  /** SET_EVENT: replace one that is still being told. */
+  /** SET_EVENT: replace an event that is still being sent. */
   public static final int EVENT_REPLACE = 0x8;
 
-  /** SET_EVENT: tell all hosts. */
+  /** SET_EVENT: notify all hosts. */
   public static final int EVENT_ALL_HOSTS = 0x10;
 
   /** All flags of SET_EVENT. */
@@ -174,7 +174,9 @@ public final class Flags {
   /** UPDATE_RINDEX: remove the entry. */
   public static final int INDEX_REM = 0x20000;
 
-  /** The bits of sizes in bytes; none for a size that no area has. */
+  /**
+   * The flag bits for a sector size and an align size in bytes; none for a size that no area has.
+   */
   public static int ofSizes(int sectorSize, int alignSize) {
     int sector = sectorSize == 512 ? SECTOR_512 : sectorSize == 4096 ? SECTOR_4K : 0;
     return sector | (ALIGN_1M * (alignSize >>> MIB_SHIFT) & ALIGN_BITS);

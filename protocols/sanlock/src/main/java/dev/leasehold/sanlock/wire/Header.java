@@ -31,7 +31,7 @@ public record Header(
   /** {@link #data2} of a command for the connection's own registration. */
   public static final int OWN_REGISTRATION = -1;
 
-  /** A {@link #command} that does not exist; who answers it answers every command. */
+  /** A {@link #command} that does not exist. A daemon that answers it answers every command. */
   public static final int NO_COMMAND = 0;
 
   private static final int MAJOR = 0xFFFF0000;
@@ -41,15 +41,15 @@ public record Header(
     return new Header(MAGIC, VERSION, command.number(), flags, SIZE + body, 0, data, data2);
   }
 
-  /** One that has nothing but the number of a command. */
+  /** A header with only a command number. */
   public static Header of(int command) {
     return new Header(MAGIC, VERSION, command, 0, SIZE, 0, 0, 0);
   }
 
   /**
-   * Reads that of a reply.
+   * Reads the header of a reply.
    *
-   * @throws IOException of the source, or if what comes is no header
+   * @throws IOException if the source fails, or the bytes are not a header
    */
   public static Header read(ByteSource source) throws IOException {
     Header header = decode(source.take(SIZE), 0);
@@ -93,12 +93,12 @@ public record Header(
     return new Header(MAGIC, VERSION, command, flags, SIZE, seq, result, 0);
   }
 
-  /** The same with other second data. */
+  /** Returns a copy with another {@code data2}. */
   public Header withData2(int value) {
     return new Header(magic, version, command, flags, length, seq, data, value);
   }
 
-  /** The same with another length, which need not be true. */
+  /** Returns a copy with another stated length, which need not be the true one. */
   public Header withLength(int stated) {
     return new Header(magic, version, command, flags, stated, seq, data, data2);
   }

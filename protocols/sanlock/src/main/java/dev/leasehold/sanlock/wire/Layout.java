@@ -6,11 +6,11 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * Fields of the structures, one after the other, little endian (docs/spec/wire.md 2). Where it is
- * written to, holes stay zero.
+ * Reads or writes the fields of the structures in sequence, little-endian (docs/spec/wire.md 2).
+ * Padding is written as zero.
  */
 final class Layout {
-  /** Enough for most messages. */
+  /** The initial capacity in bytes, which is enough for most messages. */
   private static final int USUAL = 1280;
 
   private ByteBuffer bytes;
@@ -24,7 +24,7 @@ final class Layout {
     return new Layout(ByteBuffer.wrap(from).position(offset));
   }
 
-  /** Takes as much as is written. */
+  /** A layout for writing, which grows as needed. */
   static Layout writing() {
     return new Layout(ByteBuffer.allocate(USUAL));
   }

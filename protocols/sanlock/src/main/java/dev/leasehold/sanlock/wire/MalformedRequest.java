@@ -28,7 +28,7 @@ public final class MalformedRequest extends LeaseException {
     return unread;
   }
 
-  /** The resource that is wrong, without its disks. */
+  /** The offending resource without its disks, if the reply has to echo it. */
   public Optional<WireResource> resource() {
     return resource;
   }

@@ -38,12 +38,12 @@ public final class Octets implements WirePart {
     return bytes.clone();
   }
 
-  /** How many. */
+  /** The number of bytes. */
   public int length() {
     return bytes.length;
   }
 
-  /** Whether there are none. */
+  /** Whether there are no bytes. */
   public boolean isEmpty() {
     return bytes.length == 0;
   }
@@ -53,7 +53,7 @@ public final class Octets implements WirePart {
     out.put(bytes);
   }
 
-  /** The text they are in UTF-8, or empty if they are none. */
+  /** The bytes decoded as UTF-8, or empty if they are not valid UTF-8. */
   public Optional<String> text() {
     try {
       return Optional.of(
@@ -73,7 +73,7 @@ public final class Octets implements WirePart {
     return Arrays.hashCode(bytes);
   }
 
-  /** As text in UTF-8; what is none becomes U+FFFD. Not escaped. */
+  /** The bytes decoded as UTF-8; invalid sequences become U+FFFD. Not escaped. */
   @Override
   public String toString() {
     return new String(bytes, StandardCharsets.UTF_8);

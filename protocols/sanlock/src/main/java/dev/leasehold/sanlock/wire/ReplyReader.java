@@ -24,7 +24,7 @@ public final class ReplyReader {
   /**
    * Reads a whole reply; the streams of STATUS, HOST_STATUS and RENEWAL to the end.
    *
-   * @throws IOException of the source, or if what comes is no reply to that command
+   * @throws IOException if the source fails, or the bytes are not a reply to that command
    */
   public static WireMessage read(WireCommand command, ByteSource source) throws IOException {
     Header header = Header.read(source);
@@ -87,7 +87,10 @@ public final class ReplyReader {
     return all;
   }
 
-  /** The stream ends behind a record, or with a daemon that is killed, which nobody can tell. */
+  /**
+   * Reads records up to the end of the stream. A daemon that is killed between two records looks
+   * like a normal end.
+   */
   private List<WireState> states() throws IOException {
     List<WireState> states = new ArrayList<>();
     while (true) {

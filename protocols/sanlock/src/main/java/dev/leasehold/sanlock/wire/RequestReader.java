@@ -16,7 +16,7 @@ public final class RequestReader {
   /** The most resources of one ACQUIRE. */
   public static final int MAX_ACQUIRE = 8;
 
-  /** The most resources of one RELEASE; the original's array has 8. */
+  /** The most resources of one RELEASE; sanlock's array has 8. */
   public static final int MAX_RELEASE = 1024;
 
   /** The longest lock value that is read at all. */

@@ -19,7 +19,7 @@ public final class ResourceText {
   private ResourceText() {}
 
   /**
-   * Reads one.
+   * Parses a resource.
    *
    * @throws TextFault -6 too short; -2 more than four disks; -1 otherwise
    */
@@ -68,12 +68,12 @@ public final class ResourceText {
     return text;
   }
 
-  /** Writes one: with version 0 if it has none. */
+  /** Prints a resource with escaped paths, and with version 0 if it has none. */
   public static String print(WireResource resource) {
     return print(resource, resource.disks(), Escapes::exported);
   }
 
-  /** Writes one that came without its disks, with the paths as they are. */
+  /** Prints a resource whose disks are given separately, with unescaped paths. */
   public static String plain(WireResource resource, List<WireDisk> disks) {
     return print(resource, disks, path -> path);
   }

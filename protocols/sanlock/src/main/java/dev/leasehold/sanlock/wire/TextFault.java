@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.sanlock.wire;
 
-/** A text that is none of what it should be. Only its number is ever shown, as by the original. */
+/** A text does not have the expected format. As in sanlock, only the error number is ever shown. */
 public final class TextFault extends Exception {
   private static final long serialVersionUID = 1L;
 
@@ -12,7 +12,7 @@ public final class TextFault extends Exception {
     this.code = code;
   }
 
-  /** What libsanlock returns for it: -1, -2 or -6. */
+  /** What libsanlock returns for this fault: -1, -2 or -6. */
   public int code() {
     return code;
   }

@@ -92,9 +92,9 @@ public enum WireCommand {
   }
 
   /**
-   * Those of {@code flags} that this command must not ignore, because it writes and a newer client
-   * may mean something else by it: with flag 1 WRITE_LOCKSPACE changes a lockspace in use, and does
-   * not format it (docs/spec/sanlock-5.md 5.3).
+   * The unknown bits in {@code flags}, which a command that writes must not ignore. A newer client
+   * may mean something else by them: with flag 1, WRITE_LOCKSPACE changes an existing lockspace
+   * instead of formatting it (docs/spec/sanlock-5.md 5.3).
    */
   public int unknownFlags(int flags) {
     return flags & ~knownFlags;

@@ -4,7 +4,7 @@ package dev.leasehold.sanlock.wire;
 import java.util.Optional;
 
 /**
- * A place on shared storage: 1040 bytes (docs/spec/wire.md 2).
+ * A location on shared storage: 1040 bytes (docs/spec/wire.md 2).
  *
  * @param path file or device: the bytes before the NUL of its field, all of them if there is none
  * @param offset bytes from its start
@@ -20,11 +20,11 @@ public record WireDisk(Octets path, long offset, int sectorSize, int descriptor)
   /** Bytes of the field for the path. */
   public static final int PATH_SIZE = 1024;
 
-  /** Nowhere. */
+  /** An empty path at offset 0. */
   public static final WireDisk NONE = new WireDisk(Octets.NONE, 0, 0, 0);
 
   /**
-   * A place.
+   * Creates a location from a path and an offset in bytes.
    *
    * @throws IllegalArgumentException if the path is longer than 1023 bytes of UTF-8 or holds a NUL
    */
@@ -45,7 +45,7 @@ public record WireDisk(Octets path, long offset, int sectorSize, int descriptor)
     out.octets(path, PATH_SIZE).u64(offset).u32(sectorSize).u32(descriptor);
   }
 
-  /** The path, unless it is not known where it ends, or it is not UTF-8. */
+  /** The path as text; empty if it has no terminator or is not UTF-8. */
   public Optional<String> usablePath() {
     return path.length() == PATH_SIZE ? Optional.empty() : path.text();
   }

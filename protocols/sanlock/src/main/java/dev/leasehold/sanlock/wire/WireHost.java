@@ -13,7 +13,7 @@ public record WireHost(long hostId, long generation, long timestamp, int ioTimeo
   /** Bytes of the structure. */
   public static final int SIZE = 32;
 
-  /** Nobody. */
+  /** A host with all fields zero. */
   public static final WireHost NONE = new WireHost(0, 0, 0, 0, 0);
 
   static WireHost read(Layout in) {

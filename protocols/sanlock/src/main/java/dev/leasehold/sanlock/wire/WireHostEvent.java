@@ -2,17 +2,17 @@
 package dev.leasehold.sanlock.wire;
 
 /**
- * What one host tells another: 32 bytes (docs/spec/wire.md 2).
+ * An event that one host sends to another: 32 bytes (docs/spec/wire.md 2).
  *
- * @param hostId who is told
- * @param generation of that host
+ * @param hostId the receiver's host id
+ * @param generation the receiver's generation
  */
 public record WireHostEvent(long hostId, long generation, long event, long data)
     implements WirePart {
   /** Bytes of the structure. */
   public static final int SIZE = 32;
 
-  /** Nothing. */
+  /** An event with all fields zero. */
   public static final WireHostEvent NONE = new WireHostEvent(0, 0, 0, 0);
 
   static WireHostEvent read(Layout in) {

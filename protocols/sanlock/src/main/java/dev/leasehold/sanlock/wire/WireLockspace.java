@@ -18,7 +18,7 @@ public record WireLockspace(Name name, long hostId, int flags, WireDisk disk) im
 
   private static final int HOLE = 4;
 
-  /** Where only the name matters. */
+  /** A lockspace with only a name, for commands that need nothing else. */
   public static WireLockspace named(Name name) {
     return new WireLockspace(name, 0, 0, WireDisk.NONE);
   }
@@ -34,7 +34,7 @@ public record WireLockspace(Name name, long hostId, int flags, WireDisk disk) im
     return new WireLockspace(Escapes.name(parts.get(0)), CNumbers.atoll(parts.get(1)), 0, disk);
   }
 
-  /** In that form, with the path escaped or as it is. */
+  /** Prints the form that {@link #parse} reads, with the path escaped or as it is. */
   public String text(boolean escaped) {
     String path = escaped ? Escapes.exported(disk.path().toString()) : disk.path().toString();
     return name + CNumbers.print(":%s:", hostId) + path + CNumbers.print(":%s", disk.offset());
@@ -53,7 +53,7 @@ public record WireLockspace(Name name, long hostId, int flags, WireDisk disk) im
     disk.write(out);
   }
 
-  /** The same with other flags. */
+  /** Returns a copy with other flags. */
   public WireLockspace withFlags(int value) {
     return new WireLockspace(name, hostId, value, disk);
   }

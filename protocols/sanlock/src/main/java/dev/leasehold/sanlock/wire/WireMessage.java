@@ -26,12 +26,12 @@ public record WireMessage(Header header, List<? extends WirePart> parts) impleme
     return sized(Header.request(command, flags, 0, data, data2), parts);
   }
 
-  /** A reply that says nothing but what came of a request. */
+  /** A reply that has only a result, and no body. */
   public static WireMessage result(Header request, int result) {
     return new WireMessage(request.reply(result), List.of());
   }
 
-  /** What came of it, if it is a reply: negative for an error. */
+  /** The result of a reply: negative for an error. */
   public int result() {
     return header.data();
   }

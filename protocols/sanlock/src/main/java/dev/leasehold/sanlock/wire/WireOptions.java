@@ -16,10 +16,10 @@ public record WireOptions(Name ownerName, int flags, int length) implements Wire
   /** Bytes of the structure. */
   public static final int SIZE = 56;
 
-  /** Without a name. */
+  /** Options without an owner name. */
   public static final WireOptions NONE = new WireOptions(Name.EMPTY, 0, 0);
 
-  /** What ACQUIRE has: resources with their disks, and these options behind them. */
+  /** The body of an ACQUIRE: the resources with their disks, followed by these options. */
   public List<WirePart> after(List<WireResource> resources) {
     List<WirePart> parts = new ArrayList<>(resources);
     parts.add(this);

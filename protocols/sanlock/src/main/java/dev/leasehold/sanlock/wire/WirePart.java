@@ -4,10 +4,10 @@ package dev.leasehold.sanlock.wire;
 /** A message, or a structure in one (docs/spec/wire.md 2). */
 public interface WirePart {
 
-  /** Appends its bytes. */
+  /** Appends the bytes of this part. */
   void write(Layout out);
 
-  /** Its bytes. */
+  /** The bytes of this part. */
   default byte[] encode() {
     Layout out = Layout.writing();
     write(out);

@@ -11,7 +11,7 @@ public record WireProgram(Octets path, Octets arguments) implements WirePart {
   /** Bytes of the structure. */
   public static final int SIZE = 256;
 
-  /** The most bytes of each; a NUL follows. */
+  /** The most bytes of the path, and of the arguments; a NUL follows each. */
   public static final int LONGEST = 127;
 
   static WireProgram read(Layout in) {

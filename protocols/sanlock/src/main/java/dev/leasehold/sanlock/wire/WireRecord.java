@@ -4,7 +4,10 @@ package dev.leasehold.sanlock.wire;
 import dev.leasehold.ondisk.LeaderRecord;
 import java.lang.foreign.MemorySegment;
 
-/** What is to be the record of a host, as far as it is given (docs/spec/sanlock-5.md 5.2). */
+/**
+ * The given fields of a host's new delta record, for INIT_LOCKSPACE_HOST (docs/spec/sanlock-5.md
+ * 5.2).
+ */
 public record WireRecord(LeaderRecord leader) implements WirePart {
 
   static WireRecord read(Layout in) {

@@ -43,40 +43,40 @@ public record WireResource(
     return new WireResource(lockspace, name, 0, 0, 0, 0, 0, disks.size(), disks);
   }
 
-  /** The same with other flags. */
+  /** Returns a copy with other flags. */
   public WireResource withFlags(int value) {
     return new WireResource(lockspace, name, lver, data64, data32, unused, value, diskCount, disks);
   }
 
-  /** The same with another version. */
+  /** Returns a copy with another version. */
   public WireResource withLver(long value) {
     return new WireResource(
         lockspace, name, value, data64, data32, unused, flags, diskCount, disks);
   }
 
-  /** The same with other names. */
+  /** Returns a copy with other names. */
   public WireResource withNames(Name lockspaceName, Name resourceName) {
     return new WireResource(
         lockspaceName, resourceName, lver, data64, data32, unused, flags, diskCount, disks);
   }
 
-  /** The same with another 32-bit datum. */
+  /** Returns a copy with another {@code data32}. */
   public WireResource withData32(int value) {
     return new WireResource(lockspace, name, lver, data64, value, unused, flags, diskCount, disks);
   }
 
-  /** The same with these disks behind it. */
+  /** Returns a copy that is followed by these disks. */
   WireResource withDisks(List<WireDisk> following) {
     return new WireResource(
         lockspace, name, lver, data64, data32, unused, flags, diskCount, following);
   }
 
-  /** The same as it is sent where no disks follow. */
+  /** Returns a copy without disks, for messages in which none follow. */
   public WireResource withoutDisks() {
     return withDisks(List.of());
   }
 
-  /** Whether a resource can have so many disks. */
+  /** Whether {@code diskCount} is valid: 1 to 4. */
   public boolean hasPossibleDisks() {
     return diskCount >= 1 && diskCount <= MAX_DISKS;
   }
@@ -88,7 +88,7 @@ public record WireResource(
         List.of());
   }
 
-  /** Reads the disks behind them. */
+  /** Reads the disks that follow the resource's 128 bytes. */
   WireResource readDisks(Layout in) {
     List<WireDisk> following = new ArrayList<>();
     for (int i = 0; i < diskCount; i++) {

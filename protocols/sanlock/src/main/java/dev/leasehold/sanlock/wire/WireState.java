@@ -60,13 +60,13 @@ public record WireState(
         type, 0, data32, data64, name, Octets.of(text), Optional.empty(), Optional.empty());
   }
 
-  /** The same with a lockspace behind the text. */
+  /** Returns a copy with a lockspace after the text. */
   public WireState with(WireLockspace binary) {
     return new WireState(
         type, flags, data32, data64, name, text, Optional.of(binary), Optional.empty());
   }
 
-  /** The same with a resource and its disks behind the text. */
+  /** Returns a copy with a resource and its disks after the text. */
   public WireState with(WireResource binary) {
     return new WireState(
         type, flags, data32, data64, name, text, Optional.empty(), Optional.of(binary));
@@ -121,7 +121,7 @@ public record WireState(
     resource.ifPresent(part -> part.write(out));
   }
 
-  /** The words of the text: what stands before and after each first equals sign, in order. */
+  /** The {@code key=value} pairs of the text, in order; each is split at its first equals sign. */
   public Map<String, String> words() {
     Map<String, String> words = new LinkedHashMap<>();
     for (String word : text.toString().split(" ", -1)) {
@@ -133,7 +133,7 @@ public record WireState(
     return words;
   }
 
-  /** One word of the text; empty if it is not there. */
+  /** The value of one key of the text; empty if the key is missing. */
   public String word(String name) {
     return words().getOrDefault(name, "");
   }
