@@ -6,7 +6,7 @@ import java.util.UUID;
 
 /** The arguments of a call (docs/spec/libvirt-lockd.md 3). Flags are as sent, not yet checked. */
 public sealed interface LockCall {
-  /** ACQUIRE: several owners may hold it so. */
+  /** ACQUIRE: the lock is shared, so several owners may hold it. */
   int SHARED = 1;
 
   /** ACQUIRE: the file is made and removed with the lock. */
@@ -23,47 +23,47 @@ public sealed interface LockCall {
   }
 
   /**
-   * The owner of locks.
+   * Registers the owner of the connection's locks.
    *
-   * @param uuid of the guest
-   * @param name of the guest
-   * @param id of the guest, unsigned
-   * @param pid of its process
+   * @param uuid the guest's UUID
+   * @param name the guest's name
+   * @param id the guest's id, unsigned
+   * @param pid the guest's process id
    */
   record Register(UUID uuid, String name, int id, int pid, int flags) implements LockCall {}
 
-  /** No further call on this connection. */
+  /** Forbids further calls on this connection. */
   record Restrict(int flags) implements LockCall {}
 
-  /** A lock: {@code path} is the lockspace, empty for the default one. */
+  /** Acquires a lock. {@code path} is the lockspace, empty for the default one. */
   record AcquireResource(String path, String name, int flags) implements LockCall {
     @Override
     public int knownFlags() {
       return SHARED | AUTOCREATE;
     }
 
-    /** Whether others may hold it at the same time. */
+    /** Whether others may hold the lock at the same time. */
     public boolean shared() {
       return (flags & SHARED) != 0;
     }
 
-    /** Whether the original would make the file. */
+    /** Whether virtlockd would create the lock file. */
     public boolean autocreate() {
       return (flags & AUTOCREATE) != 0;
     }
   }
 
-  /** A lock no more. */
+  /** Releases a lock. */
   record ReleaseResource(String path, String name, int flags) implements LockCall {}
 
-  /** A lockspace; it may exist. */
+  /** Creates a lockspace, which may exist already. */
   record CreateLockspace(String path) implements LockCall {}
 
   /**
    * Reads the arguments of a procedure. What follows them is ignored.
    *
    * @return empty if libvirt uses no procedure of that number
-   * @throws XdrFault if they are not there
+   * @throws XdrFault if the arguments are incomplete or malformed
    */
   static Optional<LockCall> decode(int procedure, byte[] payload) throws XdrFault {
     XdrReader in = new XdrReader(payload);

@@ -9,33 +9,33 @@ public final class Message {
   private final RpcHeader header;
   private final byte[] payload;
 
-  /** From its parts. */
+  /** Creates a message from a header and a copy of the payload. */
   public Message(RpcHeader header, byte[] payload) {
     this.header = header;
     this.payload = payload.clone();
   }
 
-  /** Without a payload. */
+  /** Creates a message without a payload. */
   public static Message of(RpcHeader header) {
     return new Message(header, new byte[0]);
   }
 
-  /** The reply that a call failed with. */
+  /** Creates the error reply to a call. */
   public static Message failure(RpcHeader call, RpcError error) {
     return new Message(call.reply(RpcHeader.ERROR), error.encode());
   }
 
-  /** Its header. */
+  /** The message's header. */
   public RpcHeader header() {
     return header;
   }
 
-  /** Its payload. */
+  /** A copy of the message's payload. */
   public byte[] payload() {
     return payload.clone();
   }
 
-  /** All its bytes, with the length word that counts itself. */
+  /** The bytes of the message, beginning with the length word, which counts itself. */
   public byte[] encode() {
     return ByteBuffer.allocate(RpcHeader.SIZE + payload.length)
         .putInt(RpcHeader.SIZE + payload.length)

@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 
-/** Cuts a stream of bytes into messages. One thread. */
+/** Cuts a stream of bytes into messages. Not thread-safe. */
 public final class MessageReader {
   /** The largest length word that is accepted: 32 MiB and its own four bytes. */
   public static final int MAX_LENGTH = 33_554_436;
@@ -27,7 +27,7 @@ public final class MessageReader {
     int read(byte[] into, int offset, int length) throws IOException;
   }
 
-  /** Reads from here. */
+  /** Creates a reader of this input. */
   public MessageReader(ByteInput input) {
     this.input = input;
   }
@@ -36,8 +36,8 @@ public final class MessageReader {
    * The next message.
    *
    * @return empty at the end of the stream, also in the middle of a message
-   * @throws XdrFault a length that no message has: the stream cannot be read on
-   * @throws IOException of the stream
+   * @throws XdrFault if the length is impossible; the stream cannot be read any further
+   * @throws IOException if the stream fails
    */
   public Optional<Message> next() throws XdrFault, IOException {
     Optional<byte[]> word = take(Integer.BYTES);
@@ -61,7 +61,7 @@ public final class MessageReader {
         in.getInt(), in.getInt(), in.getInt(), in.getInt(), in.getInt(), in.getInt());
   }
 
-  /** Memory grows with what has arrived, not with what was announced. */
+  /** Reads {@code count} bytes. Memory grows with what has arrived, not with what was announced. */
   private Optional<byte[]> take(int count) throws IOException {
     ByteArrayOutputStream kept = new ByteArrayOutputStream();
     int left = count;

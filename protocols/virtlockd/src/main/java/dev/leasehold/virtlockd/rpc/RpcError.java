@@ -10,29 +10,29 @@ import java.nio.charset.StandardCharsets;
  *
  * @param code libvirt's error code
  * @param domain which part of libvirt says it
- * @param prefix tells people its kind, as the original composes a message
+ * @param prefix the start of the message, which names the kind of error as virtlockd does
  * @param errno of a system call that failed, else {@link #NONE}
  */
 public record RpcError(int code, int domain, String prefix, String text, int errno) {
-  /** Something that should not be. */
+  /** The code for an internal error. */
   public static final int INTERNAL_ERROR = 1;
 
-  /** An argument that is not valid. */
+  /** The code for an invalid argument. */
   public static final int INVALID_ARG = 8;
 
-  /** Not on this connection. */
+  /** The code for an operation that is forbidden on this connection. */
   public static final int OPERATION_DENIED = 29;
 
-  /** The system refused. */
+  /** The code for a failed system call. */
   public static final int SYSTEM_ERROR = 38;
 
-  /** The call itself is wrong. */
+  /** The code for a malformed call. */
   public static final int RPC = 39;
 
-  /** Not now. */
+  /** The code for an operation that is not valid in the current state. */
   public static final int OPERATION_INVALID = 55;
 
-  /** Somebody else has it. */
+  /** The code for a resource that somebody else holds. */
   public static final int RESOURCE_BUSY = 87;
 
   private static final int DOMAIN_RPC = 7;
@@ -40,7 +40,7 @@ public record RpcError(int code, int domain, String prefix, String text, int err
   private static final int LEVEL_ERROR = 2;
   private static final int NONE = -1;
 
-  /** What stands before an optional value, and in its place. */
+  /** The XDR markers for an optional value that is present, and for one that is absent. */
   private static final int PRESENT = 1;
 
   private static final int ABSENT = 0;
@@ -52,7 +52,7 @@ public record RpcError(int code, int domain, String prefix, String text, int err
     return new RpcError(code, domain, prefix, shortened(text), NONE);
   }
 
-  /** So that a path of 65536 bytes in a message does not make the reply undecodable. */
+  /** Truncates a long text, so that a path of 65536 bytes does not make the reply undecodable. */
   private static String shortened(String text) {
     if (text.getBytes(StandardCharsets.UTF_8).length <= MAX_MESSAGE) {
       return text;
@@ -61,48 +61,50 @@ public record RpcError(int code, int domain, String prefix, String text, int err
     return text.substring(0, end) + "...";
   }
 
-  /** 1. */
+  /** An {@link #INTERNAL_ERROR} with this text. */
   public static RpcError internal(String text) {
     return of(INTERNAL_ERROR, DOMAIN_LOCKSPACE, "internal error: ", text);
   }
 
-  /** 8: flag bits that a procedure does not know. */
+  /** An {@link #INVALID_ARG} for flag bits that a procedure does not know. */
   public static RpcError unsupportedFlags(int flags) {
     return of(
         INVALID_ARG, DOMAIN_RPC, "", "unsupported flags (0x" + Integer.toHexString(flags) + ")");
   }
 
-  /** 29. */
+  /** An {@link #OPERATION_DENIED} with this text. */
   public static RpcError denied(String text) {
     return of(OPERATION_DENIED, DOMAIN_RPC, "operation forbidden: ", text);
   }
 
-  /** 38: a system call failed with {@code errno}; the text says of what, and why. */
+  /**
+   * A {@link #SYSTEM_ERROR}: a system call failed with {@code errno}. The text says which, and why.
+   */
   public static RpcError system(String text, int errno) {
     return new RpcError(SYSTEM_ERROR, DOMAIN_LOCKSPACE, "", shortened(text), errno);
   }
 
-  /** 39. */
+  /** An {@link #RPC} error with this text. */
   public static RpcError rpc(String text) {
     return of(RPC, DOMAIN_RPC, "", text);
   }
 
-  /** 55. */
+  /** An {@link #OPERATION_INVALID} with this text. */
   public static RpcError invalid(String text) {
     return of(OPERATION_INVALID, DOMAIN_RPC, "Requested operation is not valid: ", text);
   }
 
-  /** 87. */
+  /** A {@link #RESOURCE_BUSY} with this text. */
   public static RpcError busy(String text) {
     return of(RESOURCE_BUSY, DOMAIN_LOCKSPACE, "resource busy: ", text);
   }
 
-  /** For people. */
+  /** The whole message that libvirt shows: prefix and text. */
   public String message() {
     return prefix + text;
   }
 
-  /** Its bytes. */
+  /** The XDR encoding of this error. */
   public byte[] encode() {
     return new XdrWriter()
         .number(code)

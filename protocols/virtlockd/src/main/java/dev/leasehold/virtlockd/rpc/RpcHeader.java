@@ -15,7 +15,7 @@ public record RpcHeader(int program, int version, int procedure, int type, int s
   /** libvirt's lock protocol. */
   public static final int LOCK_PROGRAM = 0x0EA7BEEF;
 
-  /** The only version of it. */
+  /** The only version of the lock protocol. */
   public static final int LOCK_VERSION = 1;
 
   /** libvirt's keepalive protocol. */

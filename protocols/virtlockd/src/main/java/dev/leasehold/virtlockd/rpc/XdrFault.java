@@ -5,7 +5,7 @@ package dev.leasehold.virtlockd.rpc;
 public final class XdrFault extends Exception {
   private static final long serialVersionUID = 1L;
 
-  /** What was found. */
+  /** Creates a fault whose message says what was found. */
   public XdrFault(String message) {
     super(message, null, false, false);
   }

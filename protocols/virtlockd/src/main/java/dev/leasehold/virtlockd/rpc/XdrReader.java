@@ -27,7 +27,9 @@ final class XdrReader {
     return new UUID(bytes.getLong(), bytes.getLong());
   }
 
-  /** Text: libvirt's strings come from XML, so they are UTF-8; anything else is refused. */
+  /**
+   * Reads a string. libvirt's strings come from XML, so they are UTF-8; anything else is refused.
+   */
   String text() throws XdrFault {
     int length = number();
     if (length < 0 || length > MAX_STRING) {

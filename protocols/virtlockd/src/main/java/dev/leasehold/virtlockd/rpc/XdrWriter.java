@@ -15,7 +15,7 @@ final class XdrWriter {
   }
 
   /**
-   * Text.
+   * Writes a string in UTF-8.
    *
    * @throws IllegalArgumentException if it is longer than the protocol allows
    */

@@ -27,13 +27,13 @@ import java.util.Optional;
 record RpcConversation(StreamConnection connection, PeerProcess peer, Calls calls, Log log) {
   private static final Duration REPLY_LIMIT = Duration.ofSeconds(30);
 
-  /** What the calls of a connection do. One thread. */
+  /** Carries out the calls of one connection. Used by one thread. */
   @FunctionalInterface
   interface Calls {
-    /** Empty for success. */
+    /** Carries out a call. Returns its error, or empty for success. */
     Optional<RpcError> carryOut(LockCall call);
 
-    /** For whom they are; the last registration counts. */
+    /** The guest that the calls are for, according to the last registration. */
     default Optional<Guest> guest() {
       return Optional.empty();
     }

@@ -12,13 +12,16 @@ import java.util.Optional;
 
 /**
  * What one connection has said about itself, and what its calls do (docs/spec/libvirt-lockd.md 6),
- * also where that differs from virtlockd (its section 10; docs/libvirt.md). One thread.
+ * also where that differs from virtlockd (its section 10; docs/libvirt.md). Used by one thread.
  */
 final class Session implements RpcConversation.Calls {
   static final int EIO = 5;
   private static final Optional<RpcError> SUCCESS = Optional.empty();
 
-  /** Its keys hide the paths of disks behind digests or ids, which other hosts do not know. */
+  /**
+   * The advice for a libvirt whose lockspace settings hide the paths of disks behind digests or
+   * ids, which other hosts do not know.
+   */
   private static final String REMEDY =
       "remove file_lockspace_dir, lvm_lockspace_dir and scsi_lockspace_dir from"
           + " /etc/libvirt/qemu-lockd.conf and restart libvirt";
@@ -38,7 +41,7 @@ final class Session implements RpcConversation.Calls {
     return guest;
   }
 
-  /** The checks come in the original's order. */
+  /** Carries out a call, with the checks in the same order as in virtlockd. */
   @Override
   public Optional<RpcError> carryOut(LockCall call) {
     int unknown = call.flags() & ~call.knownFlags();
@@ -61,7 +64,7 @@ final class Session implements RpcConversation.Calls {
       return Optional.of(
           e.kind() == LeaseFailure.Kind.BUSY
               ? RpcError.busy(e.words())
-              // Without a prefix: it is no internal error, and the words say it all.
+              // No prefix: this is not an internal error, and the message is complete.
               : RpcError.system(e.words(), EIO));
     }
   }
@@ -71,7 +74,10 @@ final class Session implements RpcConversation.Calls {
     return SUCCESS;
   }
 
-  /** So that libvirt starts; no lease is given in such a directory, so it need not be there. */
+  /**
+   * Accepts any lockspace, so that libvirt starts. No lease is granted in such a directory, so it
+   * need not exist.
+   */
   private Optional<RpcError> mayExist(String lockspace) {
     if (!lockspace.isEmpty()) {
       log.warn(

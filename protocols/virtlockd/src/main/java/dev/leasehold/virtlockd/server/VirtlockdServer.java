@@ -37,21 +37,19 @@ public final class VirtlockdServer implements AutoCloseable {
   private volatile boolean closed;
 
   /**
-   * A server that does not accept yet.
+   * Creates a server, which accepts no connections until {@link #start}.
    *
    * @param listener where libvirt connects; closed with the server
-   * @param leases what it comes for
-   * @param ownUid who may connect besides root: a session libvirt's own user
-   * @param maxConnections one stays open for every running guest
+   * @param leases acquires and releases the guests' leases
+   * @param ownUid the user who may connect besides root: that of a session libvirt
+   * @param maxConnections the most open connections; one stays open for every running guest
    */
   public VirtlockdServer(
       StreamListener listener, DiskLeases leases, int ownUid, int maxConnections, Log log) {
     this(listener, () -> new Session(leases, log), ownUid, maxConnections, log);
   }
 
-  /**
-   * One that refuses whatever is asked, and says why: in the place of a daemon that cannot start.
-   */
+  /** Creates a server that refuses every call with this reason, for a daemon that cannot start. */
   public static VirtlockdServer refusing(
       StreamListener listener, String why, int ownUid, int maxConnections, Log log) {
     Optional<RpcError> error = Optional.of(RpcError.system(why, Session.EIO));
