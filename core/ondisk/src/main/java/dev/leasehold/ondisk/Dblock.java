@@ -99,12 +99,12 @@ public record Dblock(
     return new Dblock(newMbal, bal, inp, inp2, inp3, lver, 0, 0).withChecksum();
   }
 
-  /** The same values with RELEASED set; the checksum does not cover the flags and stays. */
+  /** Returns a copy with RELEASED set. The checksum does not cover the flags, and stays. */
   public Dblock released() {
     return new Dblock(mbal, bal, inp, inp2, inp3, lver, checksum, flags | RELEASED);
   }
 
-  /** The same values with the checksum that belongs to them. */
+  /** Returns a copy with the checksum that belongs to its values. */
   public Dblock withChecksum() {
     return new Dblock(mbal, bal, inp, inp2, inp3, lver, computeChecksum(), flags);
   }

@@ -67,7 +67,7 @@ public record LastWriter(
     }
   }
 
-  /** The same record with another overlay, or with none. */
+  /** Returns a copy with another overlay, or with none if {@code image} is empty. */
   public LastWriter withOverlay(String image) {
     return new LastWriter(guest, guestName, hostName, pid, pidStart, since, image);
   }

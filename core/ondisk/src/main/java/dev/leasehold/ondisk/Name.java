@@ -115,7 +115,7 @@ public final class Name {
     return raw[0] == 0;
   }
 
-  /** Whether both are the same up to the first NUL; residue is not looked at. */
+  /** Whether both names are equal up to the first NUL; residue is ignored. */
   public boolean sameName(Name other) {
     int length = length();
     return length == other.length() && Arrays.equals(raw, 0, length, other.raw, 0, length);
