@@ -83,8 +83,8 @@ final class PaxosRelease {
   }
 
   /**
-   * The same release on disks that were opened afresh since its last attempt. The name may lead to
-   * another file by now, so nothing is written before this one has proved to be ours.
+   * Continues this release on disks that were reopened since its last attempt. The name may lead to
+   * another file by now, so nothing is written before the open file has proved to be ours.
    */
   PaxosRelease on(DiskSet fresh) {
     fresh.adopt(disks);

@@ -72,7 +72,10 @@ public final class PendingRelease {
     return settled.get();
   }
 
-  /** The same release on disks that were opened afresh; this one is not attempted any more. */
+  /**
+   * Continues this release on reopened disks. Only the returned object may be attempted from now
+   * on.
+   */
   PendingRelease on(DiskSet fresh) {
     return new PendingRelease(release.on(fresh), () -> {});
   }
