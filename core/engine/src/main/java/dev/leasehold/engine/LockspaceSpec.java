@@ -38,7 +38,7 @@ public record LockspaceSpec(Name name, long hostId, String path, long offset) {
     return "sanlock_" + name + ":" + hostId;
   }
 
-  /** As the sanlock command writes it, without escapes: NAME:HOST_ID:PATH:OFFSET. */
+  /** The spec as the sanlock command writes it, without escapes: NAME:HOST_ID:PATH:OFFSET. */
   @Override
   public String toString() {
     return name + ":" + hostId + ":" + path + ":" + offset;

@@ -3,7 +3,7 @@ package dev.leasehold.engine;
 
 /** What {@link Lockspaces#setUse} declares (docs/spec/algorithms.md 4.7). */
 public enum LockspaceUse {
-  /** In use by something outside of the engine. */
+  /** The lockspace is in use by something outside of the engine. */
   USED,
   /** Withdraws {@link #USED}. */
   UNUSED,

@@ -160,10 +160,10 @@ public interface Lockspaces {
       throws LeaseException;
 
   /**
-   * Declares another host dead; the caller must have made sure that it is off
+   * Declares another host dead; the caller must have made sure that the host is off
    * (docs/spec/sanlock-5.md 3).
    *
-   * @param generation of that host
+   * @param generation the generation of that host
    * @throws LeaseException ENOENT (-2) not joined; EINVAL (-22) no such host id; VERSION_INCOMPAT
    *     (-204) the lockspace's format does not support this
    */

@@ -22,12 +22,12 @@ public record ResourceSnapshot(List<HolderSnapshot> holders, List<LeaseSnapshot>
     leases = List.copyOf(leases);
   }
 
-  /** Who has leases in a lockspace, or is being given some. */
+  /** The holders that have leases in a lockspace, or are acquiring some. */
   public List<HolderSnapshot> holdersIn(Name lockspace) {
     return holdersOf(lease -> lease.where().id().lockspace().sameName(lockspace));
   }
 
-  /** Who has any of these leases, or is being given one. */
+  /** The holders that have any of these leases, or are acquiring one. */
   public List<HolderSnapshot> holdersOf(Predicate<LeaseSnapshot> which) {
     Set<HolderId> having =
         leases.stream()

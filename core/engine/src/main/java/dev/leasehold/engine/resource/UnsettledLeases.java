@@ -43,7 +43,10 @@ record UnsettledLeases(EngineContext context) {
         || resource.member().dead();
   }
 
-  /** The same without a limit; says so when it takes long. */
+  /**
+   * Waits without a limit until nothing can land any more, or the lockspace is dead. Logs a long
+   * wait.
+   */
   void await(Resource resource) {
     if (!await(resource, BEFORE_A_WORD)) {
       context.note("resource " + resource.id() + ": " + words(resource));

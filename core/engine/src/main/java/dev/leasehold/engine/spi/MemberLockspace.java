@@ -83,7 +83,10 @@ public interface MemberLockspace extends ValidityCheck, HostViews {
    */
   void lookAtName() throws LeaseException;
 
-  /** Whether it is failing, being removed, or gone: then releases skip the disk (3.5, 4.3). */
+  /**
+   * Whether the lockspace is failing, being removed, or gone. Releases then skip the disk (3.5,
+   * 4.3).
+   */
   boolean dead();
 
   /**
