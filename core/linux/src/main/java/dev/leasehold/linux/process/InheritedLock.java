@@ -48,7 +48,7 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
     int fd = Errno.check(FileSystemCalls.open("" + hidden, flags, OWN), "" + file.getParent());
     InheritedLock lock = new InheritedLock(file, fd);
     try {
-      // In this order: whoever can open the file could lock it first.
+      // Lock the file before making it readable, or another user could lock it first.
       if (FileSystemCalls.tryLock(fd) < 0 || FileSystemCalls.fchmod(fd, READABLE) < 0) {
         throw new IOException(hidden + " cannot be locked");
       }
