@@ -167,7 +167,8 @@ Hear ==
 Look ==
   /\ changed' = FALSE
   /\ silence' = IF changed THEN 0 ELSE silence
-  /\ doubt' = IF doubt = 3 THEN (IF Rule("two renewals") THEN 2 ELSE 1)
+  /\ doubt' = IF wiped /\ Rule("claim is no renewal") THEN doubt
+              ELSE IF doubt = 3 THEN (IF Rule("two renewals") THEN 2 ELSE 1)
               ELSE IF changed THEN Down(doubt) ELSE doubt
   /\ doubtNoted' = (doubtNoted /\ doubt' > 0)
   /\ UNCHANGED <<owner, named, wiped, promised, outcome>>

@@ -55,6 +55,9 @@ final class Witness implements Promises {
     static final Doubt NEW = new Doubt(Optional.empty(), 0);
 
     Doubt after(LeaderRecord record) {
+      if (record.isClaim()) {
+        return this; // a late write of another machine is no renewal
+      }
       if (newest.isEmpty()) {
         return new Doubt(Optional.of(record), 0);
       }

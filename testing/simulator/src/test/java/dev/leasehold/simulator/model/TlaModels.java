@@ -54,6 +54,7 @@ class TlaModels {
       strings = {
         "assume promise",
         "claim counts long",
+        "claim is no renewal",
         "confirm sharer",
         "count from the begin",
         "drop when confirmed",
