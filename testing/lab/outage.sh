@@ -1,11 +1,11 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # outage.sh [SCENE...]: guests that write all the time, on two booted hosts with a watchdog, while their storage is away (docs/outages.md).
-# kvm1 has NFS 4.2, kvm2 has NFS 3 with locks, and a volume is their second store. The default is "off off off cable volume reset fast":
+# kvm1 has NFS 4.2, and kvm2 has NFS 3 with locks. The default is "off off off cable reset fast volume":
 #   off     the NFS server loses its power for OUTAGE seconds (300), and both daemons are killed in the middle of that.
 #           A third guest is on a soft mount, so an I/O error pauses it
 #   cable   the same, but the server's cable is pulled
-#   volume  the volume holds all I/O for 120 s, as multipath does, and both daemons are told to restart in the middle of that
+#   volume  a volume is added as a second store, and holds all I/O for 120 s, as multipath does, and both daemons are told to restart in the middle of that
 #   reset   kvm2, which is a virtual machine, is reset, and the time until its guest runs again is measured
 #   fast    with fast_failover, kvm2 loses its power, and the time until its guest runs on kvm1 is measured
 . "$(dirname "$0")/scene.sh"
@@ -33,15 +33,11 @@ writes_on() { # GUEST
   done
 }
 processes() { on kvm1 'pgrep -f "name gues[t]="'; on kvm2 'pgrep -f "name gues[t]="'; }
-survivable() { both 'until leasehold status --no-wait | grep -c "is survived for" | grep 2; do sleep 3; done'; }
+survivable() { both 'until leasehold status --no-wait | grep -c "is survived for" | grep '"${1:-1}"'; do sleep 3; done'; }
 
 prepare() {
   must kvm2 "echo '$(on kvm1 'leasehold key export')' | leasehold key import" && 
-    both "modprobe dm_mod; echo dm_mod > /etc/modules-load.d/dm.conf
-      echo 'devices { use_devicesfile = 0 } activation { monitoring = 0 }' > /etc/lvm/lvmlocal.conf" &&
-    must kvm1 'vgcreate vg /dev/ubdb && lvcreate -L 32M -n leases vg && lvcreate -L 32M -n mail vg' && must kvm2 'vgchange -ay vg' &&
-    must kvm1 'leasehold stores add /dev/vg/leases && mkdir /mnt/soft && mount -o vers=3,nolock,soft,timeo=50,nosharecache srv:/exp /mnt/soft' &&
-    define kvm1 mail 4 /dev/vg/mail && must kvm1 'virsh start mail' && writer kvm1 soft 3 /mnt/soft &&
+    must kvm1 'mkdir /mnt/soft && mount -o vers=3,nolock,soft,timeo=50,nosharecache srv:/exp /mnt/soft' && writer kvm1 soft 3 /mnt/soft &&
     both 'echo 1 > /sys/module/nfs/parameters/recover_lost_locks' &&
     writer kvm1 web 1 && writer kvm2 db 2 && writes_on web && writes_on db
 }
@@ -56,12 +52,18 @@ outlives() { # BEGIN END: the commands that take the server away, and bring it b
 unharmed() { # PROCESSES
   [ "$(processes)" = "$1" ] && not_reset kvm1 && not_reset kvm2 && both '! leasehold events | grep lease_lost'
 }
+add_volume() { # restart_guests does not work with several stores
+  both "modprobe dm_mod; echo 'devices { use_devicesfile = 0 } activation { monitoring = 0 }' > /etc/lvm/lvmlocal.conf
+    sed -i /^restart_guests/d /etc/leasehold/leasehold.conf" && must kvm1 'leasehold settings restart_guests none' && both 'systemctl restart leasehold' &&
+    must kvm1 'vgcreate vg /dev/ubdb && lvcreate -L 32M -n leases vg && lvcreate -L 32M -n mail vg' && must kvm2 'vgchange -ay vg' &&
+    must kvm1 'leasehold stores add /dev/vg/leases' && define kvm1 mail 4 /dev/vg/mail && must kvm1 'virsh start mail'
+}
 volume() {
   local before
-  survivable && before=$(processes) && both 'dmsetup suspend vg-leases' && sleep 60 && both 'systemctl restart --no-block leasehold' && sleep 60 &&
-    says kvm1 'leasehold status --no-wait' 'STORAGE OUTAGE.*/dev/vg/leases' && must kvm2 'virsh destroy db && virsh start db' &&
-    before=$(head -n -1 <<< "$before"; on kvm2 'pgrep -f "name gues[t]="') && both 'dmsetup resume vg-leases' &&
-    both 'until systemctl is-active leasehold; do sleep 1; done' && survivable && unharmed "$before"
+  add_volume && survivable 2 && before=$(processes) && both 'dmsetup suspend vg-leases' && sleep 60 && both 'systemctl restart --no-block leasehold' && sleep 60 &&
+    says kvm1 'leasehold status --no-wait' 'STORAGE OUTAGE.*/dev/vg/leases' &&
+    define kvm1 new 5 /mnt/share/new.raw && must kvm1 'virsh start new && virsh destroy new' && both 'dmsetup resume vg-leases' &&
+    both 'until systemctl is-active leasehold; do sleep 1; done' && survivable 2 && unharmed "$before"
 }
 reset() {
   local from=$SECONDS
@@ -80,15 +82,16 @@ fast() {
     must kvm2 'virsh start db && sync' && writes_on db &&
     both 'until leasehold status --json --no-wait | grep -E "failover_seconds.: ?16"; do sleep 3; done' && sleep 60 || return
   from=$SECONDS
-  "$L" stop kvm2 && must kvm1 'until leasehold events | grep "guest db runs again"; do sleep 1; done' && echo ": after $((SECONDS - from)) s"
+  "$L" stop kvm2 && must kvm1 'until leasehold events | grep "guest db runs again"; do sleep 1; done' && echo ": after $((SECONDS - from)) s" &&
+    boot kvm2 && survivable
 }
 
 up; "$L" start srv 1; boot kvm1; boot kvm2
 must srv /lab/srv.sh || fail "the file server did not come up"
 step "kvm1 is set up to survive outages, with NFS 4.2" must kvm1 '/lab/kvm-host.sh 4.2 --survive-outages'
 step "kvm2 is set up, with NFS 3 and locks" must kvm2 '/lab/kvm-host.sh 3,lock'
-step "a volume is added as a store, and guests write on each host" prepare
-[ $# -gt 0 ] || set -- off off off cable volume reset fast
+step "guests write on each host" prepare
+[ $# -gt 0 ] || set -- off off off cable reset fast volume
 for scene; do
   case $scene in
     off) step "the server is off for $outage s; no write and no process is lost" outlives power_off power_on ;;
