@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LockspaceView;
@@ -109,8 +110,11 @@ final class HostRegistry implements HostPublications {
     OptionalInt cluster = clusterFireTimeout.get();
     int longest = Math.max(record.map(HostRecord::fireTimeout).orElse(0), cluster.orElse(0));
     // A host without a record, such as one with sanlock, may not know the cluster's settings.
-    boolean mayBeUnaware = cluster.isPresent() && record.filter(reading::isCurrent).isEmpty();
-    return mayBeUnaware ? Math.max(longest, USUAL) : longest;
+    // This daemon may still obey a short timeout that the settings do not have any more.
+    int ofFiles = services.manager().config().get(Setting.UNPUBLISHED_FIRE_TIMEOUT);
+    int assumed = Math.max(ofFiles, cluster.isPresent() ? USUAL : 0);
+    boolean mayBeUnaware = record.filter(reading::isCurrent).isEmpty();
+    return mayBeUnaware ? Math.max(longest, assumed) : longest;
   }
 
   @Override

@@ -31,19 +31,23 @@ public record PublicationSnapshot(int seconds, Set<ExpiredRenewal> dead)
     implements HostPublications {
   /**
    * Reads the records of a store, and makes an engine wait by them. Call it before the engine joins
-   * the store. If the records cannot be read, the engine goes by its own configuration.
+   * the store. If the records cannot be read, the engine goes by {@code least}.
    *
+   * @param least the fire timeout of this machine's files without the cluster's settings, in
+   *     seconds. The hosts of this store need not belong to that cluster
    * @param limit for how long to wait for the storage
    */
   public static void apply(
-      LeaseManager manager, HostSystem host, StoreAddress store, Duration limit) {
+      LeaseManager manager, HostSystem host, StoreAddress store, int least, Duration limit) {
     Records records = LeaseStore.at(host, store).records();
+    PublicationSnapshot found = new PublicationSnapshot(0, Set.of());
     try {
-      PublicationSnapshot snapshot = host.calls(limit, 1).get(store.path(), () -> read(records));
-      manager.lockspaces().waitBy(Name.of(store.lockspace()), store.lockspacePath(), snapshot);
+      found = host.calls(limit, 1).get(store.path(), () -> read(records));
     } catch (LeaseFailure e) {
       // The join will report the storage's fault.
     }
+    PublicationSnapshot snapshot = new PublicationSnapshot(Math.max(least, found.seconds()), found.dead());
+    manager.lockspaces().waitBy(Name.of(store.lockspace()), store.lockspacePath(), snapshot);
   }
 
   static PublicationSnapshot read(Records records) throws LeaseFailure {

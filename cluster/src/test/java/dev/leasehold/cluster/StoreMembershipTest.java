@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import dev.leasehold.lease.HostPublications;
+import java.util.ArrayList;
+import dev.leasehold.cluster.config.StoreAddress;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -387,5 +390,33 @@ class StoreMembershipTest {
     first.saveNotes(notes);
     assertThat(first.loadNotes()).contains(notes);
     assertThat(second.loadNotes()).isEmpty();
+  }
+
+  /** A daemon keeps the 15 s of a fast failover until it is restarted without guests. */
+  @Test
+  void aHostWithoutARecordHasTheFireTimeoutOfTheFiles() throws Exception {
+    EngineConfig engine =
+        EngineConfig.of(Name.of("kvm1"))
+            .withWatchdog(15, 0)
+            .with(EngineConfig.Setting.UNPUBLISHED_FIRE_TIMEOUT, 60);
+    LeaseManager manager =
+        proxy(LeaseManager.class, Map.of("lockspaces", this::noLockspaces, "config", () -> engine));
+
+    assertThat(membership(manager, config("")).registry().fireTimeoutOf(2)).isEqualTo(60);
+  }
+
+  @Test
+  void aCommandWaitsByItsOwnFilesInAStoreWithoutRecords() {
+    List<HostPublications> given = new ArrayList<>();
+    Object lockspaces =
+        Proxy.newProxyInstance(
+            Lockspaces.class.getClassLoader(),
+            new Class<?>[] {Lockspaces.class},
+            (_, _, arguments) -> given.add((HostPublications) arguments[2]));
+    StoreAddress store = StoreAddress.primary(directory.toString());
+
+    PublicationSnapshot.apply(engineIn("boot", lockspaces), host(), store, 60, Duration.ofMinutes(2));
+
+    assertThat(given).singleElement().returns(60, timeouts -> timeouts.fireTimeoutOf(2));
   }
 }

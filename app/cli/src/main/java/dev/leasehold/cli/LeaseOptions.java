@@ -17,10 +17,7 @@ final class LeaseOptions {
 
   static void apply(ConfigFiles files, DaemonOptions options) {
     LeaseholdConfig leases = files.config();
-    if (leases.outages().failsOverFast()) {
-      // Hosts in the lockspaces of sanlock's clients know nothing of the cluster's short timeout.
-      options.put(DaemonOption.CLIENTS_FIRE_TIMEOUT, options.watchdogFireTimeout());
-    }
+    options.put(DaemonOption.UNPUBLISHED_FIRE_TIMEOUT, unpublishedFireTimeout(files, options));
     if (files.place(Key.WATCHDOG_FIRE_TIMEOUT).isPresent()) {
       options.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, leases.watchdogFireTimeout());
     }
@@ -51,5 +48,20 @@ final class LeaseOptions {
       }
       case NONE -> options.put(DaemonOption.WATCHDOG_OFF, "watchdog = \"none\"");
     }
+  }
+
+  /**
+   * The fire timeout of hosts that publish none, such as those with sanlock. They know nothing of
+   * the cluster's settings, or of a fast failover. Nor do they have a shorter timeout that this
+   * daemon keeps from the daemon before it.
+   */
+  private static int unpublishedFireTimeout(ConfigFiles files, DaemonOptions sanlockConf) {
+    ConfigFiles own = files.withoutClusterSettings();
+    int ofSanlock = sanlockConf.watchdogFireTimeout();
+    int configured =
+        own.place(Key.WATCHDOG_FIRE_TIMEOUT).isPresent()
+            ? own.config().watchdogFireTimeout()
+            : ofSanlock;
+    return files.config().outages().failsOverFast() ? Math.max(configured, ofSanlock) : configured;
   }
 }

@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli;
 
+import java.util.Map;
+import java.nio.file.Path;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.state.RecordDirectory;
+import org.junit.jupiter.api.io.TempDir;
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.state.Records;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -92,5 +99,24 @@ class LeaseOptionsTest {
         .isInstanceOf(ConfException.class)
         .hasMessageContaining("l.conf:1")
         .hasMessageContaining("ends in /sanlock.sock");
+  }
+
+  /** After fast_failover was switched off, a daemon that takes over guests keeps its 15 s. */
+  @Test
+  void hostsThatPublishNoFireTimeoutHaveThatOfTheFiles(@TempDir Path state) throws Exception {
+    DaemonOption unpublished = DaemonOption.UNPUBLISHED_FIRE_TIMEOUT;
+    assertThat(options("", sanlockConf()).number(unpublished)).isEqualTo(30);
+    assertThat(options("watchdog_fire_timeout = 4\n").number(unpublished)).isEqualTo(4);
+    assertThat(options("watchdog_fire_timeout = 15\nfast_failover = 1\n").number(unpublished))
+        .isEqualTo(60);
+
+    ConfigFiles files = files("watchdog_fire_timeout = 120\n");
+    Records memory = RecordDirectory.readableByAll(state);
+    new ClusterSettings(Map.of(Key.WATCHDOG_FIRE_TIMEOUT, "15"))
+        .remember(memory, files.config().diskLeaseDir());
+    DaemonOptions options = sanlockConf();
+    LeaseOptions.apply(files.withClusterSettings(memory), options);
+    assertThat(options.watchdogFireTimeout()).isEqualTo(15);
+    assertThat(options.number(unpublished)).isEqualTo(120);
   }
 }

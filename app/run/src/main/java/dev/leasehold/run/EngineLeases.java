@@ -63,6 +63,7 @@ final class EngineLeases implements RunLeases {
         manager,
         HostPorts.system(),
         run.options().directory().store().address(),
+        run.options().directory().isDefault() ? 0 : WatchdogFire.outsideTheCluster(),
         Duration.ofSeconds(run.options().ioTimeout()));
     LockspaceView view = new Joiner(run, manager, records).join();
     run.entry().change(record -> record.in(Phase.ACQUIRING));

@@ -39,6 +39,14 @@ public final class WatchdogFire {
     return of(ConfigFiles.LEASEHOLD, SanlockConf.DEFAULT);
   }
 
+  /**
+   * Returns the timeout in seconds of hosts that do not know the settings of this host's cluster.
+   * Those settings may be much shorter, and another lease directory is not subject to them.
+   */
+  static int outsideTheCluster() throws Failure {
+    return of(files(ConfigFiles.LEASEHOLD).withoutClusterSettings());
+  }
+
   static int of(Path leasehold, Path sanlock) throws Failure {
     return of(files(leasehold), sanlock);
   }

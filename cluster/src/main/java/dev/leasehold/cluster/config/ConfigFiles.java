@@ -46,8 +46,12 @@ public final class ConfigFiles {
   private final List<String> remarks = new ArrayList<>();
   private final LeaseholdConfig config;
 
+  /** The files alone; empty if this object has no settings of the cluster. */
+  private final Optional<ConfigFiles> alone;
+
   /** Copies {@code files}, and lets the cluster's settings override their values. */
   private ConfigFiles(ConfigFiles files, ClusterSettings cluster) {
+    alone = Optional.of(files);
     found.putAll(files.found);
     remarks.addAll(files.remarks);
     cluster.values().forEach(this::override);
@@ -73,6 +77,7 @@ public final class ConfigFiles {
   }
 
   private ConfigFiles(ConfFile ours, ConfFile original) throws ConfException {
+    alone = Optional.empty();
     take(ours, false);
     take(original, true);
     config = new ConfigValues(found).config();
@@ -118,6 +123,11 @@ public final class ConfigFiles {
   /** Like {@link #withClusterSettings(Path)}, with the records that have the copy. */
   public ConfigFiles withClusterSettings(Records memory) {
     return new ConfigFiles(this, ClusterSettings.remembered(memory, config.diskLeaseDir()));
+  }
+
+  /** These files as they count for a host that does not belong to the cluster. */
+  public ConfigFiles withoutClusterSettings() {
+    return alone.orElse(this);
   }
 
   /** What the files say. */

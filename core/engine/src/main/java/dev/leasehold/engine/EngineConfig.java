@@ -44,7 +44,7 @@ public record EngineConfig(
     IO_TIMEOUT(10, 1, 255),
     /** W, the watchdog fire timeout. It must be the same on all hosts; sanlock's hosts have 60. */
     WATCHDOG_FIRE_TIMEOUT(60, 1, 3600),
-    /** The least W that is assumed of other hosts in a lockspace in which they publish none. */
+    /** The least W that is assumed of another host that publishes none. */
     UNPUBLISHED_FIRE_TIMEOUT(0, 0, 3600),
     /** g: how long holders have to stop before SIGKILL. */
     GRACE_PERIOD(40, 0, 3600),

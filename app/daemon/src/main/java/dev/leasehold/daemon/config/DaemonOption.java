@@ -56,8 +56,8 @@ public enum DaemonOption {
           + " /usr/lib/libvirt/libvirt_sanlock_helper /usr/sbin/lvmlockctl /sbin/lvmlockctl"),
   /** How long guests have to stop, if leasehold.conf sets that; else -1. */
   GRACE_PERIOD(' ', "", -1, 0, Integer.MAX_VALUE),
-  /** The fire timeout of other hosts in the lockspaces of sanlock's clients; 0 for this host's. */
-  CLIENTS_FIRE_TIMEOUT(' ', "", 0, 0, 3600),
+  /** The least fire timeout of other hosts that publish none; 0 for this host's. */
+  UNPUBLISHED_FIRE_TIMEOUT(' ', "", 0, 0, 3600),
   /** The command that notifies people of events. */
   NOTIFY_COMMAND(' ', "", ""),
   /** The directory with the leases of this host's guests, if the daemon serves libvirt. */

@@ -454,7 +454,7 @@ final class Mutants {
             .patch(
                 "cluster",
                 "HostRegistry",
-                "return mayBeUnaware ? Math.max(longest, USUAL) : longest;",
+                "return mayBeUnaware ? Math.max(longest, assumed) : longest;",
                 "return 0;")
             .inScene(Scenes.SITE)
             .causing("two-holders"),
