@@ -94,7 +94,9 @@ final class OutageKeeper {
   /** When a host has last asked that cannot renew, and so cannot read the storage either. */
   private volatile long overdueAskerAt = Long.MIN_VALUE;
 
-  private volatile boolean couldNotRelease;
+  /** Whether this host is leaving, and its host id is not known to be given back. */
+  private volatile boolean isUnreleased;
+
   private volatile Optional<String> fault = Optional.empty();
 
   /** Only the task that saves the notes uses this field. */
@@ -180,19 +182,21 @@ final class OutageKeeper {
 
   /** The host id is about to be given back. Whoever takes it needs two io timeouts to join. */
   void releasing() {
+    isUnreleased = true;
     answersUntil = services.clock().bootNanos() + lockspace.timing().renewal().toNanos();
   }
 
   /**
    * Stays for as long as the other hosts need to ask twice, and so to get their farewells. That is
-   * needless if they can read that the host id is given back.
+   * needless if they can read that the host id is given back. A host that has renewed later than
+   * this one is not overdue yet, and still asks at the calm pace.
    */
   void sayFarewell(boolean isReleased) {
-    couldNotRelease = !isReleased;
+    isUnreleased = !isReleased;
     boolean hasWitnesses = term.counted().filter(terms -> !terms.witnesses().isEmpty()).isPresent();
     long lately = services.clock().bootNanos() - MISSED_ROUNDS * calmRound().toNanos();
     if (hasWitnesses && (!isReleased || overdueAskerAt > lately) && mayAnswer()) {
-      boolean _ = stop.sleep(round().multipliedBy(2));
+      boolean _ = stop.sleep(calmRound().multipliedBy(5).dividedBy(2));
     }
   }
 
@@ -315,7 +319,7 @@ final class OutageKeeper {
       overdueAskerAt = services.clock().bootNanos();
     }
     boolean isLeaving = term.isFrozen() || lockspace.leaving().isPresent();
-    boolean isOutage = question.isOverdue() || term.isOverdue() || couldNotRelease;
+    boolean isOutage = question.isOverdue() || term.isOverdue() || isUnreleased;
     if (isLeaving && isOutage && witness.partFrom(hostId)) {
       notesDue.raise();
     }

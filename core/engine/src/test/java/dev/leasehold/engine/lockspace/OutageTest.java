@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.lockspace;
 
+import dev.leasehold.engine.resource.fake.Fault;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.engine.HostState;
@@ -206,6 +207,55 @@ class OutageTest {
           lab.sleep(10);
           assertThat(term.prolong()).isTrue();
           assertThat(Duration.ofNanos(term.runsOut() - begun)).hasSeconds(17);
+        });
+  }
+
+  /** A host that tolerates an outage of 15 minutes, and reaches one other host. */
+  private record LinkedPort(TestHost own, TestHost other) implements OutagePort {
+    @Override
+    public Optional<OutagePolicy> policy() {
+      return new LonePort().policy();
+    }
+
+    @Override
+    public void send(Question question) {
+      other
+          .lockspaces
+          .outages()
+          .receive(Lab.NAME, question)
+          .ifPresent(answer -> own.lockspaces.outages().receive(Lab.NAME, answer));
+    }
+
+    @Override
+    public Optional<WitnessNotes> loadNotes() {
+      return Optional.empty();
+    }
+
+    @Override
+    public void saveNotes(WitnessNotes notes) {}
+  }
+
+  /** The host that leaves is overdue, but the other one has renewed later, and asks rarely. */
+  @Test
+  void aHostThatLeavesEarlyInAnOutageSaysFarewell() {
+    Lab.run(
+        lab -> {
+          convert(lab);
+          TestHost leaving = lab.host("kvm1");
+          TestHost staying = lab.host("kvm2");
+          leaving.lockspaces.outages().use(Lab.NAME, Lab.PATH, new LinkedPort(leaving, staying));
+          staying.lockspaces.outages().use(Lab.NAME, Lab.PATH, new LinkedPort(staying, leaving));
+          leaving.join(1, 10);
+          lab.sleep(17);
+          staying.join(2, 10);
+          lab.sleep(104);
+
+          lab.storage.always(_ -> true, Fault.EIO);
+          lab.sleep(20);
+          leaving.lockspaces.removeLockspace(Lab.spec(1), true);
+          lab.sleep(200);
+
+          assertThat(staying.heard("lost")).isEmpty();
         });
   }
 }
