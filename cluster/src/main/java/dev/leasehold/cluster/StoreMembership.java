@@ -627,6 +627,17 @@ final class StoreMembership implements AutoCloseable {
     return inGoodStanding().isPresent();
   }
 
+  /**
+   * Whether guests of this host may be riding out an outage of the store. A restarted daemon does
+   * not know its guests' leases before it has read the store.
+   */
+  boolean keepsGuests() {
+    return inEngine()
+        .filter(view -> view.goodUntil().isPresent() && !view.dead())
+        .filter(view -> view.state() == LockspaceState.ADDING || hasHolders())
+        .isPresent();
+  }
+
   /** Whether the store is known to be out of reach; false while it is being joined. */
   boolean isAway() {
     return isJoined() ? !isWell() : isLost() || obstacle().isPresent();

@@ -268,16 +268,16 @@ final class StoreSet implements AutoCloseable {
         });
   }
 
-  /** Vetoes a {@code remove --gone} of a store in which this host still renews its lease. */
+  /** Vetoes a {@code remove --gone} of a store in which this host renews, or keeps guests. */
   private void contradictRumours() {
     Records records = primary.store().records();
     for (StoreMembership member : picture.additional()) {
       String question = StoreList.questionAbout(member.store().address());
       String path = member.store().path();
       try {
-        if (member.isWell() && records.read(question).isPresent()) {
+        if ((member.isWell() || member.keepsGuests()) && records.read(question).isPresent()) {
           records.remove(question);
-          services.log().warn(path + " was said to be gone, but this host renews there");
+          services.log().warn(path + " was said to be gone, but this host still uses it");
         }
       } catch (IOException e) {
         services

@@ -2,10 +2,16 @@
 package dev.leasehold.cluster;
 
 import dev.leasehold.lease.HostPublications;
+import dev.leasehold.cluster.state.RecordKind;
+import java.util.UUID;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.cluster.state.Fields;
 import java.util.ArrayList;
 import dev.leasehold.cluster.config.StoreAddress;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
@@ -119,8 +125,13 @@ class StoreMembershipTest {
   }
 
   private static LockspaceView joining(String path, int ioTimeout) {
+    LockspaceSpec spec = LockspaceSpec.of(LeaseholdConfig.LOCKSPACE, 3, path);
+    return joining(spec, ioTimeout, OptionalLong.empty());
+  }
+
+  private static LockspaceView joining(LockspaceSpec spec, int ioTimeout, OptionalLong goodUntil) {
     return new LockspaceView(
-        LockspaceSpec.of(LeaseholdConfig.LOCKSPACE, 3, path),
+        spec,
         LockspaceState.ADDING,
         0,
         ioTimeout,
@@ -139,7 +150,7 @@ class StoreMembershipTest {
         Duration.ZERO,
         false,
         Optional.empty(),
-        OptionalLong.empty(),
+        goodUntil,
         false);
   }
 
@@ -418,5 +429,36 @@ class StoreMembershipTest {
     PublicationSnapshot.apply(engineIn("boot", lockspaces), host(), store, 60, Duration.ofMinutes(2));
 
     assertThat(given).singleElement().returns(60, timeouts -> timeouts.fireTimeoutOf(2));
+  }
+
+  /** The daemon was restarted during an outage of an additional store, and prolongs its lease. */
+  @Test
+  void aHostThatKeepsGuestsThroughAnOutageVetoesTheRemovalOfTheStore() throws Exception {
+    LeaseholdConfig config = config("disk_lease_dir = \"" + directory + "\"\n");
+    StoreAddress away = StoreAddress.additional(directory + "/away", UUID.randomUUID());
+    new StoreList.Copy(directory.toString(), List.of(away)).keep(host());
+    LockspaceSpec spec = LockspaceSpec.of(away.lockspace(), 3, away.lockspacePath());
+    LockspaceView prolonged = joining(spec, 10, OptionalLong.of(1000));
+    Lockspaces lockspaces =
+        proxy(
+            Lockspaces.class,
+            Map.of("all", () -> List.of(prolonged), "find", Optional::empty, "waitBy", () -> null));
+    Tasks real = new VirtualTasks(new LinuxClock(), (_, _) -> {});
+    Tasks neverStarted = proxy(Tasks.class, Map.of("newSignal", real::newSignal, "start", () -> null));
+    ClusterServices services =
+        new ClusterServices(
+            engineIn("boot", lockspaces), host(), neverStarted, config, PromiseNetwork.NONE, (_, line) -> log.add(line));
+    HostFacts facts = new HostFacts("test", false, 0);
+    Records primary = LeaseStore.at(host(), config.primary()).records();
+    primary.replace(StoreList.questionAbout(away), new RecordKind("gone", 1).encode(new Fields()));
+
+    try (StoreSet stores =
+        new StoreSet(services, it -> new HostRegistry(services, it, () -> facts, OptionalInt::empty))) {
+      stores.start();
+      // This primary store has no list, which is noticed after the veto.
+      Throwable _ = catchThrowable(stores::readList);
+    }
+
+    assertThat(primary.read(StoreList.questionAbout(away))).isEmpty();
   }
 }
