@@ -46,7 +46,8 @@ public record PublicationSnapshot(int seconds, Set<ExpiredRenewal> dead)
     } catch (LeaseFailure e) {
       // The join will report the storage's fault.
     }
-    PublicationSnapshot snapshot = new PublicationSnapshot(Math.max(least, found.seconds()), found.dead());
+    PublicationSnapshot snapshot =
+        new PublicationSnapshot(Math.max(least, found.seconds()), found.dead());
     manager.lockspaces().waitBy(Name.of(store.lockspace()), store.lockspacePath(), snapshot);
   }
 

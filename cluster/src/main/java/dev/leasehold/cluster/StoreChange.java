@@ -493,8 +493,9 @@ public record StoreChange(
       records.remove(question);
       if (isVetoed) {
         throw LeaseFailure.unavailable(
-            ("%s is not gone: a host renews its leases there, or keeps guests through an outage of it. Nothing was changed; on that host"
-                    + " (\"leasehold status\" tells): leasehold stores remove %s")
+            ("%s is not gone: a host renews its leases there, or keeps guests through an outage of"
+                 + " it. Nothing was changed; on that host (\"leasehold status\" tells): leasehold"
+                 + " stores remove %s")
                 .formatted(store.path(), ShellWord.of(store.path())));
       }
       if (isThere(store)) {

@@ -1,14 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
-import dev.leasehold.lease.HostPublications;
-import dev.leasehold.cluster.state.RecordKind;
-import java.util.UUID;
-import dev.leasehold.cluster.state.Records;
-import dev.leasehold.engine.port.Tasks;
-import dev.leasehold.cluster.state.Fields;
-import java.util.ArrayList;
-import dev.leasehold.cluster.config.StoreAddress;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
@@ -16,9 +8,13 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EngineSnapshot;
@@ -31,8 +27,10 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.outage.Outages;
 import dev.leasehold.engine.outage.WitnessNotes;
+import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.HostPublications;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Predecessor;
 import dev.leasehold.linux.LinuxClock;
@@ -47,12 +45,14 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
@@ -426,7 +426,8 @@ class StoreMembershipTest {
             (_, _, arguments) -> given.add((HostPublications) arguments[2]));
     StoreAddress store = StoreAddress.primary(directory.toString());
 
-    PublicationSnapshot.apply(engineIn("boot", lockspaces), host(), store, 60, Duration.ofMinutes(2));
+    PublicationSnapshot.apply(
+        engineIn("boot", lockspaces), host(), store, 60, Duration.ofMinutes(2));
 
     assertThat(given).singleElement().returns(60, timeouts -> timeouts.fireTimeoutOf(2));
   }
@@ -444,16 +445,24 @@ class StoreMembershipTest {
             Lockspaces.class,
             Map.of("all", () -> List.of(prolonged), "find", Optional::empty, "waitBy", () -> null));
     Tasks real = new VirtualTasks(new LinuxClock(), (_, _) -> {});
-    Tasks neverStarted = proxy(Tasks.class, Map.of("newSignal", real::newSignal, "start", () -> null));
+    Tasks neverStarted =
+        proxy(Tasks.class, Map.of("newSignal", real::newSignal, "start", () -> null));
     ClusterServices services =
         new ClusterServices(
-            engineIn("boot", lockspaces), host(), neverStarted, config, PromiseNetwork.NONE, (_, line) -> log.add(line));
+            engineIn("boot", lockspaces),
+            host(),
+            neverStarted,
+            config,
+            PromiseNetwork.NONE,
+            (_, line) -> log.add(line));
     HostFacts facts = new HostFacts("test", false, 0);
+    Files.createFile(Path.of(config.lockspacePath()));
     Records primary = LeaseStore.at(host(), config.primary()).records();
     primary.replace(StoreList.questionAbout(away), new RecordKind("gone", 1).encode(new Fields()));
 
     try (StoreSet stores =
-        new StoreSet(services, it -> new HostRegistry(services, it, () -> facts, OptionalInt::empty))) {
+        new StoreSet(
+            services, it -> new HostRegistry(services, it, () -> facts, OptionalInt::empty))) {
       stores.start();
       // This primary store has no list, which is noticed after the veto.
       Throwable _ = catchThrowable(stores::readList);

@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli;
 
-import java.util.Map;
-import java.nio.file.Path;
-import dev.leasehold.cluster.config.Key;
-import dev.leasehold.cluster.state.RecordDirectory;
-import org.junit.jupiter.api.io.TempDir;
-import dev.leasehold.cluster.config.ClusterSettings;
-import dev.leasehold.cluster.state.Records;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** The keys of leasehold.conf that are about the daemon as a whole have their effect. */
 class LeaseOptionsTest {

@@ -344,7 +344,8 @@ final class Daemon {
         .withNodeName(HostName.current())
         .withIoTimeout(options.number(DaemonOption.IO_TIMEOUT))
         .withWatchdog(options.watchdogFireTimeout(), options.grace())
-        .with(Setting.UNPUBLISHED_FIRE_TIMEOUT, options.number(DaemonOption.UNPUBLISHED_FIRE_TIMEOUT))
+        .with(
+            Setting.UNPUBLISHED_FIRE_TIMEOUT, options.number(DaemonOption.UNPUBLISHED_FIRE_TIMEOUT))
         .with(Setting.SET_BITMAP, options.number(DaemonOption.SET_BITMAP_SECONDS))
         .with(Setting.RENEWAL_HISTORY_SIZE, options.number(DaemonOption.RENEWAL_HISTORY_SIZE))
         .with(Setting.FORMAT_IO_TIMEOUT, options.number(DaemonOption.WRITE_INIT_IO_TIMEOUT))

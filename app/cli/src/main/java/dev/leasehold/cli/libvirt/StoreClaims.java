@@ -100,7 +100,11 @@ final class StoreClaims implements AutoCloseable {
     LeaseManager manager = HostPorts.engine(engine(ioTimeout, WatchdogFire.of(files)));
     engine = Optional.of(manager);
     PublicationSnapshot.apply(
-        manager, HostPorts.system(), directory.store().address(), WatchdogFire.of(files.withoutClusterSettings()), Duration.ofSeconds(ioTimeout));
+        manager,
+        HostPorts.system(),
+        directory.store().address(),
+        WatchdogFire.of(files.withoutClusterSettings()),
+        Duration.ofSeconds(ioTimeout));
     OptionalInt own = files.config().hostId();
     JoinOptions options = JoinOptions.DEFAULT.withIoTimeout(ioTimeout);
     String path = directory.lockspacePath();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.lockspace;
 
-import dev.leasehold.engine.resource.fake.Fault;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.engine.HostState;
