@@ -19,12 +19,14 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * What this host remembers of a store that it has joined. It recognizes the store by the identity
@@ -45,6 +47,9 @@ public final class KnownStore {
 
   /** The topic for the additional stores, by the names of their lockspaces. */
   private static final String ADDITIONAL_TOPIC = "additional-stores";
+
+  /** A virtual machine takes another host id after each reset. So many are remembered. */
+  private static final int MOST_EARLIER = 4;
 
   private final HostSystem host;
   private final LeaseStore store;
@@ -73,8 +78,14 @@ public final class KnownStore {
    * The whole record.
    *
    * @param order higher for a store that was joined later, whatever the wall clock said
+   * @param earlier as whom this host has had leases under other host ids, the latest first
    */
-  private record Memory(String path, long order, Optional<Identified> store, Optional<Self> self) {}
+  private record Memory(
+      String path,
+      long order,
+      Optional<Identified> store,
+      Optional<Self> self,
+      List<Self> earlier) {}
 
   /** Creates the memory of one store, without reading it yet. */
   public KnownStore(HostSystem host, LeaseStore store) {
@@ -251,15 +262,21 @@ public final class KnownStore {
   }
 
   /**
-   * Whether this machine was that member before its last boot.
+   * Whether this machine was that member before its last boot. It may have joined under another
+   * host id since.
    *
    * @param bootId the id of the present boot
    */
   public boolean wasBefore(String bootId, Member member) {
-    return self()
+    return selves()
         .filter(self -> self.member().equals(member) && !self.bootId().equals(bootId))
-        .filter(self -> self.networkCards().isEmpty() || isThisMachine(self))
-        .isPresent();
+        .anyMatch(self -> self.networkCards().isEmpty() || isThisMachine(self));
+  }
+
+  /** All members that this host remembers to have been, the latest first. */
+  private Stream<Self> selves() {
+    return read(name).stream()
+        .flatMap(known -> Stream.concat(known.self().stream(), known.earlier().stream()));
   }
 
   /** Whether this host wrote a delta lease, and not a host that it was cloned from. */
@@ -335,7 +352,7 @@ public final class KnownStore {
       Optional<Fields> fields = memory.read(record, KIND);
       return fields.isEmpty() ? Optional.empty() : Optional.of(decode(fields.get()));
     } catch (IOException e) {
-      return Optional.of(new Memory("", 0, Optional.empty(), Optional.empty()));
+      return Optional.of(new Memory("", 0, Optional.empty(), Optional.empty(), List.of()));
     }
   }
 
@@ -353,26 +370,45 @@ public final class KnownStore {
                   fields.text("storage"),
                   fields.text("fingerprint")));
     }
-    Optional<Self> self = Optional.empty();
-    if (fields.find("host_id").isPresent()) {
-      long generation = fields.get("generation", Long::parseUnsignedLong);
-      Member member =
-          fields.get("host_id", hostId -> new Member(Long.parseLong(hostId), generation));
-      self =
-          Optional.of(
-              new Self(
-                  member,
-                  fields.get("signature", Name::ofOwner),
-                  fields.text("boot_id"),
-                  fields.all("network_card")));
+    Optional<Self> self =
+        fields.find("host_id").isPresent() ? Optional.of(selfIn(fields)) : Optional.empty();
+    List<Self> earlier = new ArrayList<>();
+    for (Fields item : fields.items("earlier")) {
+      earlier.add(selfIn(item));
     }
-    return new Memory(fields.text("path"), fields.get("order", Long::parseLong), store, self);
+    return new Memory(
+        fields.text("path"), fields.get("order", Long::parseLong), store, self, earlier);
+  }
+
+  private static Self selfIn(Fields fields) throws DamagedRecordException {
+    long generation = fields.get("generation", Long::parseUnsignedLong);
+    return new Self(
+        fields.get("host_id", hostId -> new Member(Long.parseLong(hostId), generation)),
+        fields.get("signature", Name::ofOwner),
+        fields.text("boot_id"),
+        fields.all("network_card"));
+  }
+
+  private static Fields withSelf(Fields fields, Self self) {
+    return fields
+        .put("host_id", self.member().hostId())
+        .put("generation", Long.toUnsignedString(self.member().generation()))
+        .put("signature", self.signature())
+        .put("boot_id", self.bootId())
+        .putAll("network_card", self.networkCards());
   }
 
   private Optional<String> write(Optional<Identified> identified, Optional<Self> self) {
     Optional<Memory> newest = newest();
     long order = newest.map(Memory::order).orElse(0L);
-    if (newest.equals(Optional.of(new Memory(store.path(), order, identified, self)))) {
+    Optional<Long> hostId = self.map(it -> it.member().hostId());
+    List<Self> earlier =
+        selves()
+            .filter(
+                it -> !it.bootId().isEmpty() && !hostId.equals(Optional.of(it.member().hostId())))
+            .limit(MOST_EARLIER)
+            .toList();
+    if (newest.equals(Optional.of(new Memory(store.path(), order, identified, self, earlier)))) {
       return Optional.empty();
     }
     Fields fields = new Fields().put("path", store.path()).put("order", order + 1);
@@ -384,14 +420,8 @@ public final class KnownStore {
                 .put("cluster", it.cluster())
                 .put("storage", it.storageType())
                 .put("fingerprint", it.fingerprint()));
-    self.ifPresent(
-        it ->
-            fields
-                .put("host_id", it.member().hostId())
-                .put("generation", Long.toUnsignedString(it.member().generation()))
-                .put("signature", it.signature())
-                .put("boot_id", it.bootId())
-                .putAll("network_card", it.networkCards()));
+    self.ifPresent(it -> withSelf(fields, it));
+    fields.putItems("earlier", earlier.stream().map(it -> withSelf(new Fields(), it)).toList());
     try {
       memory.replace(name, KIND.encode(fields));
       return Optional.empty();

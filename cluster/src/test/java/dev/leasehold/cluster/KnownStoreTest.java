@@ -9,6 +9,7 @@ import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Predecessor;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.LinuxClock;
@@ -297,5 +298,20 @@ class KnownStoreTest {
     remember(known, 7);
     assertThat(known.hostId()).isEmpty();
     assertThat(known.rememberIdentity(OURS, List.of()).orElseThrow()).contains("cannot be written");
+  }
+
+  /** A virtual machine joins under a free host id, and is then asked about its former one. */
+  @Test
+  void aHostKnowsTheMemberOfItsLastBootAfterItHasJoinedAsAnother() throws Exception {
+    String leases = Files.createDirectories(root.resolve("leases")).toString();
+    remember(of(leases), 7);
+    of(leases).rememberMember(8, 1, Name.of("5e.kvm 3"), "");
+    of(leases).rememberMember(8, 1, Name.of("5e.kvm 3"), "boot-2");
+    of(leases).rememberMember(9, 1, Name.of("5e.kvm 3"), "boot-2");
+
+    assertThat(of(leases).hostId()).hasValue(9);
+    assertThat(of(leases).wasBefore("boot-2", new Member(7, 12))).isTrue();
+    assertThat(of(leases).wasBefore("boot-2", new Member(7, 13))).isFalse();
+    assertThat(of(leases).wasBefore("boot-2", new Member(8, 1))).as("of this boot").isFalse();
   }
 }
