@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ondisk;
 
-import java.util.BitSet;
 import java.util.Collections;
 import java.util.Optional;
 import java.util.Set;
@@ -43,7 +42,9 @@ public record OutageTerms(int shortTime, int longTime, Set<Long> witnesses) {
     }
     long first = (times >>> (2 * FIELD_BITS)) & FIELD;
     Set<Long> witnesses = new TreeSet<>();
-    BitSet.valueOf(new long[] {bitmap}).stream().forEach(bit -> witnesses.add(first + bit));
+    for (long rest = bitmap; rest != 0; rest ^= Long.lowestOneBit(rest)) {
+      witnesses.add(first + Long.numberOfTrailingZeros(rest));
+    }
     int longTime = (int) ((times >>> FIELD_BITS) & FIELD);
     return Optional.of(new OutageTerms((int) (times & FIELD), longTime, witnesses));
   }

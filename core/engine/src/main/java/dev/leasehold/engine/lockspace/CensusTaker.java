@@ -68,9 +68,19 @@ final class CensusTaker {
     Geometry geometry = area.geometry();
     long hostId = geometry.maxHosts();
     while (hostId > 0 && isNeverUsed(LeaderRecord.decode(bytes, geometry.deltaOffset(hostId)))) {
-      hostId--;
+      do {
+        hostId--;
+      } while (hostId > 0 && equalsNext(bytes, geometry, hostId));
     }
     return hostId;
+  }
+
+  /** Nearly all records are equal, and comparing them is much cheaper than checking them. */
+  private static boolean equalsNext(MemorySegment bytes, Geometry geometry, long hostId) {
+    long own = geometry.deltaOffset(hostId);
+    long next = geometry.deltaOffset(hostId + 1);
+    int size = LeaderRecord.SIZE;
+    return MemorySegment.mismatch(bytes, own, own + size, bytes, next, next + size) < 0;
   }
 
   /** As the lockspace was formatted; what cannot be trusted may be anybody's. */

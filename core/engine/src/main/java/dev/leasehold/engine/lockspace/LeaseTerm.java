@@ -251,7 +251,7 @@ final class LeaseTerm implements RenewalTerms {
 
   /** Whether a renewal, which is due after a quarter of the short time, is late by half of that. */
   synchronized boolean isOverdue() {
-    return unrenewed().compareTo(shortTime().multipliedBy(3).dividedBy(8)) > 0;
+    return clock.bootNanos() - renewed > shortTime().toNanos() * 3 / 8;
   }
 
   /** The end as the watchdog is to be told it, in whole seconds of CLOCK_MONOTONIC. */

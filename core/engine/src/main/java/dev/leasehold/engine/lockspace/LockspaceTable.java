@@ -214,7 +214,9 @@ public final class LockspaceTable implements LockspaceDirectory {
 
   /** The lockspace of that name, in whatever state. */
   synchronized Optional<Lockspace> find(Name name) {
-    return all().filter(lockspace -> lockspace.spec().name().sameName(name)).findFirst();
+    return lockspaces.stream()
+        .filter(lockspace -> lockspace.spec().name().sameName(name))
+        .min(Comparator.comparing(Lockspace::state));
   }
 
   /** The joined lockspace of that name. */

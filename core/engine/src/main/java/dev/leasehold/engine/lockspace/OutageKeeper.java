@@ -24,6 +24,7 @@ import dev.leasehold.ondisk.OutageTerms;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -32,7 +33,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
@@ -162,14 +162,20 @@ final class OutageKeeper {
     boolean isConverted =
         last.isDelta(lockspace.spec().name()) ? last.hasLeaseholdFormat() : hasLeaseholdFormat;
     if (isConverted) {
-      unconverted =
-          LongStream.rangeClosed(1, geometry.maxHosts())
-              .filter(hostId -> LeaderRecord.admitsSanlockAt(area, geometry.deltaOffset(hostId)))
-              .limit(MOST_UNCONVERTED)
-              .boxed()
-              .toList();
+      unconverted = firstUnconverted(area, geometry);
     }
     hasLeaseholdFormat = isConverted;
+  }
+
+  private static List<Long> firstUnconverted(MemorySegment area, Geometry geometry) {
+    List<Long> found = new ArrayList<>();
+    int hosts = geometry.maxHosts();
+    for (int hostId = 1; hostId <= hosts && found.size() < MOST_UNCONVERTED; hostId++) {
+      if (LeaderRecord.admitsSanlockAt(area, geometry.deltaOffset(hostId))) {
+        found.add((long) hostId);
+      }
+    }
+    return List.copyOf(found);
   }
 
   /** The pause between two renewals. */

@@ -176,7 +176,7 @@ final class Witness implements Promises {
   }
 
   private boolean isReconnecting(long now) {
-    return lastTrouble.stream().anyMatch(at -> now - at < RECONNECT.toNanos());
+    return lastTrouble.isPresent() && now - lastTrouble.getAsLong() < RECONNECT.toNanos();
   }
 
   /**
