@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.simulator.cluster.ClusterRun;
 import dev.leasehold.simulator.cluster.Fault;
+import dev.leasehold.simulator.kernel.Dice;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -22,6 +24,12 @@ class OutageSeedsTest {
 
   /** The faults that the cluster needs more than leases for, or that are not about outages. */
   private static final Set<Fault> LEFT_OUT = EnumSet.of(Fault.VM_SAVE, Fault.C_HOSTS);
+
+  /**
+   * Mostly the default and its neighbours. With 1 or 2 s a run costs several times as much, and a
+   * fast failover changes nothing. 0 leaves the choice to the plan, which prefers those.
+   */
+  private static final List<Integer> IO_TIMEOUTS = List.of(0, 5, 10, 10, 10, 20);
 
   @Test
   void noFaultGivesALeaseTwoHolders() {
@@ -56,6 +64,7 @@ class OutageSeedsTest {
   static ClusterRun.Order orderOf(long seed, Set<Fault> allowed, Fault always) {
     Set<Fault> faults = EnumSet.of(always);
     faults.addAll(ClusterRun.Order.of(seed).withFaults(allowed).picked());
-    return ClusterRun.Order.of(seed).withFaults(faults).withEveryFault();
+    int ioTimeout = Dice.named(seed, "outage timeout").pick(IO_TIMEOUTS);
+    return ClusterRun.Order.of(seed).withFaults(faults).withEveryFault().withIoTimeout(ioTimeout);
   }
 }

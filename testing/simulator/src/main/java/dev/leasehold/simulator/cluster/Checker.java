@@ -32,6 +32,7 @@ final class Checker implements SimDisk.Monitor {
   private final Map<String, Period> periods = new HashMap<>();
   private final Map<String, Use> lastWriter = new HashMap<>();
   private long grants;
+  private long takeovers;
   private long excused;
   private long stoppedForNothing;
 
@@ -65,6 +66,11 @@ final class Checker implements SimDisk.Monitor {
 
   long grants() {
     return grants;
+  }
+
+  /** Leases that went from one host id to another without having been released. */
+  long takeovers() {
+    return takeovers;
   }
 
   /** Overlaps with a holder whose whole machine had been suspended. */
@@ -340,6 +346,9 @@ final class Checker implements SimDisk.Monitor {
     if (sector == 0) {
       if (in.getInt(0) == PAXOS && in.getLong(152) != 0) {
         remember(file, new Owned(in.getLong(32), in.getLong(40), in.getLong(48), false));
+        ByteBuffer old = ByteBuffer.wrap(before).order(ByteOrder.LITTLE_ENDIAN);
+        boolean wasOfOther = old.getLong(152) != 0 && old.getLong(32) != in.getLong(32);
+        takeovers += wasOfOther && old.getLong(48) < in.getLong(48) ? 1 : 0;
       }
     } else if (sector >= 2 && sector < 2002 && (in.getInt(128) & 1) != 0) {
       remember(file, new Owned(sector - 1, in.getLong(136), 0, true));

@@ -1,17 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.cluster;
 
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.OutageTerms;
+import dev.leasehold.simulator.disk.SimFile;
 import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.kernel.Dice;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.Trace;
 import dev.leasehold.simulator.kernel.Violation;
+import dev.leasehold.simulator.node.Node;
+import java.lang.foreign.MemorySegment;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 
 /**
  * One run of one seed: a time in which things go wrong, a time in which they are mended, and the
@@ -156,10 +162,10 @@ public final class ClusterRun {
     if (needsMending(plan, nemesis)) {
       Administrator.mend(world);
     }
-    long settled = scheduler.now() + settle(plan) * SECOND;
-    if (scheduler.run(settled, order.eventBudget()) != Scheduler.End.TIME) {
+    if (!settle(world, order)) {
       return;
     }
+    long settled = scheduler.now();
     Administrator.removeLeftovers(world);
     Prober prober = new Prober(world);
     scheduler.after(0, prober::start);
@@ -183,9 +189,52 @@ public final class ClusterRun {
     return nemesis.damaged() || plan.twinIds();
   }
 
+  /**
+   * Lets the cluster come to rest. With outage terms the longest time for that is most of a run, so
+   * there it is enough that all machines have been members for a while.
+   *
+   * @return false if the run has ended meanwhile
+   */
+  private static boolean settle(World world, Order order) {
+    ClusterPlan plan = world.plan();
+    Scheduler scheduler = world.scheduler();
+    long latest = scheduler.now() + longestSettling(plan) * SECOND;
+    long step = plan.statesTerms() ? 10 * SECOND : latest;
+    // A host id that nobody has taken again counts as dead only after its long time.
+    long rest =
+        plan.hostDead() + 4L * plan.longestTimeout() + (plan.autoIds() ? plan.tolerance() : 0);
+    long restingSince = scheduler.now();
+    while (scheduler.now() < Math.min(latest, restingSince + rest * SECOND)) {
+      long until = Math.min(latest, scheduler.now() + step);
+      if (scheduler.run(until, order.eventBudget()) != Scheduler.End.TIME) {
+        return false;
+      }
+      if (!world.machines().stream().allMatch(Machine::isMember) || hasClaim(world)) {
+        restingSince = scheduler.now();
+      }
+    }
+    return true;
+  }
+
+  /** Whether a join has left its record, whose leases count as good for the longest time. */
+  private static boolean hasClaim(World world) {
+    SimFile area = world.disk().find(Node.AREA).orElseThrow();
+    // Hosts that look for a host id take the lowest one that is free.
+    return IntStream.range(0, 4 * world.machines().size())
+        .mapToObj(sector -> LeaderRecord.decode(MemorySegment.ofArray(area.sector(sector)), 0))
+        .anyMatch(record -> record.isClaim() && !record.isFree());
+  }
+
   /** Long enough for every reset, reboot, join and death that is under way. */
-  private static long settle(ClusterPlan plan) {
-    return 3 * plan.hostDead() + 2 * plan.tolerance() + 20L * plan.longestTimeout() + 700;
+  private static long longestSettling(ClusterPlan plan) {
+    // A host that looks for a host id may wait for one claim after the other, and lose each race.
+    long claims = plan.autoIds() ? plan.hosts().size() : 1;
+    long forClaims = plan.statesTerms() ? claims * (OutageTerms.LONGEST + 2 * plan.hostDead()) : 0;
+    return forClaims
+        + 3 * plan.hostDead()
+        + 2 * plan.tolerance()
+        + 20L * plan.longestTimeout()
+        + 700;
   }
 
   private static void endGuests(World world) {
@@ -205,6 +254,10 @@ public final class ClusterRun {
   }
 
   private static Result result(World world, Order order, Trace trace) {
+    Map<String, Long> counts = new TreeMap<>(world.counts());
+    if (world.checker().takeovers() > 0) {
+      counts.put("TAKEOVER", world.checker().takeovers());
+    }
     return new Result(
         order,
         trace.hash(),
@@ -217,7 +270,7 @@ public final class ClusterRun {
         world.checker().excused(),
         world.checker().stoppedForNothing(),
         Map.copyOf(world.plan().faults()),
-        new TreeMap<>(world.counts()),
+        counts,
         new TreeMap<>(world.refusals()),
         trace.lines());
   }

@@ -193,6 +193,12 @@ final class Machine {
     return now != null && now.node().equals(node);
   }
 
+  /** Whether a daemon runs here that has joined the lockspace. */
+  boolean isMember() {
+    Daemon now = daemon;
+    return now != null && now.operator().joined();
+  }
+
   boolean daemonPaused() {
     Daemon now = daemon;
     return now == null || now.seat().group().paused();

@@ -165,7 +165,7 @@ final class Nemesis {
           case 2 -> 2L * n;
           case 3 -> 8L * n;
           case 4 -> plan.hostDead();
-          default -> 2 * plan.hostDead();
+          default -> 2 * plan.hostDead() + (plan.statesTerms() ? d.below(2) * plan.tolerance() : 0);
         };
     return d.between(seconds * SECOND / 2, seconds * SECOND * 5 / 4);
   }

@@ -133,7 +133,9 @@ final class SimGuest {
   private boolean acquire(Node.Client client, List<Want> wants) {
     List<String> names = wants.stream().map(Want::resource).toList();
     machine.say(process.name() + " wants " + wants);
-    Duration patience = dice.chance(0.3) ? Duration.ofSeconds(1 + dice.below(60)) : Duration.ZERO;
+    // A patient guest asks a live holder every second. That is dear, and tells nothing of outages.
+    boolean isPatient = dice.chance(world.plan().statesTerms() ? 0.04 : 0.3);
+    Duration patience = isPatient ? Duration.ofSeconds(1 + dice.below(60)) : Duration.ZERO;
     try {
       for (Grant grant : client.acquire(wants, patience)) {
         machine.say(process.name() + " holds " + grant);
@@ -169,9 +171,16 @@ final class SimGuest {
 
   private void work() {
     long until = operator.seat().scheduler().now() + dice.around(20 * SECOND);
-    while (process.alive() && !world.closing() && operator.seat().scheduler().now() < until) {
+    boolean sitsOutOutages = world.plan().statesTerms() && dice.chance(0.8);
+    while (process.alive()
+        && !world.closing()
+        && (operator.seat().scheduler().now() < until || (sitsOutOutages && isCutOff()))) {
       operator.tasks().sleep(Duration.ofNanos(dice.between(SECOND / 2, 3 * SECOND)));
     }
+  }
+
+  private boolean isCutOff() {
+    return world.disk().pathDown(machine.plan().lane());
   }
 
   private void change(Node.Client client) {

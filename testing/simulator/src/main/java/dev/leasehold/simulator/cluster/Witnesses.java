@@ -43,6 +43,7 @@ final class Witnesses {
 
   private final World world;
   private final Dice dice;
+  private final long hostDead;
 
   /** Whether a host that waits for a lease refuses promises to its owner. */
   private boolean areDisksWanted;
@@ -59,6 +60,7 @@ final class Witnesses {
   Witnesses(World world) {
     this.world = world;
     this.dice = Dice.named(world.plan().seed(), "witnesses");
+    this.hostDead = world.plan().hostDead() * SECOND;
     this.areDisksWanted = dice.chance(0.6);
   }
 
@@ -136,11 +138,10 @@ final class Witnesses {
     if (cuts.getOrDefault(new Link(from, to), 0L) > world.scheduler().now() || isFaulty(0.05)) {
       return;
     }
-    long longest = world.plan().hostDead() * SECOND;
-    long delay = isFaulty(0.05) ? dice.around(longest / 16) : dice.between(100_000, 2_000_000);
+    long delay = isFaulty(0.05) ? dice.around(hostDead / 16) : dice.between(100_000, 2_000_000);
     world.scheduler().after(delay, () -> deliver(from, to, message));
     if (isFaulty(0.02)) {
-      world.scheduler().after(dice.between(0, 2 * longest), () -> deliver(from, to, message));
+      world.scheduler().after(dice.between(0, 2 * hostDead), () -> deliver(from, to, message));
     }
   }
 
@@ -164,9 +165,7 @@ final class Witnesses {
   }
 
   private void answer(int from, int to, PromiseMessage.Answer answer) {
-    if (answer.verdict() != PromiseMessage.Verdict.PROMISED) {
-      world.count(answer.verdict().name());
-    }
+    world.count(answer.verdict().name());
     transmit(from, to, answer);
   }
 
@@ -192,13 +191,18 @@ final class Witnesses {
               plan.has(Fault.FAST_FAILOVER)));
     }
 
-    /** Every machine gets the question, since an address may be that of a former owner of an id. */
+    /**
+     * Where host ids can change hands, every machine gets the question, since an address may be
+     * that of a former owner of an id. Elsewhere all machines but one would drop it unread.
+     */
     @Override
     public void send(PromiseMessage.Question question) {
       own.seat().enter();
-      for (int lane : endpoints.keySet()) {
-        if (lane != own.lane()) {
-          transmit(own.lane(), lane, question);
+      for (Machine machine : world.machines()) {
+        HostPlan host = machine.plan();
+        boolean mayBeMeant = world.plan().autoIds() || host.hostId() == question.witness();
+        if (host.lane() != own.lane() && mayBeMeant) {
+          transmit(own.lane(), host.lane(), question);
         }
       }
     }

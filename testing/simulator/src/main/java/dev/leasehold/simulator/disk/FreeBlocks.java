@@ -14,6 +14,20 @@ final class FreeBlocks {
 
   private final Map<Integer, Deque<byte[]>> free = new HashMap<>();
 
+  /** The mirrors of one file have most sectors in common. */
+  private record MirrorKind(String file, int length) {}
+
+  private final Map<MirrorKind, Deque<Mirror>> mirrors = new HashMap<>();
+
+  Mirror takeMirror(String file, int length, int unit) {
+    Mirror kept = mirrorsOf(file, length).poll();
+    return kept == null ? new Mirror(length, unit) : kept;
+  }
+
+  private Deque<Mirror> mirrorsOf(String file, int length) {
+    return mirrors.computeIfAbsent(new MirrorKind(file, length), _ -> new ArrayDeque<>());
+  }
+
   byte[] take(int length) {
     Deque<byte[]> kept = free.get(length);
     byte[] memory = kept == null ? null : kept.poll();
@@ -22,6 +36,13 @@ final class FreeBlocks {
     }
     Arrays.fill(memory, (byte) 0);
     return memory;
+  }
+
+  void give(String file, Mirror mirror) {
+    Deque<Mirror> kept = mirrorsOf(file, mirror.memory().length);
+    if (kept.size() < MOST_KEPT) {
+      kept.push(mirror);
+    }
   }
 
   void give(byte[] memory) {

@@ -3,25 +3,39 @@ package dev.leasehold.simulator.disk;
 
 import dev.leasehold.storage.Block;
 import java.lang.foreign.MemorySegment;
+import org.jspecify.annotations.Nullable;
 
-/** Memory lent for transfers; it goes back to the pool only when no transfer uses it any more. */
+/**
+ * Memory lent for transfers; it goes back to the pool only when no transfer uses it any more.
+ *
+ * <p>A large block whose first use is a read gets a {@link Mirror}, and is read-only from then on.
+ * That is stricter than a real block, and saves most of the copying in a run.
+ */
 final class SimBlock implements Block {
 
+  private static final int LARGE = 1 << 20;
+
   private final FreeBlocks pool;
-  private final byte[] memory;
-  private final MemorySegment segment;
+  private final String file;
+  private final int length;
+  private byte @Nullable [] plain;
+  private @Nullable Mirror mirror;
+
+  /** So many sectors of the mirror were read for this block. The others are a former block's. */
+  private int mirrored;
+
   private boolean inFlight;
   private boolean closed;
 
-  SimBlock(FreeBlocks pool, int length) {
+  SimBlock(FreeBlocks pool, String file, int length) {
     this.pool = pool;
-    this.memory = pool.take(length);
-    this.segment = MemorySegment.ofArray(memory);
+    this.file = file;
+    this.length = length;
   }
 
   @Override
   public int length() {
-    return memory.length;
+    return length;
   }
 
   @Override
@@ -29,7 +43,8 @@ final class SimBlock implements Block {
     if (closed || inFlight) {
       throw new IllegalStateException(closed ? "block is closed" : "block is in flight");
     }
-    return segment;
+    MemorySegment segment = MemorySegment.ofArray(memory());
+    return mirror == null ? segment : segment.asReadOnly();
   }
 
   @Override
@@ -37,14 +52,34 @@ final class SimBlock implements Block {
     if (!closed) {
       closed = true;
       if (!inFlight) {
-        pool.give(memory);
+        giveBack();
       }
     }
   }
 
-  /** The memory, for the storage's side of a transfer. */
+  /** The memory, for the storage to look at. */
   byte[] memory() {
-    return memory;
+    if (mirror != null) {
+      mirror.clearFrom(mirrored);
+      return mirror.memory();
+    }
+    if (plain == null) {
+      plain = pool.take(length);
+    }
+    return plain;
+  }
+
+  /** Takes the sectors {@code from} up to {@code end} of a read that begins at {@code first}. */
+  void read(SimFile source, int first, int from, int end) {
+    if (mirror == null && plain == null && length >= LARGE) {
+      mirror = pool.takeMirror(file, length, source.unit());
+    }
+    if (mirror == null) {
+      source.copy(first + from, first + end, memory(), from * source.unit());
+    } else {
+      mirror.read(source, first, from, end);
+      mirrored = Math.max(mirrored, end);
+    }
   }
 
   void takeOff() {
@@ -59,7 +94,15 @@ final class SimBlock implements Block {
   void land() {
     inFlight = false;
     if (closed) {
-      pool.give(memory);
+      giveBack();
+    }
+  }
+
+  private void giveBack() {
+    if (mirror != null) {
+      pool.give(file, mirror);
+    } else if (plain != null) {
+      pool.give(plain);
     }
   }
 }

@@ -342,8 +342,7 @@ public final class SimDisk {
     transfer.effective = end;
     int bytes = transfer.file.unit();
     if (!transfer.write) {
-      transfer.file.copy(
-          transfer.first + from, transfer.first + end, transfer.block.memory(), from * bytes);
+      transfer.block.read(transfer.file, transfer.first, from, end);
       return;
     }
     int at = 0;
@@ -370,6 +369,9 @@ public final class SimDisk {
   }
 
   private void put(SimFile file, int sector, byte[] from, int offset, int lane) {
+    if (file.hole(sector) && file.isZero(from, offset)) {
+      return;
+    }
     byte[] before = file.sector(sector);
     file.put(sector, from, offset);
     if (!monitors.isEmpty()) {

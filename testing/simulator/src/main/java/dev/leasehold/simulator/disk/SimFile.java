@@ -6,7 +6,10 @@ import java.util.Arrays;
 /** One file (inode) on the shared storage, sparse. Sectors are replaced, never changed in place. */
 public final class SimFile {
 
-  private static final byte[] HOLE = new byte[0];
+  /** The content of a sector that is all zero. */
+  static final byte[] HOLE = new byte[0];
+
+  private static final byte[] ZEROS = new byte[4096];
 
   private final long id;
   private final String madeAs;
@@ -63,23 +66,29 @@ public final class SimFile {
 
   /** Replaces one sector by {@code unit} bytes of {@code from}. */
   void put(int index, byte[] from, int offset) {
-    boolean zero = true;
-    for (int i = 0; i < unit && zero; i++) {
-      zero = from[offset + i] == 0;
-    }
-    sectors[index] = zero ? HOLE : Arrays.copyOfRange(from, offset, offset + unit);
+    sectors[index] = isZero(from, offset) ? HOLE : Arrays.copyOfRange(from, offset, offset + unit);
+  }
+
+  /** Whether {@code unit} bytes of {@code from} are zero. */
+  boolean isZero(byte[] from, int offset) {
+    return Arrays.equals(from, offset, offset + unit, ZEROS, 0, unit);
+  }
+
+  /** One sector, or {@link #HOLE}. It must not be changed. */
+  byte[] content(int index) {
+    return sectors[index];
   }
 
   /** Copies sectors {@code first} (included) to {@code end} (excluded) to {@code to}. */
   void copy(int first, int end, byte[] to, int offset) {
     int at = offset;
     for (int i = first; i < end; i++, at += unit) {
-      byte[] sector = sectors[i];
-      if (sector.length == 0) {
-        Arrays.fill(to, at, at + unit, (byte) 0);
-      } else {
-        System.arraycopy(sector, 0, to, at, unit);
-      }
+      expand(sectors[i], to, at, unit);
     }
+  }
+
+  /** Copies the {@link #content} of a sector to {@code to}. */
+  static void expand(byte[] content, byte[] to, int offset, int unit) {
+    System.arraycopy(content.length == 0 ? ZEROS : content, 0, to, offset, unit);
   }
 }

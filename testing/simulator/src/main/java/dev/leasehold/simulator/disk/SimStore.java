@@ -77,7 +77,7 @@ final class SimStore implements BlockStore {
     if (length <= 0 || length % 512 != 0 || length > 8 << 20) {
       throw new IllegalArgumentException("block of " + length + " bytes");
     }
-    return new SimBlock(storage.disk().pool, length);
+    return new SimBlock(storage.disk().pool, path, length);
   }
 
   @Override

@@ -349,6 +349,58 @@ public enum Scenes {
     }
   },
 
+  /**
+   * A witness is rebooted in order at the begin of an outage. Its own renewal is overdue when it
+   * leaves, and that of the other host is not yet.
+   */
+  EARLY_FAREWELL {
+    @Override
+    Optional<String> play(long seed) {
+      try (Stage stage = new Stage(seed, false, WITH_TERMS, 20, 20)) {
+        stage.host(2).powerOn();
+        stage.pass(10);
+        stage.host(1).powerOn();
+        stage.passUntilJoined(1, 60);
+        SimProcess first = stage.guest(1);
+        stage.pass(130); // both have just renewed, the second host 10 s before the first one
+        stage.host(1).losePath(DiskFaults.Outage.HANGS, HOUR);
+        stage.host(2).losePath(DiskFaults.Outage.HANGS, HOUR);
+        stage.pass(30);
+        stage.host(2).rebootInOrder();
+        stage.pass(300);
+        return stage.violation().or(() -> stoppedForNothing(first));
+      }
+    }
+  },
+
+  /**
+   * Two hosts choose one host id. The write of the loser hangs, and lands on the terms of the
+   * winner when that one has a guest and has lost the storage.
+   */
+  LATE_CLAIM {
+    @Override
+    Optional<String> play(long seed) {
+      try (Stage stage = new Stage(seed, true, WITH_TERMS, 5, 5)) {
+        Machine loser = stage.host(2);
+        stage.whenSent(
+            2,
+            () -> {
+              loser.losePath(DiskFaults.Outage.HANGS, HOUR);
+              stage.host(1).powerOn();
+            });
+        loser.powerOn();
+        stage.passUntilJoined(1, 40);
+        stage.passUntilHeld(stage.guest(1), 20);
+        stage.pass(22);
+        stage.host(1).losePath(DiskFaults.Outage.HANGS, 2 * HOUR);
+        loser.regainPath();
+        stage.passUntilJoined(2, 2400);
+        stage.passUntilHeld(stage.guest(2), 2400);
+        return stage.violation();
+      }
+    }
+  },
+
   /** The daemon of a witness is restarted right after a promise, and then it wants the disk. */
   RESTARTED_WITNESS {
     @Override
@@ -376,6 +428,8 @@ public enum Scenes {
   };
 
   private static final long HOUR = 3600 * Stage.SECOND;
+  private static final Map<Fault, Double> WITH_TERMS =
+      Map.of(Fault.OUTAGE_TERMS, 1.0, Fault.PATH_LOSS, 1.0);
   private static final Optional<String> NOBODY = Optional.of("liveness: nobody gets the disk");
 
   /** Plays it. */
@@ -393,8 +447,7 @@ public enum Scenes {
 
   /** Two hosts with a short time of 40 s and a long time of 240 s, which refuse no promise. */
   private static Stage withTerms(long seed) {
-    Stage stage =
-        new Stage(seed, false, Map.of(Fault.OUTAGE_TERMS, 1.0, Fault.PATH_LOSS, 1.0), 5, 5);
+    Stage stage = new Stage(seed, false, WITH_TERMS, 5, 5);
     stage.world().witnesses().alwaysPromise();
     return stage;
   }

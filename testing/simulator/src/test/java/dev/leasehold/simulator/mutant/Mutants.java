@@ -459,7 +459,7 @@ final class Mutants {
             .inScene(Scenes.SITE)
             .causing("two-holders"),
         Mutant.of("outage: a lease is prolonged without promises")
-            .from(3)
+            .from(28)
             .patch(
                 "engine",
                 "lockspace.LeaseTerm",
@@ -487,6 +487,18 @@ final class Mutants {
             .patch("engine", "lockspace.Witness", "Math.max(assumed, ", "Math.max(Long.MIN_VALUE, ")
             .inScene(Scenes.RESTARTED_WITNESS)
             .causing("two-holders"),
+        Mutant.of("outage: the record of a join is no claim")
+            .patch("ondisk", "LeaderRecord", "hasFlag(COMPARE_AND_WRITE) ? 0 : CLAIM", "0")
+            .inScene(Scenes.LATE_CLAIM)
+            .causing("two-holders"),
+        Mutant.of("outage: a host that leaves waits only for hosts that are overdue")
+            .patch(
+                "engine",
+                "lockspace.OutageKeeper",
+                "calmRound().multipliedBy(5).dividedBy(2)",
+                "round().multipliedBy(2)")
+            .inScene(Scenes.EARLY_FAREWELL)
+            .causing("stopped"),
         Mutant.of("outage: the watchdog is not told of a promise")
             .patch(
                 "engine",
