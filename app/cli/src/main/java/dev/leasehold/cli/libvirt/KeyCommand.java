@@ -34,7 +34,7 @@ public final class KeyCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of("key", "show, copy or change the cluster key, which failover needs")
+    return CommandSpec.of("key", "show, copy or change the cluster key, for failover and outages")
         .described(
             "With restart_guests, the hosts keep the definitions of their guests on the shared"
                 + " storage, encrypted and authenticated with a key that only the hosts have."

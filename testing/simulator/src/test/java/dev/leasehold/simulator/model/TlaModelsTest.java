@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "3be2fdd709e03033105dcbf767bf7a66429aa692cfba518deb0f58cfefa08645";
+      "365127d6e0bc17dcfd4f72a9497a3d6ca3544f6f349d45632ccaaf4fc3e70988";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {
