@@ -14,6 +14,7 @@ import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.process.GuardProcess;
+import dev.leasehold.linux.writes.KeptFiles;
 import dev.leasehold.ondisk.Name;
 import java.io.File;
 import java.io.IOException;
@@ -136,7 +137,7 @@ final class DaemonGuard implements LeaseListener {
           [ -z "$substitute" ] || [ "$now" -lt $((begun + 10)) ] || tried=yes
           see_to
           if [ -n "$holders" ] && [ -z "$substitute" ] && [ "$now" -ge "$start" ]; then
-            (trap - HUP INT QUIT TERM PIPE USR1 USR2 TSTP TTIN TTOU; cd "$here"; exec "$@") &
+            (trap - HUP INT QUIT TERM PIPE USR1 USR2 TSTP TTIN TTOU; cd "$here"; exec "$@" 3<&-) &
             substitute=$! begun=$now
           fi
         fi
@@ -161,6 +162,7 @@ final class DaemonGuard implements LeaseListener {
   private final Set<User> told = new HashSet<>();
   private boolean alone;
   private Optional<GuardProcess> process = Optional.empty();
+  private Optional<OutageFiles> outageFiles = Optional.empty();
   private Optional<LeaseManager> followed = Optional.empty();
   private Optional<Restart> before = Optional.empty();
   private Optional<Tasks.Signal> news = Optional.empty();
@@ -180,7 +182,11 @@ final class DaemonGuard implements LeaseListener {
     variables.keySet().removeAll(List.of("NOTIFY_SOCKET", "LISTEN_FDS", "LISTEN_PID", "ENV"));
     variables.put(SUBSTITUTE, "1");
     try {
-      process = Optional.of(new GuardProcess(line, variables, List.of(), this::changed));
+      KeptFiles files = new KeptFiles();
+      process =
+          Optional.of(
+              new GuardProcess(line, variables, List.of(files.descriptor()), this::changed));
+      outageFiles = Optional.of(new OutageFiles(files, warning));
     } catch (IOException e) {
       warning.accept("nobody looks after the guests if this daemon is killed: " + WhyNot.words(e));
     }
@@ -275,6 +281,7 @@ final class DaemonGuard implements LeaseListener {
       news = Optional.of(changed);
     }
     manager.addListener(this);
+    outageFiles.ifPresent(manager::addListener);
     tasks.start(
         "guard",
         () -> {

@@ -187,10 +187,10 @@ public final class SocketCalls {
     }
   }
 
-  /** Sends one byte with a copy of a descriptor; EAGAIN if there is no room. */
-  public static int sendDescriptor(int socket, int descriptor) {
+  /** Sends one byte with copies of up to 253 descriptors; EAGAIN if there is no room. */
+  public static int sendDescriptor(int socket, int... descriptors) {
     try (Arena arena = Arena.ofConfined()) {
-      MemorySegment message = message(arena, ".", rights(arena, descriptor));
+      MemorySegment message = message(arena, ".", rights(arena, descriptors));
       return callInt("sendmsg", socket, message.address(), MSG_NOSIGNAL | MSG_DONTWAIT);
     }
   }
@@ -205,6 +205,13 @@ public final class SocketCalls {
       long message = message(arena, ".", rights).address();
       int result = callInt("recvmsg", socket, message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
       return result < 0 ? result : rights.get(JAVA_INT, CMSGHDR);
+    }
+  }
+
+  /** Drops the next message, and so closes its descriptors; not positive if there is none. */
+  public static int discardDescriptors(int socket) {
+    try (Arena arena = Arena.ofConfined()) {
+      return callInt("recvmsg", socket, message(arena, ".", rights(arena)).address(), MSG_DONTWAIT);
     }
   }
 

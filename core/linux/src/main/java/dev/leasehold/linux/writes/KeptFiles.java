@@ -9,7 +9,9 @@ import dev.leasehold.linux.ffi.SocketCalls;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 
 /**
  * Keeps NFS files open for another process, which may have to cut their server off ({@link
@@ -19,6 +21,12 @@ import java.util.List;
  * (docs/spec/late-writes.md 7). Thread-safe.
  */
 public final class KeptFiles implements AutoCloseable {
+  /** The most descriptors that one message can carry (SCM_MAX_FD). */
+  private static final int BATCH = 253;
+
+  /** As many as the daemon may have open. */
+  private static final int MOST_OWN_FILES = 65_536;
+
   private final Descriptor entrance;
   private final Descriptor exit;
 
@@ -73,9 +81,47 @@ public final class KeptFiles implements AutoCloseable {
   void keep(OpenFile file) {
     int opened = Writer.open(file.path(), file);
     if (opened >= 0) {
-      int _ = entrance.use(socket -> SocketCalls.sendDescriptor(socket, opened));
+      int _ = send(opened);
       FileSystemCalls.close(opened);
     }
+  }
+
+  /**
+   * Keeps all NFS files that this process has open for writing, without touching their server. The
+   * last close of a file on NFS 4 waits for the server, and nothing interrupts that wait in a
+   * process that exits (docs/spec/late-writes.md 8). While another process has the socket, no close
+   * of this process is the last one.
+   */
+  public void keepOwn() throws IOException {
+    OpenFiles own = new OpenFiles.Scanner(Path.of("/proc/self"), MOST_OWN_FILES).scan();
+    keepAll(
+        own.files().entrySet().stream()
+            .filter(open -> open.getValue().mount().filter(Mount::isNfs).isPresent())
+            .mapToInt(Map.Entry::getKey)
+            .toArray());
+  }
+
+  void keepAll(int... numbers) {
+    for (int from = 0; from < numbers.length; from += BATCH) {
+      int[] batch = Arrays.copyOfRange(numbers, from, Math.min(from + BATCH, numbers.length));
+      if (send(batch) == -Errno.EBADF) { // one of these files has been closed meanwhile
+        for (int number : batch) {
+          int _ = send(number);
+        }
+      }
+    }
+  }
+
+  private int send(int... numbers) {
+    return entrance.use(socket -> SocketCalls.sendDescriptor(socket, numbers));
+  }
+
+  /** Lets go of all kept files. This may hang if a file's server does. */
+  public void release() {
+    int dropped;
+    do {
+      dropped = exit.use(SocketCalls::discardDescriptors);
+    } while (dropped > 0);
   }
 
   /**

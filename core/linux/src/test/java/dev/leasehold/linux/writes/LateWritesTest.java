@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.Target.Device;
 import dev.leasehold.linux.Threads;
+import dev.leasehold.linux.ffi.Errno;
+import dev.leasehold.linux.ffi.FileSystemCalls;
+import dev.leasehold.linux.ffi.SocketCalls;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,6 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -99,6 +103,26 @@ class LateWritesTest {
         }
         assertThat(writer.wasCutOff()).isFalse();
       }
+    }
+  }
+
+  /** The peer of a socket sees the end only when the last reference to that socket is closed. */
+  @Test
+  void aCloseIsNotTheLastOneUntilTheKeptFilesAreReleased() throws Exception {
+    int[] ends = new int[2];
+    assertThat(SocketCalls.socketPair(ends)).isNotNegative();
+    byte[] probe = new byte[1];
+    try (KeptFiles files = new KeptFiles()) {
+      // More than one message carries, and one descriptor that is not open.
+      files.keepAll(IntStream.range(0, 300).map(i -> i == 299 ? 1 << 20 : ends[0]).toArray());
+      FileSystemCalls.close(ends[0]);
+      assertThat(SocketCalls.send(ends[1], probe, 0, 1)).isOne();
+      files.release();
+      while (SocketCalls.send(ends[1], probe, 0, 1) != -Errno.EPIPE) {
+        Thread.sleep(1); // a child process of another test may have a copy for a moment
+      }
+    } finally {
+      FileSystemCalls.close(ends[1]);
     }
   }
 
