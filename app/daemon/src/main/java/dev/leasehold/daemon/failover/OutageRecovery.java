@@ -13,6 +13,7 @@ import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Service;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceState;
@@ -320,6 +321,9 @@ public final class OutageRecovery implements Service, LeaseListener {
         return true;
       }
       fault = start(guest, stopped);
+      if (fault.isPresent() && isStillHeld(stopped)) {
+        return false; // no failure to count: the leases of this host's last boot have not run out
+      }
     } catch (LeaseException e) {
       fault = Optional.of("one of its leases cannot be read: " + e.detail());
     }
@@ -362,6 +366,25 @@ public final class OutageRecovery implements Service, LeaseListener {
         guest.toString(),
         KIND.encode(new Stopped(stopped.name(), stopped.disks(), leases).encode()));
     return Optional.of(result.failure());
+  }
+
+  /** Whether a lease of the guest still belongs to a former member that is not yet found dead. */
+  private boolean isStillHeld(Stopped stopped) throws LeaseException {
+    for (Held lease : stopped.leases()) {
+      LeaderRecord leader = manager.leases().readResource(lease.where());
+      boolean isOwnerAwaited =
+          manager.lockspaces().hostsIfKnown(Name.of(lease.lockspace())).stream()
+              .filter(
+                  host ->
+                      host.hostId() == leader.ownerId()
+                          && host.generation() == leader.ownerGeneration())
+              .anyMatch(
+                  host -> host.state() == HostState.UNKNOWN || host.state() == HostState.FAIL);
+      if (!leader.isFree() && leader.lver() == lease.lver() && isOwnerAwaited) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private boolean isJoined(String lockspace) {

@@ -17,6 +17,7 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.HostEvent;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
@@ -167,6 +168,24 @@ class OutageTest {
           long begun = lab.time.bootNanos();
           successor.join(1, 1);
           assertThat(lab.since(begun)).isBetween(68.0, USUAL_TIME);
+        });
+  }
+
+  /** Else one renewal, which was under way at the farewell, would end the doubt. */
+  @Test
+  void aLateClaimIsNoneOfTheRenewalsThatEndADoubt() {
+    Lab.run(
+        lab -> {
+          LeaderRecord free = lab.record(1).inLeaseholdFormat(Optional.empty());
+          LeaderRecord joined = free.deltaAcquired(1, Name.ofOwner("owner"), 5, 1);
+          Witness witness = new Witness(2, lab.host("witness").clock);
+          witness.doubt(Set.of(1L));
+          witness.look(1, joined.deltaRenewed(10, 1, HostEvent.NONE));
+          witness.look(1, free.deltaAcquired(1, Name.ofOwner("loser"), 11, 1));
+          witness.look(1, joined.deltaRenewed(12, 1, HostEvent.NONE));
+          assertThat(witness.doubted()).containsExactly(1L);
+          witness.look(1, joined.deltaRenewed(14, 1, HostEvent.NONE));
+          assertThat(witness.doubted()).isEmpty();
         });
   }
 

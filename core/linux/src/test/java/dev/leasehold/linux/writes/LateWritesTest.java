@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.Target.Device;
 import dev.leasehold.linux.Threads;
-import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.SocketCalls;
 import java.io.IOException;
@@ -112,13 +111,14 @@ class LateWritesTest {
     int[] ends = new int[2];
     assertThat(SocketCalls.socketPair(ends)).isNotNegative();
     byte[] probe = new byte[1];
+    int brokenPipe = 32; // EPIPE
     try (KeptFiles files = new KeptFiles()) {
       // More than one message carries, and one descriptor that is not open.
       files.keepAll(IntStream.range(0, 300).map(i -> i == 299 ? 1 << 20 : ends[0]).toArray());
       FileSystemCalls.close(ends[0]);
       assertThat(SocketCalls.send(ends[1], probe, 0, 1)).isOne();
       files.release();
-      while (SocketCalls.send(ends[1], probe, 0, 1) != -Errno.EPIPE) {
+      while (SocketCalls.send(ends[1], probe, 0, 1) != -brokenPipe) {
         Thread.sleep(1); // a child process of another test may have a copy for a moment
       }
     } finally {
