@@ -117,6 +117,9 @@ final class OrderlyEnd {
         service.status("goes on for " + waitsFor(told));
       }
       ServiceJob job = ServiceJob.now(context.environment().variables());
+      if (job == ServiceJob.SHUTDOWN || job == ServiceJob.LAST_OF_SHUTDOWN) {
+        context.manager().outages().depart();
+      }
       // The snapshot is from before leaveUnused, which thus has had its turn after the last
       // release.
       if (isReplaced(job) || shutdown.poll(job, resources, context.clock().bootNanos())) {

@@ -97,6 +97,7 @@ final class OutageKeeper {
   /** Whether this host is leaving, and its host id is not known to be given back. */
   private volatile boolean isUnreleased;
 
+  private volatile boolean isDeparting;
   private volatile Optional<String> fault = Optional.empty();
 
   /** Only the task that saves the notes uses this field. */
@@ -184,6 +185,11 @@ final class OutageKeeper {
         term.counted().isPresent() && policy().stream().anyMatch(OutagePolicy::failsOverFast);
     Duration quarter = term.shortTime().dividedBy(4);
     return isFast ? shorter(quarter, FAST_RENEWAL) : quarter;
+  }
+
+  /** See {@link Outages#depart}. */
+  void depart() {
+    isDeparting = true;
   }
 
   /** The host id is about to be given back. Whoever takes it needs two io timeouts to join. */
@@ -324,7 +330,7 @@ final class OutageKeeper {
     if (question.isOverdue()) {
       overdueAskerAt = services.clock().bootNanos();
     }
-    boolean isLeaving = term.isFrozen() || lockspace.leaving().isPresent();
+    boolean isLeaving = isDeparting || term.isFrozen() || lockspace.leaving().isPresent();
     boolean isOutage = question.isOverdue() || term.isOverdue() || isUnreleased;
     if (isLeaving && isOutage && witness.partFrom(hostId)) {
       notesDue.raise();

@@ -27,6 +27,11 @@ record OutageManager(Services services, LockspaceTable table) implements Outages
   }
 
   @Override
+  public void depart() {
+    table.list().forEach(lockspace -> lockspace.outages().depart());
+  }
+
+  @Override
   public Optional<OutageView> view(Name lockspace) {
     return keeper(lockspace).flatMap(OutageKeeper::view);
   }

@@ -27,6 +27,12 @@ public interface Outages {
    */
   void want(Name lockspace, Member host);
 
+  /**
+   * Says that this host is shutting down. From now on a host that asks during an outage gets a
+   * farewell, also in a lockspace that cannot be left because its leases cannot be released.
+   */
+  void depart();
+
   /** This host's outage state; empty if it has no delta lease in the lockspace. Does no I/O. */
   Optional<OutageView> view(Name lockspace);
 }

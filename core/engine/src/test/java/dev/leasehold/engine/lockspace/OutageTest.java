@@ -276,4 +276,29 @@ class OutageTest {
           assertThat(staying.heard("lost")).isEmpty();
         });
   }
+
+  /** The leases of its guests cannot be released, so it never leaves the lockspace. */
+  @Test
+  void aHostThatShutsDownWithLeasesSaysFarewell() {
+    Lab.run(
+        lab -> {
+          convert(lab);
+          TestHost leaving = lab.host("kvm1");
+          TestHost staying = lab.host("kvm2");
+          leaving.lockspaces.outages().use(Lab.NAME, Lab.PATH, new LinkedPort(leaving, staying));
+          staying.lockspaces.outages().use(Lab.NAME, Lab.PATH, new LinkedPort(staying, leaving));
+          leaving.join(1, 1);
+          staying.join(2, 1);
+          lab.sleep(10);
+          lab.storage.always(_ -> true, Fault.EIO);
+          lab.sleep(10);
+
+          leaving.lockspaces.outages().depart();
+          lab.sleep(5);
+          staying.lockspaces.outages().use(Lab.NAME, Lab.PATH, new LonePort());
+          lab.sleep(30);
+
+          assertThat(staying.heard("lost")).isEmpty();
+        });
+  }
 }
