@@ -18,6 +18,9 @@ final class CommonOutage {
   /** The hosts have their storage back at most so many seconds apart. */
   private static final long RECONNECT = 150;
 
+  /** A transfer that hung ends at most so many seconds after the storage is back. */
+  private static final long SLOWEST_RELEASE = 20;
+
   private final World world;
   private final Dice dice;
   private boolean isUnderWay;
@@ -75,8 +78,10 @@ final class CommonOutage {
     boolean isFeltByAll = shortest > 8L * plan.longestTimeout() * SECOND;
     long spread = isFeltByAll ? Math.min(RECONNECT * SECOND, longest - shortest) : 0;
     DiskFaults.Outage how = dice.chance(0.7) ? DiskFaults.Outage.HANGS : DiskFaults.Outage.FAILS;
+    // The outage lasts until the last transfer has ended. The long time has some room for that.
+    long latest = longest + 4 * io - SLOWEST_RELEASE * SECOND;
     for (Machine machine : world.machines()) {
-      long nanos = shortest + dice.between(0, spread + 1);
+      long nanos = Math.min(latest, shortest + dice.between(0, spread + 1));
       world.scheduler().after(dice.between(0, io), () -> machine.losePath(how, nanos));
     }
     Machine victim = dice.pick(world.machines());
