@@ -16,7 +16,7 @@ import java.util.function.Consumer;
  * provably gone; write; wait; read back.
  */
 final class DeltaAcquire {
-  // How often the record is looked at while its owner may be alive (8, item 20).
+  // How often the record is polled while its owner may be alive (8, item 20).
   private static final Duration POLL = Duration.ofSeconds(3);
 
   private final OwnRecord own;
@@ -63,12 +63,14 @@ final class DeltaAcquire {
     }
     Written written = take(found);
     while (aRivalMayHaveJoined(found)) {
-      // Then its record was overwritten, and its leases are of the generation that we have taken.
-      // It finds out and ends its holders, at the latest by its watchdog; then ours is a new one.
+      // We may have overwritten the rival's record, and its leases have the generation that we have
+      // taken. The rival finds out and stops its holders, at the latest by its watchdog. Wait for
+      // that, then take a new generation.
       found = awaitGone(readOwn(written));
       written = take(found);
     }
-    // Nobody else can have joined by now. Before, our record may be one that came too late.
+    // Only now is it certain that nobody else has joined. Earlier, our write may have been too
+    // late.
     left.accept(written.hold());
     Duration delay = timing.deltaShortDelay(found.record().ioTimeout());
     Found confirmed = readBack(written, delay);
@@ -78,7 +80,7 @@ final class DeltaAcquire {
           confirmed.record().toBuilder().timestamp(clock.monotonicSeconds()).build();
       written = write(confirmed, fresh);
     }
-    // Paused for so long that what we took has run out again.
+    // This process may have been paused for so long that the new lease has run out.
     own.validity(written).ensureValid();
     return written;
   }
@@ -95,7 +97,7 @@ final class DeltaAcquire {
     int recorded = first.record().ioTimeout();
     long seen = clock.bootNanos();
     boolean rebooted = wroteBeforeReboot(first.record());
-    // Only a daemon that runs prolongs its lease, so this machine's former one has not.
+    // Only a running daemon prolongs its lease, so this machine's former daemon has not.
     boolean wasHere = predecessor.filter(member -> member.signed(first.record())).isPresent();
     long generation = first.record().ownerGeneration();
     while (true) {
@@ -126,8 +128,8 @@ final class DeltaAcquire {
   }
 
   /**
-   * Taking its host id would give away the leases of a host that may still write: where leases
-   * never expire, no watchdog has ended it.
+   * Refuses to take the id of an unresponsive host where leases never expire. No watchdog has reset
+   * that host, so it may still write, and taking its id would give away its leases.
    */
   private void refuseIfNeverExpires(LeaderRecord record, boolean rebooted) throws LeaseException {
     if (record.hasFlag(LeaderRecord.NO_TIMEOUT)
@@ -143,10 +145,10 @@ final class DeltaAcquire {
   }
 
   /**
-   * Whether our machine wrote it, and nothing is left of that time, as far as can be known: it is a
-   * predecessor, or has a timestamp that this boot has not reached, since timestamps of one machine
-   * only grow until it is rebooted (8, item 0). It is watched for a while all the same: a clone of
-   * the machine has its name, and its journal.
+   * Whether this machine wrote the record before its last boot, as far as can be known. That is so
+   * if the record is a predecessor's, or has a timestamp that this boot has not reached: timestamps
+   * of one machine only grow until it is rebooted (8, item 0). The record is still watched for a
+   * while, because a clone of the machine has the same name and journal.
    */
   private boolean wroteBeforeReboot(LeaderRecord record) {
     return predecessor.map(member -> member.holds(record)).orElse(false)
@@ -156,7 +158,10 @@ final class DeltaAcquire {
             && Long.compareUnsigned(record.timestamp(), clock.monotonicSeconds()) > 0);
   }
 
-  /** A look that fails is no sign of life; only the one that decides must succeed. */
+  /**
+   * Reads the record. A failed read counts as no change, except that the deciding read must
+   * succeed.
+   */
   private Found poll(Found previous, boolean decides) throws LeaseException {
     try {
       return read();
@@ -187,8 +192,9 @@ final class DeltaAcquire {
   }
 
   /**
-   * No rival can have written as well, so nothing is to be waited for. The owner must be gone all
-   * the same: sanlock 5 takes the host id of a living one (docs/spec/sanlock-5.md 4).
+   * Takes the host id by compare-and-write. No rival can have written as well, so there is no
+   * read-back delay. The owner must still be gone first, although sanlock 5 takes the host id of a
+   * live one (docs/spec/sanlock-5.md 4).
    */
   private Written swap(Found found) throws LeaseException {
     try {
@@ -207,7 +213,10 @@ final class DeltaAcquire {
     return took >= timing.shortestReadBack(found.record().ioTimeout()).toNanos();
   }
 
-  /** Time stamps are of before the write, so that others see this moment or a later one (1.3). */
+  /**
+   * Writes our record. Its times are taken before the write, so that other hosts see it at that
+   * moment or later (1.3).
+   */
   private Written write(Found found, LeaderRecord mine) throws LeaseException {
     long bootNanos = clock.bootNanos();
     // A rival that found the record free as well sees our write when it reads back, but only if
@@ -243,7 +252,10 @@ final class DeltaAcquire {
     return new Found(own.read(), started);
   }
 
-  /** Shows the area, at most every 2N; for the sake of the other hosts' signs of life only. */
+  /**
+   * Reads the area for the observer, at most every 2N. This only serves to watch the other hosts'
+   * renewals.
+   */
   private void observe() {
     long now = clock.bootNanos();
     boolean due = !observed || now - lastObserved >= timing.renewal().toNanos();

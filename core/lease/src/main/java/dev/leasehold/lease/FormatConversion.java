@@ -25,7 +25,7 @@ public final class FormatConversion {
   /**
    * Converts what can be converted now, and leaves the delta leases alone that are in use.
    *
-   * @param timeout of each transfer
+   * @param timeout the deadline of each transfer
    * @throws LeaseException what {@link DeltaRecords#read} throws; I/O
    */
   public static void convertUnused(

@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Whether the owner of a lease is gone, waiting for as long as it takes to know (the loop of
- * docs/spec/algorithms.md 3.2). In doubt the owner is alive.
+ * Finds out whether the owner of a lease is gone, and waits for as long as that takes (the loop of
+ * docs/spec/algorithms.md 3.2). In doubt the owner counts as alive.
  */
 record OwnerLiveness(
     DiskSet disks,
@@ -25,7 +25,7 @@ record OwnerLiveness(
   private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
 
   /**
-   * What was found out. An owner that is alive is an exception.
+   * The result of {@link #judge}. A live owner is not a result: it is reported by an exception.
    *
    * @param leaderChanged the leader record changed meanwhile: start again. Else the owner does not
    *     hold the lease any more: run a ballot
@@ -38,7 +38,7 @@ record OwnerLiveness(
   /**
    * Judges the owner.
    *
-   * @param leader owned, and not by us
+   * @param leader a leader record that names another host as owner
    * @throws LeaseException ACQUIRE_IDLIVE, ACQUIRE_OWNED_RETRY with the leader; EPERM if called
    *     off; faults of the owner's delta record, which are no proof of anything; I/O
    */
@@ -55,7 +55,7 @@ record OwnerLiveness(
     Optional<HostSighting> cached = env.hosts().sighting(owner);
     Watch watch = new Watch(cached.filter(sighting -> showsOwner(sighting, leader)));
     while (true) {
-      // Before the read: what it shows is not older than this.
+      // Take the time before the read, whose result cannot be older than that.
       long before = env.clock().bootNanos();
       LeaderRecord delta = env.hosts().readDelta(owner);
       if (isDeclaredDead(delta, owner, leader.ownerGeneration())) {
@@ -109,7 +109,7 @@ record OwnerLiveness(
         && sighting.record().ownerGeneration() == leader.ownerGeneration();
   }
 
-  /** Whether the owner has nothing of that generation any more, without looking at any clock. */
+  /** Whether that generation of the owner has left or was declared dead. No clock is involved. */
   static boolean isOver(LeaderRecord delta, long owner, long generation) {
     return isDeclaredDead(delta, owner, generation) || hasLeft(delta, owner, generation);
   }
@@ -118,14 +118,14 @@ record OwnerLiveness(
    * Whether the owner has left its lockspace or joined it anew. A record of yet another owner id,
    * or one that an older generation set free, is not taken for that, unlike in sanlock: somebody
    * overwrote what the owner had written, and it may not have noticed yet (docs/bugs-found.md 7).
-   * It is waited for like a silent one.
+   * Such an owner is waited for like an unresponsive one.
    */
   private static boolean hasLeft(LeaderRecord delta, long owner, long generation) {
     int age = Long.compareUnsigned(delta.ownerGeneration(), generation);
     return delta.isFree() ? age >= 0 : delta.ownerId() == owner && age > 0;
   }
 
-  /** Somebody has made sure that this host is off, in the generation that has the lease. */
+  /** Whether the owner was declared dead, in the generation that has the lease or a later one. */
   private static boolean isDeclaredDead(LeaderRecord delta, long owner, long generation) {
     return delta.hasFlag(LeaderRecord.DECLARED_DEAD)
         && delta.ownerId() == owner
@@ -133,8 +133,8 @@ record OwnerLiveness(
   }
 
   /**
-   * The owner is silent where leases never expire: no watchdog need stand behind them, so silence
-   * proves nothing, however long, and there is nothing to wait for.
+   * Refuses a lease whose owner does not renew, in a lockspace where leases never expire. Such a
+   * host need not have a watchdog, so no wait can prove that it is gone.
    */
   private Verdict silent(LeaderRecord leader, LeaderRecord delta, ErrorCode code)
       throws LeaseException {
@@ -165,8 +165,8 @@ record OwnerLiveness(
     }
 
     /**
-     * Whether the record had been looked at before; if not, this look is the first. It counts from
-     * the end of the read, since the owner may have written in the middle of it.
+     * Starts the watch with this read, unless it has begun; returns whether it had. The time counts
+     * from the end of the read, since the owner may have written in the middle of it.
      */
     boolean begin(LeaderRecord delta) {
       if (begun) {
@@ -193,7 +193,7 @@ record OwnerLiveness(
           .isDead(since, before, ioTimeout(delta));
     }
 
-    /** The longer one, should the two differ. */
+    /** The owner's io timeout: the longer one, if the cached and the current record differ. */
     private int ioTimeout(LeaderRecord delta) {
       return Math.max(
           env.timing().orOwn(delta.ioTimeout()),
@@ -220,7 +220,10 @@ record OwnerLiveness(
         leader);
   }
 
-  /** Written for the owner by a third host: maybe after the owner had released it already. */
+  /**
+   * Whether the owner has released the lease although the leader record names it. That can happen
+   * if a third host wrote the record late on the owner's behalf.
+   */
   static boolean hasGivenUpUnasked(DiskSet disks, LeaderRecord leader) {
     if (leader.writeId() == leader.ownerId() || leader.ownerId() > disks.geometry().maxHosts()) {
       return false;

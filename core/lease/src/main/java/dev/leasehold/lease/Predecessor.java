@@ -7,41 +7,42 @@ import java.util.OptionalLong;
 
 /**
  * A member that this very machine was, and of which nothing is left: neither a process that it held
- * leases for, nor a write. It was booted since, which its journal tells; or this very program had
- * that host lease, and has seen to it. Never known from the disk.
+ * leases for, nor a write. Either the journal shows that the machine was rebooted since, or this
+ * process had that host lease and has stopped its holders. This is never concluded from the disk.
  *
- * @param owner how it signed its delta lease
- * @param generation of its host id: one has one user only
+ * @param owner the owner name in the member's delta lease
+ * @param generation the member's generation, which no other owner of the host id has
  * @param renewed the timestamp that it wrote last; empty if that is not known
  * @param isProven false if only its daemon is known to be gone. Such a member is waited for like
  *     any other host, but by the usual time: a daemon that is gone prolongs no lease
  */
 public record Predecessor(Name owner, long generation, OptionalLong renewed, boolean isProven) {
 
-  /** One that is proven to be gone. */
+  /** Creates a predecessor that is proven to be gone. */
   public Predecessor(Name owner, long generation, OptionalLong renewed) {
     this(owner, generation, renewed, true);
   }
 
-  /** One that is not proven to be gone. */
+  /** Creates a predecessor of which only the daemon is known to be gone. */
   public static Predecessor unproven(Name owner, long generation) {
     return new Predecessor(owner, generation, OptionalLong.empty(), false);
   }
 
-  /** One of which it is not known how long it lived. */
+  /** Creates a proven predecessor whose last renewal is not known. */
   public Predecessor(Name owner, long generation) {
     this(owner, generation, OptionalLong.empty());
   }
 
   /**
-   * Whether this is its record, not given back. Where it is known what it wrote last, no other one
-   * counts: what landed later may have wiped out the record of a host that had taken the id.
+   * Whether this proven predecessor still holds the record. If its last renewal is known, only that
+   * record counts: a write that landed later may have wiped out the record of a host that had taken
+   * the id.
    */
   public boolean holds(LeaderRecord record) {
     return isProven && signed(record) && renewed.orElse(record.timestamp()) == record.timestamp();
   }
 
-  /** Whether this record is of its membership and not given back, whichever renewal it may be. */
+  /** Whether the record belongs to this predecessor and is not free, whichever renewal it is. */
   public boolean signed(LeaderRecord record) {
     return !record.isFree()
         && record.ownerGeneration() == generation
@@ -49,8 +50,8 @@ public record Predecessor(Name owner, long generation, OptionalLong renewed, boo
   }
 
   /**
-   * Whether it is the very record that it wrote last. Nobody has renewed that since, as a clone of
-   * this machine would have.
+   * Whether the record is the last one that this predecessor wrote. Then nobody has renewed it
+   * since, as a clone of this machine would have.
    */
   boolean wroteLast(LeaderRecord record) {
     return renewed.isPresent() && holds(record);

@@ -12,21 +12,21 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The hosts that said they hold a lease shared, as somebody sees them who owns it exclusively
- * (docs/spec/algorithms.md 3.7): the living stand in the way, the dead do not.
+ * Judges the hosts that have marked a lease as shared, for a host that has won it exclusively
+ * (docs/spec/algorithms.md 3.7): live ones stand in the way, dead ones do not.
  *
  * <p>Unlike sanlock, nobody overwrites a dead sharer's sector: its host id may be used again, and
  * such a write, landing after the lease of whoever sent it has run out, would wipe out what the new
  * user of the id has written: a shared mode, or an accepted value of a ballot (docs/bugs-found.md
  * 4). So what a dead sharer left stays until its host id acquires that lease again, and is judged
- * anew each time: two more reads.
+ * anew each time, which costs two more reads.
  */
 record SharedHolders(DiskSet disks, LeaseEnvironment env) {
 
   /**
-   * Which of them may be alive.
+   * Finds the shared holders that may be alive.
    *
-   * @param seen hosts whose mode block said SHARED; our own is not looked at
+   * @param seen hosts whose mode block said SHARED; our own is ignored
    * @return their host ids
    * @throws LeaseException I/O, or faults of a delta record: then it is not known who lives
    */
@@ -43,7 +43,7 @@ record SharedHolders(DiskSet disks, LeaseEnvironment env) {
     return living;
   }
 
-  /** The generation that holds it shared by now, if any; on several disks the latest. */
+  /** The generation in which a host shares the lease now, if any; on several disks the latest. */
   private OptionalLong sharedGeneration(long hostId) throws LeaseException {
     return disks.readHostSectors(hostId).stream()
         .map(HostSector::mode)
@@ -68,7 +68,7 @@ record SharedHolders(DiskSet disks, LeaseEnvironment env) {
     int age = Long.compareUnsigned(last.ownerGeneration(), generation);
     boolean seenLeft =
         age > 0 || (age == 0 && last.timestamp() == 0) || last.hasFlag(LeaderRecord.DECLARED_DEAD);
-    // The clock is read first, so that every promise counts that was given until then.
+    // Read the clock first, so that every promise given until then counts.
     long before = env.clock().bootNanos();
     long since =
         env.timing()

@@ -18,7 +18,7 @@ import java.time.Duration;
  */
 public record Timing(
     int ioTimeout, int watchdogFire, HostPublications published, Promises promises) {
-  /** The W of a host while it is not known: a year. */
+  /** The W in seconds that is assumed while a host's own is not known: a year. */
   private static final int UNKNOWN_FIRE = 365 * 24 * 3600;
 
   /** What sanlock's hosts use unless told otherwise. */
@@ -110,7 +110,7 @@ public record Timing(
    * These times with the W by which another host may be found dead. A host can take a longer W for
    * as long as its lease lasts, so only what was read of it after that time counts.
    *
-   * @param sinceBootNanos our clock when the host's last sign of life had just been read
+   * @param sinceBootNanos our clock when the host's last renewal had just been read
    * @param ownerIoTimeout No of that host; 0 stands for our own N
    */
   public Timing provenOf(long hostId, long sinceBootNanos, int ownerIoTimeout) {
@@ -130,7 +130,7 @@ public record Timing(
     return Duration.ofSeconds(2L * ioTimeout);
   }
 
-  /** 8N: no renewal for so long and the lockspace is lost. */
+  /** 8N: the time without a renewal after which the lockspace is lost. */
   public Duration renewalFail() {
     return Duration.ofSeconds(8L * ioTimeout);
   }
@@ -156,8 +156,8 @@ public record Timing(
   }
 
   /**
-   * 4No + 5 s: a host without a sign of life for longer is silent. On slow storage it may renew as
-   * seldom as that, when a transfer times out and is made once more.
+   * 4No + 5 s: a host that has not renewed for longer counts as unresponsive. On slow storage it
+   * may renew as seldom as that, when a transfer times out and is made once more.
    *
    * @param ioTimeout No of that host in seconds
    */
@@ -166,8 +166,8 @@ public record Timing(
   }
 
   /**
-   * 8No + W: once a host has been seen without a sign of life for <em>more</em> than this, it was
-   * reset by its watchdog (docs/spec/algorithms.md 1.3).
+   * 8No + W: once a host has been seen without a renewal for <em>more</em> than this, it was reset
+   * by its watchdog (docs/spec/algorithms.md 1.3).
    *
    * @param ownerIoTimeout No of that host; 0 (not recorded) stands for our own N
    */
@@ -176,12 +176,12 @@ public record Timing(
   }
 
   /**
-   * Whether a host without a sign of life since {@code sinceBootNanos} is provably gone: more than
+   * Whether a host that has not renewed since {@code sinceBootNanos} is provably gone: more than
    * 8No + W whole seconds have passed. Whole seconds, because hosts that run C compare truncated
    * values, and nobody may be declared dead earlier by us than by them.
    *
-   * @param sinceBootNanos our clock when the sign of life had just been read, or later
-   * @param nowBootNanos our clock before the read that still found no newer sign was started
+   * @param sinceBootNanos our clock when the last renewal had just been read, or later
+   * @param nowBootNanos our clock before the read that still found no newer renewal was started
    * @param ownerIoTimeout No of that host; 0 stands for our own N
    */
   public boolean isDead(long sinceBootNanos, long nowBootNanos, int ownerIoTimeout) {
@@ -219,14 +219,14 @@ public record Timing(
     return Duration.ofMillis(1990L * Math.max(recorded(recordedIoTimeout), 1));
   }
 
-  /** That of a record, or our own N where it has 0. */
+  /** The io timeout of a record in seconds, or our own N if the record has 0. */
   public int orOwn(int recordedIoTimeout) {
     return recordedIoTimeout == 0 ? ioTimeout : recorded(recordedIoTimeout);
   }
 
   /**
-   * The io timeout in a record, as far as it can be that of a host: hosts write one byte. More than
-   * that is a mistake of whoever made the record, and nobody waits a day for it.
+   * Limits a recorded io timeout to 255 s, since hosts write only one byte. A larger value is a
+   * mistake of whoever made the record, and nobody should wait a day because of it.
    */
   public static int recorded(int ioTimeout) {
     return Math.min(ioTimeout, 0xFF);
