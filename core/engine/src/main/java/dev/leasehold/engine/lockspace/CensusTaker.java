@@ -15,9 +15,9 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Looks at a lockspace for the hosts that there are, when somebody asks and the last look is a
- * second old. The looks of the renewals are too far apart for that (see {@link HostCensus}).
- * Thread-safe; nobody waits for another's look.
+ * Reads a lockspace to find which hosts exist, on demand and if the last read is a second old. The
+ * reads of the renewals are too far apart for that (see {@link HostCensus}). Thread-safe; no caller
+ * waits for another caller's read.
  */
 final class CensusTaker {
   private static final long LOOK_AGAIN_NANOS = 1_000_000_000L;
@@ -36,13 +36,13 @@ final class CensusTaker {
     this.clock = clock;
   }
 
-  /** One that is good for a moment; empty if none can be had now. */
+  /** Returns a census that is valid now; empty if there is none. */
   Optional<HostCensus> current() {
     if (isOld() && looking.compareAndSet(false, true)) {
       try {
         last = Optional.of(look());
       } catch (LeaseException e) {
-        // Then every host counts; what is wrong with the storage, the renewals tell.
+        // Without a census every host is scanned. The renewals report trouble with the storage.
         last = Optional.empty();
       } finally {
         looking.set(false);
@@ -75,7 +75,10 @@ final class CensusTaker {
     return hostId;
   }
 
-  /** Nearly all records are equal, and comparing them is much cheaper than checking them. */
+  /**
+   * Whether a record equals the next one. Nearly all do, and comparing is much cheaper than
+   * checking.
+   */
   private static boolean equalsNext(MemorySegment bytes, Geometry geometry, long hostId) {
     long own = geometry.deltaOffset(hostId);
     long next = geometry.deltaOffset(hostId + 1);
@@ -83,7 +86,9 @@ final class CensusTaker {
     return MemorySegment.mismatch(bytes, own, own + size, bytes, next, next + size) < 0;
   }
 
-  /** As the lockspace was formatted; what cannot be trusted may be anybody's. */
+  /**
+   * Whether the record is still as it was formatted. A record that fails its checks counts as used.
+   */
   private boolean isNeverUsed(LeaderRecord record) {
     return record.isDelta(lockspace)
         && record.ownerId() == 0

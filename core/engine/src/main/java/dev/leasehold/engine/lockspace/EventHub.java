@@ -16,7 +16,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 /** The subscribers to the events of one lockspace (docs/spec/algorithms.md 4.5). Thread-safe. */
 final class EventHub {
 
-  /** Places per lockspace, as sanlock has them. */
+  /** The most subscriptions of one lockspace, as in sanlock. */
   static final int PLACES = 32;
 
   /** Events that wait for a subscriber before it counts as too slow. */
@@ -31,9 +31,9 @@ final class EventHub {
   }
 
   /**
-   * A new subscription.
+   * Adds a subscription.
    *
-   * @throws LeaseException ENOCSI all places taken; ENOENT the lockspace is gone
+   * @throws LeaseException ENOCSI if there are too many; ENOENT if the lockspace is gone
    */
   EventSubscription subscribe() throws LeaseException {
     Subscription subscription = new Subscription(tasks.newSignal());
@@ -53,7 +53,7 @@ final class EventHub {
   /**
    * Gives an event to every subscriber.
    *
-   * @return how many were dropped because they do not read
+   * @return how many subscribers were dropped because they do not read
    */
   int deliver(ReceivedEvent event) {
 
@@ -77,7 +77,7 @@ final class EventHub {
       this.changed = changed;
     }
 
-    /** False when this very event made it too slow. */
+    /** Queues an event. Returns false if the queue was full, which ends the subscription. */
     boolean offer(ReceivedEvent event) {
       boolean tooSlow;
       synchronized (this) {

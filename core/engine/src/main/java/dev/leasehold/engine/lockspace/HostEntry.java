@@ -18,19 +18,19 @@ import java.util.OptionalLong;
 /**
  * One host of a {@link HostStatusTable}, which guards it.
  *
- * <p>What the record says of the host is taken over only from a record that passes the checks; that
- * it changed counts as a sign of life all the same (docs/spec/algorithms.md 8, item 22), because a
- * sector torn by the storage was being written by somebody.
+ * <p>Only a record that passes the checks is believed. But any change of the record counts as a
+ * renewal (docs/spec/algorithms.md 8, item 22), because a sector torn by the storage was being
+ * written by somebody.
  */
 final class HostEntry {
   private static final LeaderRecord NEVER_USED = LeaderRecord.ofHost(0, 0, Name.EMPTY);
 
   private final long hostId;
 
-  /** As last read, good or bad: only for telling whether it changed. */
+  /** The record as last read, valid or not; used only to detect changes. */
   private LeaderRecord last = NEVER_USED;
 
-  /** As last read when it passed the checks. */
+  /** The last record that passed the checks. */
   private LeaderRecord good = NEVER_USED;
 
   /** The highest generation of all good records; a late write may bring an older one back. */
@@ -55,7 +55,10 @@ final class HostEntry {
     return entry;
   }
 
-  /** Takes a look at its record; true if owner, generation or timestamp changed. */
+  /**
+   * Takes the host's record from a new read. Returns true if owner, generation or timestamp
+   * changed.
+   */
   boolean seen(LeaderRecord record, Name lockspace, long now) {
     boolean changed =
         record.ownerId() != last.ownerId()
@@ -72,7 +75,9 @@ final class HostEntry {
     return changed;
   }
 
-  /** When its record, if it is used, was first seen as it is. */
+  /**
+   * The host's current record and when it was first seen; empty if the record is free or unused.
+   */
   Optional<Resumption.Seen> seen() {
     if (free() || lastLive.isEmpty()) {
       return Optional.empty();
@@ -82,19 +87,27 @@ final class HostEntry {
         new Resumption.Seen(hostId, last.ownerId(), last.ownerGeneration(), last.timestamp(), at));
   }
 
-  /** After the first look: the program before this one has seen the same record, or another one. */
+  /**
+   * Called after the first read. If the previous process saw the same record, the time without a
+   * renewal counts from then.
+   */
   void goOn(Resumption.Seen before) {
     if (before.isLike(last.ownerId(), last.ownerGeneration(), last.timestamp())) {
       lastLive = OptionalLong.of(before.bootNanos());
     }
   }
 
-  /** What its record, just seen and good, proves: see {@link PauseDetector#look}. */
+  /**
+   * The time that our clocks have missed according to the record just read; see {@link
+   * PauseDetector#look}.
+   */
   long missedTime(LeaderRecord record, OptionalLong previousLook, long now) {
     return lastWasGood ? pauses.look(record, previousLook, now) : 0;
   }
 
-  /** Whether the sector, just seen changed, has something for host {@code own}. */
+  /**
+   * Whether the sector, which has just changed, has the notification bit of host {@code own} set.
+   */
   boolean addresses(DeltaSector sector, long own) {
     return lastWasGood && hostId != own && sector.bitmap().contains(own);
   }
@@ -110,7 +123,7 @@ final class HostEntry {
         new ReceivedEvent(own, event.generation(), event.event(), event.data(), hostId, from));
   }
 
-  /** Whether a request of this host is to be looked at: not too soon after the last one. */
+  /** Accepts a request of this host, unless the last one was accepted too recently. */
   boolean acceptRequest(long now, long intervalNanos) {
     if (lastRequest.isPresent() && now - lastRequest.getAsLong() < intervalNanos) {
       return false;
@@ -119,32 +132,32 @@ final class HostEntry {
     return true;
   }
 
-  /** Whether {@code state} is another one than was told last. */
+  /** Records {@code state} as reported, and returns whether it differs from the last report. */
   boolean tell(HostState state) {
     boolean changed = told != state;
     told = state;
     return changed;
   }
 
-  /** Whether its record was ever other than never used. */
+  /** Whether the host's record was ever seen in use. */
   boolean everUsed() {
     return lastLive.isPresent();
   }
 
   /**
-   * Whether its record passed the checks at the last look. If not, as when it carries a flag of a
-   * newer sanlock whose hosts may live without renewing, its silence proves nothing.
+   * Whether the host's record passed the checks at the last read. If not, a lack of renewals proves
+   * nothing: the record may have a flag of a newer sanlock whose hosts may live without renewing.
    */
   boolean trusted() {
     return lastWasGood;
   }
 
-  /** Whether its last good record is free or was never used. */
+  /** Whether the host's last valid record is free or was never used. */
   boolean free() {
     return everGood && good.isFree();
   }
 
-  /** Its last good record. */
+  /** The host's last valid record. */
   LeaderRecord record() {
     return good;
   }
@@ -158,10 +171,10 @@ final class HostEntry {
   }
 
   /**
-   * For the lease algorithms. Unlike in sanlock the first look is no sign of life, only the moment
-   * from which silence counts: else the leases of a host that was gone before we joined would be
-   * refused as held by a live one until the second look. So that look must not seem to be the last
-   * one at which the record had changed.
+   * The host as the lease algorithms see it. Unlike in sanlock, the first read does not count as a
+   * renewal, but only starts the timeout. Otherwise the leases of a host that died before we joined
+   * would be refused as held by a live host until the second read. So the first read must never
+   * look like a last read at which the record changed.
    */
   HostSighting sighting(long firstCheck, long lastCheck) {
     boolean onlySeenOnce = lastLive.isPresent() && lastLive.getAsLong() == firstCheck;

@@ -18,10 +18,11 @@ import java.util.Set;
 import java.util.random.RandomGenerator;
 
 /**
- * Chooses the host id to try next: the one that is provably its own, else the one this host had
- * last if it is free, else the lowest free one that was used before, else the lowest free one;
- * after a lost race any of the first few, so that hosts which start together part. The choice is
- * only a guess: whether the id is ours is decided by the delta lease. Not thread-safe.
+ * Chooses the host id to try next. The order is: the id that is provably this host's own, the id
+ * that it had last if that is free, the lowest free id that was used before, the lowest free id.
+ * After a lost race it picks at random among the first few, so that hosts which start together
+ * choose differently. The choice is only a guess: the delta lease decides whether the id is ours.
+ * Not thread-safe.
  */
 final class HostIdChooser {
   /** One host's record as the choice sees it. */
@@ -31,15 +32,15 @@ final class HostIdChooser {
     }
   }
 
-  /** What a record is to us. */
+  /** The state of a host id's record, from this host's point of view. */
   enum Use {
-    /** Nobody has it. */
+    /** No host has the id. */
     FREE,
     /** Held by an earlier instance of this host that is known to be gone. */
     OURS,
     /** Held by another host, or by an earlier start of this one. */
     HELD,
-    /** It fails its checks: not to be touched. */
+    /** The record fails its checks, and must not be touched. */
     BAD
   }
 
@@ -95,7 +96,7 @@ final class HostIdChooser {
             .toList();
     Optional<Slot> ours = open.stream().filter(slot -> slot.use() == Use.OURS).findFirst();
     if (ours.isPresent()) {
-      return OptionalLong.of(ours.get().hostId()); // else others take it for a host that is dead
+      return OptionalLong.of(ours.get().hostId()); // else other hosts take that id for a dead host
     }
     List<Long> candidates =
         open.stream()
@@ -109,14 +110,14 @@ final class HostIdChooser {
     if (choice.preferred().isPresent() && candidates.contains(choice.preferred().getAsLong())) {
       return choice.preferred();
     }
-    // As many as there may be rivals: the window doubles with every race that was lost.
+    // Spread over as many ids as there may be rivals: the window doubles with every lost race.
     int window = (int) Math.min(candidates.size(), 1L << Math.min(busy.size(), 16));
     return OptionalLong.of(candidates.get(random.nextInt(window)));
   }
 
   /**
-   * Whether leases that were made for the hosts there were so far may have no room for this id: it
-   * was never used, and everything below the next step in their size was.
+   * Whether existing leases may have no room for this id, because it is above the next lease size
+   * that fits all ids used so far.
    */
   boolean outgrowsLeases(List<Slot> slots, long hostId) {
     long highest = slots.stream().filter(Slot::wasUsed).mapToLong(Slot::hostId).max().orElse(0);
@@ -125,8 +126,8 @@ final class HostIdChooser {
   }
 
   /**
-   * An id whose record did not change between two looks, to be taken over with the long wait; the
-   * preferred one first, then the lowest.
+   * An id whose record did not change between two reads, to be taken over with the long wait. The
+   * preferred id comes first, then the lowest.
    */
   OptionalLong nextStale(List<Slot> before, List<Slot> after, Set<Long> claimed) {
     List<Long> stale = new ArrayList<>();
@@ -146,7 +147,7 @@ final class HostIdChooser {
     return OptionalLong.of(stale.contains(preferred) ? preferred : stale.getFirst());
   }
 
-  /** A try ended with "in use": this id is not tried again. */
+  /** Records that an id turned out to be in use, so that it is not tried again. */
   void busy(long hostId) {
     busy.add(hostId);
   }

@@ -37,7 +37,7 @@ final class HostIdSearch {
   private final StopSwitch stop;
 
   /**
-   * @param place name and place; its host id is not looked at
+   * @param place the lockspace's name, path and offset; its host id is ignored
    */
   HostIdSearch(
       Services services,
@@ -55,12 +55,12 @@ final class HostIdSearch {
     this.stop = new StopSwitch(services.clock(), services.tasks());
   }
 
-  /** Whether it is for that name and place; the host id is not looked at. */
+  /** Whether this search is for that name, path and offset; the host id is ignored. */
   boolean isFor(LockspaceSpec wanted) {
     return place.matches(wanted.withHostId(0));
   }
 
-  /** Ends it; a join that is under way is ended by leaving its lockspace. */
+  /** Calls the search off. A join that is under way is ended by leaving its lockspace. */
   void callOff() {
     stop.callOff();
   }

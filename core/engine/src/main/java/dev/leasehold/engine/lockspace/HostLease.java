@@ -13,7 +13,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Whether our host lease in one lockspace is still good: the judgement on which every grant hangs.
+ * Decides whether our host lease in one lockspace is still good. Every grant depends on this
+ * decision.
  *
  * <p>It is good until its {@link LeaseTerm} ends, which is usually 8N after the last successful
  * renewal. That is judged by the boot-time clock, which counts suspended time (safety rule 4 of
@@ -23,7 +24,7 @@ import java.util.Set;
  */
 final class HostLease {
 
-  /** What tells that others may have taken our leases already. */
+  /** The renewal errors which mean that other hosts may have taken our leases already. */
   private static final Set<ErrorCode> TAKEN =
       EnumSet.of(ErrorCode.RENEW_OWNER, ErrorCode.RENEW_DEAD_EXT);
 
@@ -41,7 +42,7 @@ final class HostLease {
   private long missedNanos;
 
   /**
-   * @param term knows of the join already
+   * @param term the lease's term, in which the join is already confirmed
    * @param joined the hold that the join ended with
    * @param onLoss called once, without a lock, by whoever finds the loss; must not block
    */
@@ -65,13 +66,13 @@ final class HostLease {
     return term.runsOut() - missedNanos;
   }
 
-  /** How long it is still good without another renewal; zero if it is not. */
+  /** How long the lease stays good without another renewal; zero if it is lost or has run out. */
   Duration remaining() {
     long left = expiresAt() - clock.bootNanos();
     return lost().isPresent() || left < 0 ? Duration.ZERO : Duration.ofNanos(left);
   }
 
-  /** Why it was lost, if it was; looks at the clock first. */
+  /** Checks the clocks for expiry, and returns the loss if the lease is lost. */
   Optional<Loss> check() {
     long boot = clock.bootNanos();
     long monotonic = clock.monotonicSeconds();
@@ -103,15 +104,15 @@ final class HostLease {
             + " pauses it: other hosts have renewed meanwhile";
   }
 
-  /** Why it was lost, if that was found; the clock is not looked at. */
+  /** The loss that was already detected, if any. Does not check the clocks. */
   synchronized Optional<Loss> lost() {
     return loss;
   }
 
   /**
-   * Returns if it is good at this moment.
+   * Returns normally if the lease is good at this moment.
    *
-   * @throws LeaseException ENOSPC
+   * @throws LeaseException ENOSPC if it is lost
    */
   void ensureValid(String lockspace) throws LeaseException {
     Optional<Loss> found = check();
@@ -120,7 +121,7 @@ final class HostLease {
     }
   }
 
-  /** Gives it up for good; only the first reason counts. */
+  /** Marks the lease as lost for good; only the first reason counts. */
   void lose(LossReason reason, String words) {
     boolean taken =
         reason == LossReason.REPLACED
@@ -137,11 +138,11 @@ final class HostLease {
   }
 
   /**
-   * This machine stood still since the last renewal, and none of its clocks counted that. If the
-   * lease has run out by that, others may have taken our leases: how long it was is not known well
-   * enough to grant a graceful period.
+   * Accounts for time since the last renewal in which this machine was paused and none of its
+   * clocks ran. If the lease has run out because of that, other hosts may have taken our leases,
+   * and the length of the pause is too uncertain to grant a graceful period.
    *
-   * @param time about how long
+   * @param time the approximate length of the pause
    */
   void missed(Duration time) {
     if (time.isZero() || !clock.mayStandStill()) {
@@ -154,7 +155,7 @@ final class HostLease {
     check();
   }
 
-  /** An attempt to renew begins. */
+  /** Records the start of an attempt to renew. */
   void attempting() {
     long now = clock.monotonicSeconds();
     synchronized (this) {
@@ -162,12 +163,12 @@ final class HostLease {
     }
   }
 
-  /** A renewal reached the disk. */
+  /** Records a renewal that reached the disk. */
   void renewed(DeltaHold next, boolean late) {
     long now = clock.bootNanos();
     boolean lapsed;
     synchronized (this) {
-      // Judged against the success before: the pause may have been inside of this very renewal.
+      // Judge by the previous renewal: this process may have been paused during the present one.
       lapsed = late || next.bootNanos() >= expiresAt();
       renewedTooLate |= now >= expiresAt() + fireNanos();
       if (lapsed || renewedTooLate) {
@@ -183,12 +184,12 @@ final class HostLease {
     }
   }
 
-  /** A renewal failed; whether its write took effect is not known. */
+  /** Records a failed renewal; whether its write took effect is not known. */
   synchronized void failed(LeaseException cause) {
     lastFailure = Optional.of(cause);
   }
 
-  /** Our record was overwritten. */
+  /** Records that our record was overwritten, which loses the lease. */
   void corrupted(LeaseException cause) {
     synchronized (this) {
       lastFailure = Optional.of(cause);
@@ -197,20 +198,20 @@ final class HostLease {
     lose(LossReason.CORRUPT, "our record was overwritten: " + cause.detail());
   }
 
-  /** It had run out before a renewal could be written. */
+  /** Records that the lease ran out before a renewal could be written. */
   void expired() {
     lose(LossReason.EXPIRED, "the host lease ran out in a pause of this process");
   }
 
   /**
-   * Whether others may have taken the leases in spite of the last renewal: before it reached the
-   * disk, or because our record is not where they look. Then the watchdog is not fed any more.
+   * Whether other hosts may have taken the leases in spite of the last renewal, because it reached
+   * the disk too late or our record is not where they read. The watchdog is not fed any more then.
    */
   synchronized boolean tooLateForWatchdog() {
     return renewedTooLate || loss.map(Loss::leasesMayBeTaken).orElse(false);
   }
 
-  /** The watchdog has been told the present end of the lease. */
+  /** Records that the watchdog has been told the present end of the lease. */
   synchronized void watchdogFed() {
     fedUntil = term.runsOut();
   }
@@ -226,7 +227,7 @@ final class HostLease {
 
   /**
    * Whether others may take the leases soon or already: our record is not renewed in time, or is
-   * not ours any more. False as long as it is renewed, also after the loss.
+   * not ours any more. False as long as the record is renewed, also after the loss.
    */
   boolean isRunOut() {
     long boot = clock.bootNanos();

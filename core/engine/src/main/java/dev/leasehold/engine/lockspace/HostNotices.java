@@ -13,8 +13,8 @@ import java.util.TreeMap;
 import java.util.stream.LongStream;
 
 /**
- * What this host tells the others with its renewals: one event and a bit per host, each for a while
- * (docs/spec/algorithms.md 4.5). Times are boot-time nanoseconds. Thread-safe.
+ * The notifications that this host sends with its renewals: one event and a bit per host, each for
+ * a while (docs/spec/algorithms.md 4.5). Times are boot-time nanoseconds. Thread-safe.
  */
 final class HostNotices {
 
@@ -34,7 +34,7 @@ final class HostNotices {
     this.keepNanos = keepNanos;
   }
 
-  /** Has a host look at the request records of its leases. */
+  /** Sets a host's notification bit, which makes it read the request records of its leases. */
   synchronized void notifyHost(long hostId, long now) {
     // Our own bit is never set; an owner id read from a damaged lease may have no bit at all.
     if (hostId != ownHostId && hostId >= 1 && hostId <= maxHosts) {
@@ -43,9 +43,10 @@ final class HostNotices {
   }
 
   /**
-   * Sets or clears what is told; the cases are tested in the order of docs/spec/wire.md 4.20.
+   * Sets or clears the event and its bits; the cases are tested in the order of docs/spec/wire.md
+   * 4.20.
    *
-   * @throws LeaseException EBUSY if another event is still being told
+   * @throws LeaseException EBUSY if another event is still being sent
    */
   synchronized void setEvent(long hostId, HostEvent wanted, Set<HostEventFlag> flags, long now)
       throws LeaseException {

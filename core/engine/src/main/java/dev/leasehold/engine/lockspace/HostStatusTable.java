@@ -30,11 +30,11 @@ import java.util.TreeMap;
 final class HostStatusTable {
 
   /**
-   * What a look at the area brought.
+   * The result of one read of the area.
    *
-   * @param events for us
+   * @param events the events for this host
    * @param examine whether somebody has a request for a lease of ours
-   * @param changed hosts whose state is another one than at the look before
+   * @param changed hosts whose state has changed since the previous read
    * @param missed time that our clocks have not counted since about then, see {@link PauseDetector}
    */
   record ScanResult(
@@ -47,7 +47,7 @@ final class HostStatusTable {
   private final long requestIntervalNanos;
   private final NavigableMap<Long, HostEntry> hosts = new TreeMap<>();
 
-  /** What the program before this one saw last. */
+  /** The records of other hosts as the previous process last saw them. */
   private final List<Resumption.Seen> noted;
 
   private Optional<LockspaceIdentity> identity = Optional.empty();
@@ -60,7 +60,8 @@ final class HostStatusTable {
   /**
    * @param requestIntervalNanos how long after an accepted request of a host another one is
    *     accepted
-   * @param noted what the program before this one saw last: a host that is silent is so since then
+   * @param noted the records that the previous process last saw; for an unchanged record, the time
+   *     without a renewal counts from then
    */
   HostStatusTable(
       Geometry geometry,
@@ -81,8 +82,8 @@ final class HostStatusTable {
    * Evaluates a complete read of the area. No copy of the area is kept, because whoever can write
    * it could fill 8 MiB in each lockspace.
    *
-   * @param started before the read: what it does not show had not happened by then
-   * @param ended after the read: what it shows had happened by then
+   * @param started the time before the read: what the read does not show had not happened by then
+   * @param ended the time after the read: what the read shows had happened by then
    */
   synchronized ScanResult look(MemorySegment area, long started, long ended) {
     OptionalLong previousLook = looked ? OptionalLong.of(lastLookStarted) : OptionalLong.empty();
@@ -133,12 +134,12 @@ final class HostStatusTable {
     return differs < 0 ? known : host + 1 + differs / size;
   }
 
-  /** Time that our clocks have not counted since the first look, see {@link PauseDetector}. */
+  /** Time that our clocks have not counted since the first read, see {@link PauseDetector}. */
   synchronized Duration missed() {
     return Duration.ofNanos(missedNanos);
   }
 
-  /** For the program after this one. */
+  /** The records seen of all hosts, for the next process. */
   synchronized List<Resumption.Seen> seen() {
     return hosts.values().stream().flatMap(host -> host.seen().stream()).toList();
   }
@@ -153,7 +154,7 @@ final class HostStatusTable {
     return changes;
   }
 
-  /** Of the lockspace; empty if it had none at the last look. */
+  /** The lockspace's identity; empty if it had none at the last read. */
   synchronized Optional<LockspaceIdentity> identity() {
     return identity;
   }
@@ -162,7 +163,7 @@ final class HostStatusTable {
     return geometry;
   }
 
-  /** Whether the area was looked at yet. */
+  /** Whether the area has been read yet. */
   synchronized boolean looked() {
     return looked;
   }
@@ -192,7 +193,7 @@ final class HostStatusTable {
     return hosts.values().stream().filter(HostEntry::everUsed).map(h -> view(h, now)).toList();
   }
 
-  /** One host, also if it was never seen. */
+  /** The view of one host, even if it was never seen. */
   synchronized HostView view(long hostId, long now) {
     return view(entry(hostId), now);
   }
@@ -230,9 +231,9 @@ final class HostStatusTable {
   }
 
   /**
-   * The verdict. Differs from docs/spec/algorithms.md 4.4 in one point: DEAD needs a look at the
-   * area that still found no sign of life; without one, as when our own storage hangs or this host
-   * was suspended, it stays FAIL.
+   * The state of a host. This differs from docs/spec/algorithms.md 4.4 in one point: DEAD needs a
+   * read of the area after the timeout that still found no renewal. Without such a read, as when
+   * our own storage hangs or this host was suspended, the state stays FAIL.
    */
   private HostState state(HostEntry host, long now) {
     if (host.free()) {

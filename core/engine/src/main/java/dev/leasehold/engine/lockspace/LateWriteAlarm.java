@@ -11,8 +11,8 @@ import java.util.Set;
 
 /**
  * Tells the listeners of one lost lockspace that a holder was stopped, but that what it wrote may
- * still land, and when this host is reset for that. Usually it has landed within milliseconds, and
- * nothing is told. Not thread-safe.
+ * still land, and when this host is reset for that. Usually the writes land within milliseconds,
+ * and nothing is reported. Not thread-safe.
  */
 final class LateWriteAlarm {
   private static final long PATIENCE = Duration.ofSeconds(1).toNanos();
@@ -46,7 +46,10 @@ final class LateWriteAlarm {
     }
   }
 
-  /** Our record is still renewed: nobody takes the leases, and no reset comes. */
+  /**
+   * The message for the case that our record is still renewed, so that nobody takes the leases and
+   * no reset is coming.
+   */
   private String words(LateWriter writer) {
     return ("%s is lost, and cannot be joined again yet: %s was stopped, but what it wrote may"
             + " still reach %s. See that this storage answers; if it is gone for good, restart"
@@ -62,7 +65,7 @@ final class LateWriteAlarm {
     return Optional.of(Duration.ofNanos(Math.max(0, membership.lease().resetAt() - now)));
   }
 
-  /** Nobody uses the lockspace any more. */
+  /** Called when nobody uses the lockspace any more; withdraws an earlier alarm. */
   void over() {
     if (!told.isEmpty()) {
       told.clear();

@@ -108,7 +108,7 @@ final class LeaseTerm implements RenewalTerms {
     return offer.map(next -> OutageTerms.strictest(counted, next.terms())).orElse(counted);
   }
 
-  /** Has the next renewals written in this way. The host's notes must allow for it already. */
+  /** Sets how the next renewals are written. The host's notes must already allow for that. */
   synchronized void offer(Offer next) {
     offer = Optional.of(next);
   }
@@ -123,7 +123,10 @@ final class LeaseTerm implements RenewalTerms {
     return end;
   }
 
-  /** A witness counts from the moment at which a write that names it begins. */
+  /**
+   * Gives a renewal its format and terms. A witness counts from the moment at which a write that
+   * names it begins.
+   */
   @Override
   public synchronized LeaderRecord state(LeaderRecord renewal, long bootNanos) {
     Offer next = offer.orElse(new Offer(renewal.hasLeaseholdFormat(), renewal.outageTerms()));
@@ -141,7 +144,7 @@ final class LeaseTerm implements RenewalTerms {
     return next.hasLeaseholdFormat() ? renewal.inLeaseholdFormat(terms) : renewal.inSanlockFormat();
   }
 
-  /** A record is known to be the one on the disk. Only now are its former witnesses dropped. */
+  /** Records that this hold is the one on the disk. Only now are its former witnesses dropped. */
   synchronized void confirmed(DeltaHold hold) {
     Duration goodFor = goodFor(hold.terms());
     long safeUntil = hold.bootNanos() + goodFor.toNanos();
@@ -218,7 +221,7 @@ final class LeaseTerm implements RenewalTerms {
     return true;
   }
 
-  /** The lease is lost, and is never prolonged again. */
+  /** Stops all further prolonging, because the lease is lost. */
   synchronized void freeze() {
     isFrozen = true;
   }

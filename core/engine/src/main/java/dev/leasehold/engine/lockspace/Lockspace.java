@@ -89,7 +89,9 @@ final class Lockspace {
     return outages;
   }
 
-  /** How long a host is told something, and the least time between accepted requests of a host. */
+  /**
+   * How long a notification bit stays set; also the least time between accepted requests of a host.
+   */
   Duration tellsFor() {
     int configured = services.config().get(Setting.SET_BITMAP);
     return configured == 0 ? timing.setBitmap() : Duration.ofSeconds(configured);
@@ -100,7 +102,7 @@ final class Lockspace {
     return stop;
   }
 
-  /** Raised at every change of state, and to have the check task look now. */
+  /** Raised at every change of state, and to wake the monitor task. */
   Tasks.Signal changed() {
     return changed;
   }
@@ -109,17 +111,20 @@ final class Lockspace {
     return state;
   }
 
-  /** It failed to be joined, or was left; at most a late write keeps it on a list. */
+  /**
+   * Whether the join has failed or the lockspace was left. Only a late write can still keep it on a
+   * list.
+   */
   synchronized boolean over() {
     return over;
   }
 
-  /** Why it could not be joined. */
+  /** Why the lockspace could not be joined. */
   synchronized Optional<LeaseException> joinFailure() {
     return joinFailure;
   }
 
-  /** Set once its host lease was acquired. */
+  /** The membership; present once the host lease was acquired. */
   synchronized Optional<Membership> membership() {
     return membership;
   }
@@ -133,19 +138,19 @@ final class Lockspace {
     seenHosts = Optional.of(table);
   }
 
-  /** The join waits by the io timeout that its record had before, not by the one it writes. */
+  /** Records the io timeout that our record had before the join, by which the join waits. */
   synchronized void setFormerIoTimeout(int ioTimeout) {
     formerIoTimeout = Math.max(formerIoTimeout, ioTimeout);
   }
 
-  /** Whether somebody asked to leave it, and why. */
+  /** Why somebody asked to leave the lockspace; empty if nobody did. */
   synchronized Optional<LossReason> leaving() {
     return leaving;
   }
 
   /**
-   * For the table: asks to leave it; only the first reason counts. One that is gone on with has
-   * holders, so it is joined first, and then left as every other.
+   * Asks to leave the lockspace; only the first reason counts. A lockspace that is being resumed
+   * has holders, so it is joined first, and then left like any other.
    */
   void leave(LossReason reason) {
     boolean callOff;
@@ -159,7 +164,10 @@ final class Lockspace {
     changed.raise();
   }
 
-  /** For the table: joined, unless somebody asked to leave meanwhile. */
+  /**
+   * Called by the table: marks the lockspace as joined, unless somebody asked to leave it
+   * meanwhile.
+   */
   synchronized boolean becomeJoined(Membership joined) {
     if (leaving.isPresent() && options.former().isEmpty()) {
       return false;
@@ -169,19 +177,22 @@ final class Lockspace {
     return true;
   }
 
-  /** For the table: nobody uses it any more. */
+  /** Called by the table when nobody uses the lockspace any more. */
   synchronized void becomeRemoving() {
     state = LockspaceState.REMOVING;
   }
 
-  /** For the table: over; a late write may keep it on the removing list. */
+  /**
+   * Called by the table when the lockspace has ended. A late write may keep it on the removing
+   * list.
+   */
   synchronized void becomeEnded(Optional<LeaseException> failure) {
     state = LockspaceState.REMOVING;
     over = true;
     joinFailure = failure;
   }
 
-  /** Its holders are stopped from now on; true if they were not before. */
+  /** Records that the holders are being stopped. Returns true on the first call. */
   synchronized boolean beginKilling() {
     boolean first = !killing;
     killing = true;
@@ -217,9 +228,9 @@ final class Lockspace {
     return usedByOrphans;
   }
 
-  /** For the program after this one. */
+  /** The state of this lockspace for the next process. */
   Resumption.Joined resumption() {
-    // The end is read last, because an older renewal with a newer end is true as well.
+    // Read the end last: an older renewal with a newer end is still a true statement.
     Resumption.Joined joined =
         Resumption.Joined.of(
             view(),
@@ -228,7 +239,10 @@ final class Lockspace {
     return joined.goodUntil(term.goodUntil());
   }
 
-  /** The same while the lease of a former program is prolonged, and its storage is waited for. */
+  /**
+   * The state for the next process while the previous process's lease is being prolonged and the
+   * storage has not answered yet; empty otherwise.
+   */
   Optional<Resumption.Joined> prolongedResumption() {
     return options
         .former()
@@ -244,7 +258,7 @@ final class Lockspace {
         .orElse(Duration.ZERO);
   }
 
-  /** It at this moment. */
+  /** A snapshot of the lockspace. */
   LockspaceView view() {
     Optional<HostLease> lease = membership().map(Membership::lease);
     boolean dead = lease.map(held -> held.check().isPresent()).orElse(false);

@@ -43,7 +43,10 @@ final class LockspaceLife {
   private final Timing timing;
   private final Optional<JoinOptions.Former> former;
 
-  /** The record on the disk may be younger than the journal says, so it is asked in any case. */
+  /**
+   * The end of the first try to resume. The record on the disk may be newer than the journal says,
+   * so it is read even if the lease seems to have run out.
+   */
   private final long firstTryEnds;
 
   private Optional<WatchdogGuard> connected = Optional.empty();
@@ -58,7 +61,7 @@ final class LockspaceLife {
     this.firstTryEnds = services.clock().bootNanos() + timing.io().toNanos();
   }
 
-  /** The whole life. Ends with the lockspace off every list. */
+  /** Joins, renews and leaves. When this returns, the lockspace is on no list. */
   void run() {
     if (former.filter(before -> before.noted().lost()).isPresent()) {
       failed(ErrorCode.ENOSPC.fault(spec + " was lost, or being left"));
@@ -80,7 +83,10 @@ final class LockspaceLife {
     }
   }
 
-  /** After a restart in an outage the lease is prolonged while the storage is waited for. */
+  /**
+   * Opens the lockspace's file. After a restart during an outage, the lease is prolonged while this
+   * waits for the storage.
+   */
   private BlockStore open() throws LeaseException {
     if (former.filter(before -> before.noted().goodUntil().isPresent()).isPresent()) {
       lockspace.outages().hold(former.get().noted().renewed().member(), connectWatchdog());
@@ -89,7 +95,9 @@ final class LockspaceLife {
     return patiently(timeout -> services.open(spec.path(), true, timeout));
   }
 
-  /** Those of the program before this one, whose host lease could not be gone on with. */
+  /**
+   * Whether the previous process may have left holders, and its host lease could not be resumed.
+   */
   private boolean hasUnguardedHolders() {
     return former.isPresent() && lockspace.membership().isEmpty();
   }
@@ -106,7 +114,9 @@ final class LockspaceLife {
     }
   }
 
-  /** They are stopped as if this program had lost the lockspace itself. */
+  /**
+   * Stops the holders of the previous process, as if this process had lost the lockspace itself.
+   */
   private void stopHolders(JoinOptions.Former before, LeaseException why) {
     HostStatusTable seen = hostsOf(lockspace.view().geometry().orElse(Geometry.SECTOR_512));
     Membership lost = new Membership(lockspace, Optional.empty(), seen, before.noted().renewed());
@@ -125,10 +135,11 @@ final class LockspaceLife {
     watchdog.close();
     lost.events().close();
     services.holders().lockspaceGone(lost);
-    // Whoever waits for its end need not wait for what follows.
+    // Callers that wait for the end of the lockspace need not wait for what follows.
     table.toSettling(lockspace, Optional.empty());
-    // Landing after the next join, it would set the record back; landing late, it may have wiped
-    // out that of a host that has taken our id since.
+    // Wait for the previous process's writes. One that landed after the next join would set the
+    // record back. One that lands late may wipe out the record of a host that has taken our id
+    // since.
     long soon = services.clock().bootNanos() + timing.io().toNanos();
     boolean _ = awaitFormerWrites(before, this::always);
     if (services.clock().bootNanos() < soon) {
@@ -150,7 +161,9 @@ final class LockspaceLife {
     return true;
   }
 
-  /** Only a join can fail with one of these; a joined lockspace ends by being lost or left. */
+  /**
+   * Reports a failed join. A joined lockspace never fails this way: it ends by being lost or left.
+   */
   private void tellFailure(LeaseException why) {
     services.tell(listener -> listener.joinFailed(spec, why));
   }
@@ -251,7 +264,8 @@ final class LockspaceLife {
   private Membership join(
       DeltaLease delta, LeaseArea area, HostStatusTable seen, WatchdogGuard watchdog)
       throws LeaseException {
-    // Looking at the others from the start lets a live owner be told alive right after the join.
+    // Watch the other hosts from the start, so that a live owner is known as such right after the
+    // join.
     AreaObserver observer =
         (bytes, started, ended) -> {
           var _ = seen.look(bytes, started, ended);
@@ -275,7 +289,7 @@ final class LockspaceLife {
       membership.ensureValid();
       joined = table.toJoined(lockspace, membership);
     } finally {
-      // Whoever has leases from before runs on: they are guarded until he has ended.
+      // Resumed holders keep running, so they stay guarded until they have exited.
       if (!joined && former.isEmpty()) {
         undo(delta, watchdog);
       }
@@ -299,7 +313,10 @@ final class LockspaceLife {
     services.tell(listener -> listener.joining(spec, hold.member()));
   }
 
-  /** Guests that run need renewals more than a watchdog, which is told again with each. */
+  /**
+   * Arms the watchdog. When resuming, a failure is only logged: running guests need their renewals,
+   * and each renewal tries the watchdog again.
+   */
   private void arm(WatchdogGuard watchdog, DeltaHold hold) throws LeaseException {
     try {
       watchdog.live(hold.timestamp(), lockspace.term().expirySeconds());
@@ -312,8 +329,8 @@ final class LockspaceLife {
   }
 
   /**
-   * The host lease of the program before this one, as old as it is: from here on it is watched and
-   * renewed like that of a program that ran on.
+   * Resumes the host lease of the previous process, at its present age. From here on it is
+   * monitored and renewed as if that process had kept running.
    */
   private DeltaHold resume(DeltaLease delta, LeaseArea area, JoinOptions.Former before)
       throws LeaseException {
@@ -333,10 +350,10 @@ final class LockspaceLife {
   }
 
   /**
-   * Its end does not end what it wrote (docs/spec/late-writes.md), and nothing may be written
-   * before that has landed.
+   * Waits for the writes of the previous process, which may land after its exit
+   * (docs/spec/late-writes.md). Nothing may be written before they have.
    *
-   * @param sleep waits for that long; false if there is no more reason to
+   * @param sleep waits for the given time; returns false to give up
    * @return whether nothing can land any more
    */
   private boolean awaitFormerWrites(JoinOptions.Former before, Predicate<Duration> sleep) {
@@ -357,8 +374,8 @@ final class LockspaceLife {
   }
 
   /**
-   * Whoever goes on from a former program has all the time that its host lease is good, and no
-   * more: an error of the storage does not decide about it.
+   * Runs a read. When resuming, it is retried for as long as the host lease is good, and no longer,
+   * so that a storage error alone does not end the lease.
    */
   private <T> T patiently(Read<T> read) throws LeaseException {
     while (true) {
@@ -376,7 +393,7 @@ final class LockspaceLife {
     }
   }
 
-  /** To go on from a former program. */
+  /** The time that is left to resume the previous process's host lease; zero for a new join. */
   private Duration timeLeft() {
     if (former.isEmpty()) {
       return Duration.ZERO;
@@ -385,7 +402,7 @@ final class LockspaceLife {
     return Duration.ofNanos(Math.max(0, end - services.clock().bootNanos()));
   }
 
-  // Nobody can have used the lockspace yet.
+  // Undoes a join. Nobody can have used the lockspace yet.
   private void undo(DeltaLease delta, WatchdogGuard watchdog) {
     try {
       watchdog.clear();
@@ -398,8 +415,8 @@ final class LockspaceLife {
   private void leave(Membership membership, DeltaLease delta, BlockStore store) {
     boolean isReleased = false;
     if (writesHaveLanded(membership)) {
-      // A renewal that lands late may put our record back over that of a host that has taken our
-      // id since: then it tells nothing.
+      // A renewal that lands late may put our record back over that of a host that has taken our id
+      // since. Our record then proves nothing, so it is remembered only if no write is in flight.
       lockspace.outages().releasing();
       isReleased = release(delta);
       if (!isReleased && store.unsettledWrites() == 0) {

@@ -63,8 +63,8 @@ public final class LockspaceManager implements Lockspaces {
   private final List<HostIdSearch> searches = new ArrayList<>();
 
   /**
-   * @param table shared with those who hold leases
-   * @param holders who knows the holders
+   * @param table the table of lockspaces, shared with the lease commands
+   * @param holders finds and stops the holders
    */
   public LockspaceManager(
       EnginePorts ports,
@@ -157,7 +157,7 @@ public final class LockspaceManager implements Lockspaces {
     return awaitJoined(lockspace);
   }
 
-  /** Whether there was one. */
+  /** Calls off the matching searches, and returns whether there were any. */
   private boolean callOff(Predicate<HostIdSearch> which) {
     List<HostIdSearch> found;
     synchronized (searches) {
@@ -207,7 +207,7 @@ public final class LockspaceManager implements Lockspaces {
 
   private Optional<Lockspace> leave(LockspaceSpec spec, boolean onlyIfUnused)
       throws LeaseException {
-    // While a search is between two tries its host id is anybody's guess.
+    // Between two tries a search has no host id, so only a request for any host id matches it.
     boolean searching = spec.hostId() == 0 && callOff(search -> search.isFor(spec));
     Optional<Lockspace> found = table.find(spec);
     if (found.isEmpty() && !searching) {
@@ -221,7 +221,7 @@ public final class LockspaceManager implements Lockspaces {
 
   private void leave(Lockspace lockspace, boolean onlyIfUnused) throws LeaseException {
     Name name = lockspace.spec().name();
-    // Who has leases in one that is gone on with is not known yet.
+    // While a lockspace is being resumed, its holders are not known yet, so it counts as used.
     boolean used =
         lockspace
             .membership()
@@ -276,7 +276,10 @@ public final class LockspaceManager implements Lockspaces {
     joined(lockspace).identify();
   }
 
-  /** A renewal that was on its way wipes it out, and the host would live on (handover.md 5). */
+  /**
+   * Repeats a declaration of death for one renewal interval. A renewal that was in flight would
+   * overwrite the mark, and the host would count as alive again (handover.md 5).
+   */
   private void keepDead(Membership member, Member dead) {
     Duration time = FencedHost.interval(member.table().view(dead.hostId(), 0).ioTimeout());
     long end = services.clock().bootNanos() + time.toNanos();
@@ -379,7 +382,7 @@ public final class LockspaceManager implements Lockspaces {
     table.changed().awaitThat(() -> table.list().stream().allMatch(Lockspace::over));
   }
 
-  /** Accepts no more lockspaces if there is none; whether that is so now. */
+  /** Stops accepting lockspaces if there is none now. Returns whether it has stopped. */
   public boolean closeIfEmpty() {
     return table.closeIfEmpty();
   }
@@ -438,7 +441,7 @@ public final class LockspaceManager implements Lockspaces {
     if (!format.neverExpires()) {
       return services.config().format().of(fresh);
     }
-    // Hosts with sanlock 3 would take the leases of a silent host: the version keeps them out.
+    // Hosts with sanlock 3 would take an unresponsive host's leases; the version keeps them out.
     LeaderRecord newer = LeaseFormat.SANLOCK_5.of(fresh);
     return newer.toBuilder().flags(newer.flags() | LeaderRecord.NO_TIMEOUT).build();
   }
@@ -468,7 +471,7 @@ public final class LockspaceManager implements Lockspaces {
     return Duration.ofSeconds(services.config().ioTimeout());
   }
 
-  /** An area that exists. */
+  /** An existing lockspace area, with the sizes that are read from it. */
   private LeaseArea area(BlockStore store, long offset) throws LeaseException {
     return new LeaseArea(store, offset, DeltaRecords.probe(store, offset, 0, ioTimeout()));
   }

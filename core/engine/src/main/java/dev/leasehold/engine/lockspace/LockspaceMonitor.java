@@ -16,7 +16,10 @@ import java.util.Optional;
  */
 final class LockspaceMonitor {
 
-  /** Nothing but a fault of ours is found by this: whatever it has to look at wakes it. */
+  /**
+   * The longest time between two checks. It only covers our own bugs: every real event wakes this
+   * task.
+   */
   private static final Duration TICK = Duration.ofSeconds(10);
 
   private static final Duration KILLING_TICK = Duration.ofMillis(200);
@@ -43,7 +46,7 @@ final class LockspaceMonitor {
     this.lateWrites = new LateWriteAlarm(membership, services);
   }
 
-  /** Until nobody uses the lockspace any more. */
+  /** Monitors the lockspace until it is lost or left, and nobody uses it any more. */
   void run() {
     boolean over = false;
     while (!over) {
@@ -70,7 +73,7 @@ final class LockspaceMonitor {
         reason == LossReason.REMOVED ? "it is being left" : "the engine is being shut down");
   }
 
-  /** How long to wait for the next look: not beyond the moment at which the lease runs out. */
+  /** How long to wait for the next check: not beyond the moment at which the lease runs out. */
   private Duration watch() {
     long now = services.clock().bootNanos();
     long next = Math.min(now + TICK.toNanos(), Math.min(lease.expiresAt(), warn(now)));
@@ -81,9 +84,9 @@ final class LockspaceMonitor {
    * Tells the listeners in good time that the leases will be lost: when no renewal has succeeded
    * for more than 4N, then every N. At 4N two renewals in a row are missing, which does not happen
    * to storage that works, and half of the time is left. For a fast failover these times are
-   * shorter, but a stall that promises cover is not told before 4N.
+   * shorter, but a stall that promises cover is not reported before 4N.
    *
-   * @return when to look again, boot-time nanoseconds
+   * @return when to check again, boot-time nanoseconds
    */
   private long warn(long now) {
     long success = lease.hold().bootNanos();
@@ -91,7 +94,7 @@ final class LockspaceMonitor {
     if (success != watchedHold) {
       watchedHold = success;
       nextAlarm = success + 4 * interval + 1;
-      // A renewal counts from its begin, so one that has hung for long ends no risk.
+      // A renewal counts from its start, so one that has hung for long does not end the risk.
       if (hasWarned && now < nextAlarm) {
         hasWarned = false;
         services.tell(listener -> listener.outOfRisk(membership.name()));
@@ -144,7 +147,7 @@ final class LockspaceMonitor {
 
   private void kill(Loss loss) {
     boolean tellOnly = lockspace.options().onLoss() == OnLoss.TELL_THEN_KILL;
-    // Asked to leave a lockspace that was lost before: no graceful phase any more (4.6).
+    // A request to leave ends the graceful phase, even if the lockspace was lost before (4.6).
     boolean toLeave = lockspace.leaving().isPresent() && !tellOnly;
     if (toLeave || services.clock().bootNanos() >= graceEnds(loss, tellOnly)) {
       services.holders().killStep(membership, KillPhase.KILL);
@@ -154,9 +157,9 @@ final class LockspaceMonitor {
   }
 
   /**
-   * As long as our record is renewed nobody takes the leases, and there is time for what was
-   * written to land; but whoever wants to leave, or to join again, is not kept waiting for ever by
-   * a server that does not come back.
+   * Cuts off the holders' pending writes when that is due. As long as our record is renewed, nobody
+   * takes the leases, so the writes have time to land. But a caller that wants to leave or rejoin
+   * is not kept waiting for ever by a server that does not come back.
    */
   private void cutOff(Loss loss) {
     Duration patience =
@@ -171,8 +174,8 @@ final class LockspaceMonitor {
 
   private long graceEnds(Loss loss, boolean tellOnly) {
     int grace = services.config().get(Setting.GRACE_PERIOD);
-    // The other half of the watchdog's time is for what was written: storage that does not answer
-    // keeps a process, and has to be cut off before the reset.
+    // The other half of the watchdog's time is for pending writes: storage that does not answer
+    // keeps a process from exiting, and has to be cut off before the reset.
     int half = services.config().get(Setting.WATCHDOG_FIRE_TIMEOUT) / 2;
     return switch (loss.reason()) {
       case EXPIRED, CORRUPT, REPLACED -> lease.graceEnds(Math.min(grace, half));

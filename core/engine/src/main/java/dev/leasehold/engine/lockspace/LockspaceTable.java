@@ -33,11 +33,11 @@ public final class LockspaceTable implements LockspaceDirectory {
 
   private final Name hostName;
   private final Tasks.Signal changed;
-  // That whose state has changed last is the first.
+  // Ordered by the last change of state, the most recent first.
   private final List<Lockspace> lockspaces = new ArrayList<>();
-  // To be gone on with; nobody else joins them.
+  // Lockspaces that are about to be resumed; no other join of them is accepted.
   private final List<Name> expected = new ArrayList<>();
-  // Where a record of this host may be left though it is no member, by place.
+  // Lockspaces in which this host may have left a record without being a member, by location.
   private final Map<LockspaceSpec, Resumption.Joined> left = new HashMap<>();
   private boolean closed;
 
@@ -57,16 +57,17 @@ public final class LockspaceTable implements LockspaceDirectory {
   }
 
   /**
-   * The program before this one had these. Joined anew, they would get a new generation, and other
-   * hosts would take the leases of the old one at once (docs/spec/algorithms.md 3.11).
+   * Reserves the lockspaces of the previous process for resuming. A new join would get a new
+   * generation, and other hosts would at once take the leases of the old one
+   * (docs/spec/algorithms.md 3.11).
    */
   public synchronized void expect(List<Name> lockspaces) {
     expected.addAll(lockspaces);
   }
 
   /**
-   * This host has left a lockspace without giving its host id back; but whoever had leases by it
-   * has ended, and nothing can land any more.
+   * Remembers that this host has left a lockspace without releasing its host id. All holders have
+   * exited, and no write can land any more.
    */
   synchronized void notGivenBack(Lockspace lockspace) {
     LockspaceView last = lockspace.view();
@@ -75,7 +76,10 @@ public final class LockspaceTable implements LockspaceDirectory {
     }
   }
 
-  /** This host has written its record. If the join is not finished, that stays. */
+  /**
+   * Remembers the record that a join has written, which stays on the disk if the join does not
+   * finish.
+   */
   synchronized void joining(Lockspace lockspace, DeltaHold hold) {
     JoinOptions options =
         JoinOptions.DEFAULT
@@ -87,8 +91,8 @@ public final class LockspaceTable implements LockspaceDirectory {
   }
 
   /**
-   * A write to our record may land at any time, also over that of a host that has taken our id
-   * since: then that it is there tells nothing.
+   * Forgets our record, because a write to it may still land, even over the record of a host that
+   * has taken our id since. Finding our record there then proves nothing.
    */
   synchronized void forgetRecord(Lockspace lockspace) {
     left.remove(lockspace.spec().withHostId(0));
@@ -112,7 +116,10 @@ public final class LockspaceTable implements LockspaceDirectory {
     return all;
   }
 
-  /** With what is known of that, so that this host comes back to its own record. */
+  /**
+   * Adds the record that this host has left in the lockspace as predecessor, so that the join
+   * returns to it.
+   */
   synchronized JoinOptions knowing(LockspaceSpec spec, JoinOptions options) {
     Resumption.Joined last = left.get(spec.withHostId(0));
     if (last == null) {
@@ -193,7 +200,7 @@ public final class LockspaceTable implements LockspaceDirectory {
     return lockspaces.stream().sorted(Comparator.comparing(Lockspace::state));
   }
 
-  /** Joined, then removing, then adding, the most recent first in each. */
+  /** All lockspaces: joined, then removing, then adding, the most recent first in each group. */
   synchronized List<Lockspace> list() {
     return all().toList();
   }
@@ -203,7 +210,7 @@ public final class LockspaceTable implements LockspaceDirectory {
     return all().filter(lockspace -> lockspace.spec().matches(wanted)).findFirst();
   }
 
-  /** Whether a lockspace of this engine is at that place, in whatever state. */
+  /** Whether a lockspace of this engine is at that path and offset, in whatever state. */
   synchronized boolean isInUse(LockspaceSpec place) {
     return all().anyMatch(lockspace -> samePlace(lockspace.spec(), place));
   }
@@ -224,7 +231,7 @@ public final class LockspaceTable implements LockspaceDirectory {
     return find(name).filter(lockspace -> lockspace.state() == LockspaceState.JOINED);
   }
 
-  /** From adding to joined; false if somebody asked to leave it meanwhile. */
+  /** Moves a lockspace from adding to joined; false if somebody asked to leave it meanwhile. */
   boolean toJoined(Lockspace lockspace, Membership membership) {
     synchronized (this) {
       if (!lockspace.becomeJoined(membership)) {
@@ -237,7 +244,7 @@ public final class LockspaceTable implements LockspaceDirectory {
     return true;
   }
 
-  /** From joined to removing: nobody uses it any more. */
+  /** Moves a lockspace that nobody uses any more from joined to removing. */
   void toRemoving(Lockspace lockspace) {
     synchronized (this) {
       lockspace.becomeRemoving();
@@ -246,12 +253,15 @@ public final class LockspaceTable implements LockspaceDirectory {
     raise(lockspace);
   }
 
-  /** It is left or failed to be joined, but a write to our record may still land. */
+  /**
+   * Ends a lockspace, but keeps it on the removing list because a write to our record may still
+   * land.
+   */
   void toSettling(Lockspace lockspace, Optional<LeaseException> joinFailure) {
     end(lockspace, joinFailure, true);
   }
 
-  /** Nothing of it is left. */
+  /** Ends a lockspace and takes it off every list. */
   void toEnded(Lockspace lockspace, Optional<LeaseException> joinFailure) {
     end(lockspace, joinFailure, false);
   }

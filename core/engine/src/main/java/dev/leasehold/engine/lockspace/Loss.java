@@ -4,11 +4,11 @@ package dev.leasehold.engine.lockspace;
 import dev.leasehold.engine.LossReason;
 
 /**
- * That a lockspace was given up, for good.
+ * The permanent loss of a lockspace.
  *
- * @param reason why
- * @param words why, for people
- * @param atBootNanos when that was found
+ * @param reason why it was lost
+ * @param words the reason as a message
+ * @param atBootNanos when the loss was detected
  * @param leasesMayBeTaken whether another host may have taken our leases already, so that holders
  *     get no time to stop in good order
  */

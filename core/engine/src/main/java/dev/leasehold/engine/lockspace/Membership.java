@@ -22,7 +22,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
 
-/** A lockspace from its join to its end, as it is given out. Thread-safe. */
+/** A lockspace from its join to its end, as the lease commands see it. Thread-safe. */
 final class Membership implements MemberLockspace {
 
   private final LockspaceSpec spec;
@@ -38,8 +38,9 @@ final class Membership implements MemberLockspace {
   private final LeaseEnvironment environment;
 
   /**
-   * @param area empty if it could not be opened; then it is to be lost before anybody sees it
-   * @param joined how the join ended
+   * @param area empty if the lockspace could not be opened; the host lease must then be marked as
+   *     lost before anybody sees this object
+   * @param joined the hold that the join ended with
    */
   Membership(
       Lockspace lockspace, Optional<LeaseArea> area, HostStatusTable table, DeltaHold joined) {
@@ -77,7 +78,7 @@ final class Membership implements MemberLockspace {
     return file;
   }
 
-  /** As {@link dev.leasehold.storage.BlockStore#fileId} has it. */
+  /** The id of the lockspace's file; see {@link dev.leasehold.storage.BlockStore#fileId}. */
   String fileId() {
     return area.map(open -> open.store().fileId()).orElse("");
   }
@@ -148,7 +149,9 @@ final class Membership implements MemberLockspace {
     notices.notifyHost(hostId, services.clock().bootNanos());
   }
 
-  /** Whether leases here are free only when somebody says that their host is off. */
+  /**
+   * Whether leases in this lockspace never expire by time, so that a host must be declared dead.
+   */
   boolean neverExpires() {
     return table.sighting(spec.hostId()).map(HostSighting::neverExpires).orElse(false);
   }

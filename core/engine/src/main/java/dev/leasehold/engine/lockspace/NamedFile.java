@@ -18,14 +18,14 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Whether the lockspace's name still leads to the file that this host has open. Renewals do not
- * show it: they go on in a file that was removed or replaced, while whoever opens the name finds no
- * trace of this host there, and gets the leases of its running guests at once.
+ * Checks that the lockspace's path still leads to the file that this host has open. Renewals do not
+ * show that: they continue in a file that was removed or replaced. A host that opens the path then
+ * finds no trace of this host, and gets the leases of its running guests at once.
  *
- * <p>A new member needs twice its io timeout to join, so a look every io timeout finds another file
- * before anybody can use it. While the name leads nowhere, nobody can join, running holders keep
- * their leases, and nothing new is granted; then it is looked every second, and if that fails for
- * an io timeout the lockspace is lost. Thread-safe.
+ * <p>A new member needs twice its io timeout to join, so a check every io timeout detects another
+ * file before anybody can use it. While the path leads nowhere, nobody can join, running holders
+ * keep their leases, and nothing new is granted. The path is then checked every second, and if
+ * those checks fail for an io timeout, the lockspace is lost. Thread-safe.
  */
 final class NamedFile {
   private static final int ENOENT = 2;
@@ -40,10 +40,10 @@ final class NamedFile {
   private final Timing timing;
   private volatile boolean missing;
 
-  /** Whether that it is missing was told. */
+  /** Whether the listeners were told that the file is missing. */
   private boolean told;
 
-  /** Since when, in boot time, a missing file could not be looked for; 0 if it could. */
+  /** Since when, in boot time, the checks have had no answer; 0 if the last one had. */
   private long blindSince;
 
   /** Where the name leads. */
@@ -56,7 +56,7 @@ final class NamedFile {
   }
 
   /**
-   * @param area in which the host lease is renewed; empty if it could not be opened
+   * @param area the area in which the host lease is renewed; empty if it could not be opened
    */
   NamedFile(Lockspace lockspace, Optional<LeaseArea> area, HostLease lease) {
     this.spec = lockspace.spec();
@@ -66,7 +66,10 @@ final class NamedFile {
     this.lease = lease;
   }
 
-  /** Looks until told to stop, on a task of its own: a look that hangs delays no renewal. */
+  /**
+   * Checks the path until told to stop. It runs on its own task, so a check that hangs delays no
+   * renewal.
+   */
   void watch(StopSwitch stop) {
     while (stop.sleep(pause()) && lease.lost().isEmpty()) {
       PathTarget place = look(pause());
@@ -98,7 +101,8 @@ final class NamedFile {
       }
       case ELSEWHERE -> lease.lose(LossReason.REPLACED, replaced(spec));
       case UNKNOWN -> {
-        // What does not answer is for the renewals to judge; but a new file may be there.
+        // Unresponsive storage is for the renewals to judge, unless the file was missing: a new
+        // file may be there now.
         if (missing && now - blindSince >= timing.io().toNanos()) {
           lease.lose(
               LossReason.REPLACED,
@@ -115,15 +119,15 @@ final class NamedFile {
     services.note(words());
   }
 
-  /** Whether it did not lead to our file when that was last known. */
+  /** Whether the path did not lead to our file at the last check that had an answer. */
   boolean missing() {
     return missing;
   }
 
   /**
-   * Returns if it was there when that was last known. No I/O.
+   * Returns normally if the file was there at the last check that had an answer. Does no I/O.
    *
-   * @throws LeaseException ENOSPC
+   * @throws LeaseException ENOSPC if it was missing
    */
   void ensureThere() throws LeaseException {
     if (missing) {
@@ -131,13 +135,13 @@ final class NamedFile {
     }
   }
 
-  /** Why a lockspace is lost whose name leads to another file. */
+  /** The message for a lockspace that is lost because its path leads to another file. */
   static String replaced(LockspaceSpec spec) {
     return gone(
         spec, "was replaced (a backup that was put back? another mount over the directory?)");
   }
 
-  /** Why a lockspace is lost whose file others do not see. */
+  /** The message for a lockspace that is lost because other hosts do not see its file. */
   private static String gone(LockspaceSpec spec, String what) {
     return ("the lockspace file %s %s: other hosts do not see this one there any more and may"
             + " take its leases, so its guests are ended. See that all hosts have the same file"
@@ -145,7 +149,7 @@ final class NamedFile {
         .formatted(spec.path(), what);
   }
 
-  /** What is wrong while it is missing, and what to do. */
+  /** The message, with advice, while the file is missing. */
   private String words() {
     return spec.path()
         + " is not there any more: it was removed, or its directory was unmounted. This host gives"
@@ -156,9 +160,9 @@ final class NamedFile {
   }
 
   /**
-   * Looks now.
+   * Checks the path now.
    *
-   * @throws LeaseException ENOSPC if it is not there; AIO_TIMEOUT if that cannot be seen
+   * @throws LeaseException ENOSPC if the file is not there; AIO_TIMEOUT if the storage does not say
    */
   void lookAndEnsureThere() throws LeaseException {
     PathTarget place = look(timing.io());
@@ -170,7 +174,7 @@ final class NamedFile {
     }
   }
 
-  /** Looks where the name leads now. */
+  /** Checks where the path leads now. */
   PathTarget look(Duration timeout) {
     PathTarget place = area.map(open -> find(open, timeout)).orElse(PathTarget.UNKNOWN);
     if (place != PathTarget.UNKNOWN) {
@@ -190,7 +194,10 @@ final class NamedFile {
     }
   }
 
-  /** Another mount of the same storage has our record, as new as we know it. */
+  /**
+   * Judges the file that the path leads to by its content. If it has our latest record, it is our
+   * file, seen through another mount of the same storage.
+   */
   private PathTarget named(Storage storage, LeaseArea open, Duration timeout) {
     DeltaHold last = lease.hold();
     try (BlockStore found = storage.openReadOnly(spec.path(), timeout)) {

@@ -51,7 +51,10 @@ final class OutageKeeper {
   /** With fast_failover, the pause between two renewals. */
   private static final Duration FAST_RENEWAL = FAST_SHORT_TIME.dividedBy(4);
 
-  /** The longest pause between two questions, and that while a renewal is overdue. */
+  /**
+   * The longest pause between two rounds of questions; a shorter one applies while a renewal is
+   * overdue.
+   */
   private static final Duration CALM_ROUND = Duration.ofSeconds(5);
 
   private static final Duration URGENT_ROUND = Duration.ofSeconds(1);
@@ -62,7 +65,7 @@ final class OutageKeeper {
   /** A renewal waits this long for the notes, so that it can name a new member at once. */
   private static final Duration NOTES_PATIENCE = Duration.ofMillis(250);
 
-  /** So many unconverted host ids are named to people. */
+  /** The most unconverted host ids that are reported. */
   private static final int MOST_UNCONVERTED = 4;
 
   private record Heard(Verdict verdict, long at) {}
@@ -91,7 +94,9 @@ final class OutageKeeper {
   /** After this time another machine may have this host id, and this host must not answer. */
   private volatile long answersUntil = Long.MAX_VALUE;
 
-  /** When a host has last asked that cannot renew, and so cannot read the storage either. */
+  /**
+   * When a host last asked whose renewal was overdue, and which therefore cannot read the storage.
+   */
   private volatile long overdueAskerAt = Long.MIN_VALUE;
 
   /** Whether this host is leaving, and its host id is not known to be given back. */
@@ -115,13 +120,13 @@ final class OutageKeeper {
 
   // ---- the life of the lockspace ----
 
-  /** This host has a delta lease, which the watchdog guards. */
+  /** Records that this host has a delta lease, and the watchdog test that guards it. */
   void hold(Member own, WatchdogGuard guard) {
     watchdog = Optional.of(guard);
     member = Optional.of(own);
   }
 
-  /** Starts the tasks, unless they run. */
+  /** Starts the two tasks, unless they are running. */
   void start() {
     if (isRunning.compareAndSet(false, true)) {
       services.tasks().start("promises in " + lockspace.spec().name(), this::keepAsking);
@@ -157,7 +162,10 @@ final class OutageKeeper {
     }
   }
 
-  /** A conversion in either direction begins with the last delta lease. */
+  /**
+   * Finds the lockspace's format in its last delta lease, where a conversion in either direction
+   * begins.
+   */
   private void readFormat(MemorySegment area, Geometry geometry) {
     LeaderRecord last = LeaderRecord.decode(area, geometry.deltaOffset(geometry.maxHosts()));
     boolean isConverted =
@@ -192,7 +200,10 @@ final class OutageKeeper {
     isDeparting = true;
   }
 
-  /** The host id is about to be given back. Whoever takes it needs two io timeouts to join. */
+  /**
+   * Called just before the host id is released. This host answers for two more io timeouts, which
+   * the next owner of the id needs to join.
+   */
   void releasing() {
     isUnreleased = true;
     answersUntil = services.clock().bootNanos() + lockspace.timing().renewal().toNanos();
@@ -212,7 +223,7 @@ final class OutageKeeper {
     }
   }
 
-  /** The membership is over. No promise is given or asked for from now on. */
+  /** Ends the membership. No promise is given or asked for from now on. */
   void end() {
     term.freeze();
     stop.callOff();
@@ -231,7 +242,7 @@ final class OutageKeeper {
     return one.compareTo(other) < 0 ? one : other;
   }
 
-  /** A fault of ours in one round must not end the task. */
+  /** Runs one round and logs its exceptions, so that a bug does not end the task. */
   private void guarded(Runnable round) {
     try {
       round.run();
@@ -256,7 +267,10 @@ final class OutageKeeper {
     return shorter(term.shortTime().dividedBy(16), CALM_ROUND);
   }
 
-  /** The witnesses are asked in good times, too. So it is known whether they would answer. */
+  /**
+   * Prolongs the lease if that is due, and asks the witnesses. They are also asked while all is
+   * well, so that it is known whether they would answer.
+   */
   private void askAndProlong() {
     noticeTrouble();
     prolong();
@@ -336,7 +350,7 @@ final class OutageKeeper {
       notesDue.raise();
     }
     Optional<Answer> answer = witness.answer(question, seen(hostId), lockspace.timing());
-    // This process may have been paused since the first look.
+    // Check again: this process may have been paused since the check above.
     return answer.filter(_ -> mayAnswer());
   }
 
@@ -388,7 +402,10 @@ final class OutageKeeper {
     }
   }
 
-  /** After a restart the port may come a moment later, and the lease cannot wait long for it. */
+  /**
+   * Whether to poll quickly for the port. After a restart it may be set a moment later, and the
+   * lease cannot wait long for it.
+   */
   private boolean isRecalling() {
     return port().isEmpty() && lockspace.state() == LockspaceState.ADDING;
   }
@@ -514,7 +531,7 @@ final class OutageKeeper {
         .collect(Collectors.toSet());
   }
 
-  // ---- for people ----
+  // ---- status ----
 
   private Optional<Verdict> answerOf(long hostId) {
     if (term.hasFarewellOf(hostId)) {

@@ -6,14 +6,15 @@ import dev.leasehold.ondisk.Name;
 import java.util.OptionalLong;
 
 /**
- * What the timestamps of another host prove of time that our own clocks have missed, because this
- * machine is a virtual one that its hypervisor paused or saved.
+ * Detects from another host's timestamps that our own clocks have missed time, because this machine
+ * is a virtual one that its hypervisor paused or saved.
  *
- * <p>They are seconds of that host's CLOCK_MONOTONIC, each taken after its write before had ended;
- * the first one of a member after it had read what the member before it left. So the difference of
- * two of them is a duration, and the first of the two was not taken before the last look that did
- * not show the one before it. If more time has passed for that host than for us since that look, we
- * stood still. Not thread-safe.
+ * <p>The timestamps are seconds of that host's CLOCK_MONOTONIC. Each is taken after the host's
+ * previous write has ended; a member's first one is taken after it has read the record of the
+ * previous member. So the difference between two timestamps is a duration. The earlier of the two
+ * was not taken before the start of our last read that did not yet show its predecessor. If more
+ * time has passed for that host than for us since that read, this machine was paused. Not
+ * thread-safe.
  */
 final class PauseDetector {
   private static final long SECOND = 1_000_000_000L;
@@ -21,10 +22,10 @@ final class PauseDetector {
   /** Timestamps are cut to whole seconds. */
   private static final long ROUNDING = 2 * SECOND;
 
-  /** Clocks may differ by a thousandth; twice that. */
+  /** Allows one part in 500 for drift: twice the thousandth by which clocks may differ. */
   private static final long DRIFT = 500;
 
-  /** No clock moves on by thirty years in between; one that does so is broken. */
+  /** An advance of this many seconds, about thirty years, can only come from a broken clock. */
   private static final long ABSURD = 1_000_000_000L;
 
   private Name owner = Name.EMPTY;
@@ -37,10 +38,10 @@ final class PauseDetector {
   /**
    * Takes a record that was read and passed its checks.
    *
-   * @param previousLook when the look before this one was begun; empty if this is the first
-   * @param now after the read
-   * @return about how long we stood still since its timestamp before was first seen, in
-   *     nanoseconds; 0 if nothing is proven. Too much or too little by a renewal's length
+   * @param previousLook when the previous read began; empty if this is the first
+   * @param now the time after this read
+   * @return about how long this machine was paused since the previous timestamp was first seen, in
+   *     nanoseconds; 0 if no pause is proven. It may be off by one renewal interval
    */
   long look(LeaderRecord record, OptionalLong previousLook, long now) {
     boolean same = generation == record.ownerGeneration() && owner.equals(record.resourceName());
@@ -52,7 +53,7 @@ final class PauseDetector {
     boolean left = same && record.timestamp() == 0;
     boolean nextMember = Long.compareUnsigned(record.ownerGeneration(), generation) > 0;
     long missed = movedOn ? missed(advance * SECOND, now) : 0;
-    // After an older content of the sector nothing is known of when the next one was made.
+    // If a late write restored older content, nothing is known about when the next was written.
     takenAfter = movedOn || left || nextMember ? lookBefore : OptionalLong.empty();
     lookBefore = previousLook;
     owner = record.resourceName();

@@ -18,7 +18,7 @@ final class RenewalHistory {
     this.size = size;
   }
 
-  /** A join (with no times) or a successful renewal. */
+  /** Records a successful renewal, or a join, whose read and write times are zero. */
   synchronized void succeeded(long timestamp, Duration read, Duration write) {
     if (records.size() == size) {
       records.removeFirst();
@@ -26,7 +26,7 @@ final class RenewalHistory {
     records.addLast(new RenewalRecord(timestamp, read, write, 0, 0));
   }
 
-  /** A failure is counted with the success before it. */
+  /** Counts a failed renewal in the record of the last success. */
   synchronized void failed(boolean timedOut) {
     if (records.isEmpty()) {
       return;
@@ -41,7 +41,7 @@ final class RenewalHistory {
             last.nextErrors() + (timedOut ? 0 : 1)));
   }
 
-  /** Oldest first. */
+  /** The recorded renewals, oldest first. */
   synchronized List<RenewalRecord> records() {
     return new ArrayList<>(records);
   }

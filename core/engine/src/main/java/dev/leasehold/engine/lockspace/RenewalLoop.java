@@ -14,7 +14,7 @@ import java.time.Duration;
 
 /**
  * Renews one host lease until told to stop (docs/spec/algorithms.md 2.3): 2N and half a second
- * after a success, half a second after a failure. It goes on while holders are being killed,
+ * after a success, half a second after a failure. It continues while holders are being killed,
  * because a renewed record keeps other hosts away from their leases. For a fast failover the pause
  * is shorter than 2N.
  */
@@ -25,7 +25,7 @@ record RenewalLoop(
     WatchdogGuard watchdog,
     Services services) {
 
-  /** Between the end of 2N, or a failure, and the next attempt. */
+  /** The pause before the next attempt, after 2N have passed or an attempt has failed. */
   private static final Duration PAUSE = Duration.ofMillis(500);
 
   private HostLease lease() {
@@ -33,7 +33,7 @@ record RenewalLoop(
   }
 
   void run() {
-    // What a former program left is renewed at once: how old it is, and who else lives, is seen so.
+    // A resumed lease is renewed at once. That read also shows its age, and which hosts are alive.
     boolean go = !membership.table().looked() || awaitDue();
     while (go) {
       // A pause may have ended just now: the first thing is to see whether the lease still holds.
@@ -110,7 +110,7 @@ record RenewalLoop(
 
   private void observe(MemorySegment area, long started, long ended) {
     HostStatusTable.ScanResult look = membership.table().look(area, started, ended);
-    // Before the renewal is written: afterwards the lease would look good again.
+    // Do this before the renewal is written, after which the lease would look good again.
     lease().missed(look.missed());
     if (!look.missed().isZero()) {
       lockspace.changed().raise(); // the lease runs out earlier than its monitor knows

@@ -17,7 +17,7 @@ import java.util.function.Consumer;
 /**
  * What every lockspace of an engine uses.
  *
- * @param holders who knows the holders
+ * @param holders finds and stops the holders
  */
 record Services(
     EnginePorts ports,

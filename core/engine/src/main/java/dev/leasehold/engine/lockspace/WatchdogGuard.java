@@ -5,8 +5,8 @@ import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
 
 /**
- * The watchdog test of one lockspace, so that a renewal which is under way while the test is being
- * cleared cannot arm it again for good: the renewal task and the check task do not wait for each
+ * The watchdog test of one lockspace. It keeps a renewal that is under way from arming the test
+ * again after it was cleared, since the renewal task and the monitor task do not wait for each
  * other. Thread-safe.
  */
 final class WatchdogGuard {
@@ -39,7 +39,7 @@ final class WatchdogGuard {
     test.clear();
   }
 
-  /** Gives the connection back. If it was armed and not cleared, the host will be reset. */
+  /** Closes the connection to the watchdog. If the test is still armed, the host will be reset. */
   void close() {
     test.close();
   }

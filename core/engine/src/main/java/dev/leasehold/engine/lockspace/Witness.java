@@ -99,7 +99,10 @@ final class Witness implements Promises {
     return terms.witnesses().contains(ownHostId) && knowsDoubts && !doubted().contains(hostId);
   }
 
-  /** Whoever had this host id before may have promised until the moment at which this one began. */
+  /**
+   * Includes an assumed promise: the previous owner of this host id may have promised until this
+   * membership began.
+   */
   @Override
   public synchronized long promisedUntil(long hostId, LeaderRecord record) {
     long assumed =
@@ -154,14 +157,14 @@ final class Witness implements Promises {
     return Set.copyOf(parting);
   }
 
-  /** Notes that doubt these hosts are saved, so the farewells can be given. */
+  /** Records that notes which doubt these hosts are saved, so that the farewells can be given. */
   synchronized void noted(Set<Long> partingHosts) {
     notedParting = partingHosts;
   }
 
   // ---- promises ----
 
-  /** This host cannot reach the storage just now. */
+  /** Records that this host cannot reach the storage just now. */
   synchronized void troubled() {
     lastTrouble = OptionalLong.of(clock.bootNanos());
   }
@@ -170,7 +173,7 @@ final class Witness implements Promises {
     isAnnounced = isOutageAnnounced;
   }
 
-  /** Somebody wants the disks of the host that has this record. */
+  /** Records that somebody wants the disks of the host that has this record. */
   synchronized void want(long hostId, LeaderRecord record) {
     wanted.put(hostId, record);
   }
@@ -184,7 +187,7 @@ final class Witness implements Promises {
    *
    * @param seen empty if this host has not read the asker's record
    * @param timing this host's, for a record without an io timeout
-   * @return empty if the question is an old one that somebody plays again
+   * @return empty if the question is a replay of an old one
    */
   synchronized Optional<Answer> answer(Question question, Optional<Seen> seen, Timing timing) {
     long now = clock.bootNanos();
@@ -224,13 +227,19 @@ final class Witness implements Promises {
         question.asker(), ownHostId, question.nonce(), verdict, Duration.ofNanos(nanos));
   }
 
-  /** The mark of {@code leasehold fenced} replaces the name, as does another host's late write. */
+  /**
+   * Whether the record is the asker's. It is not after {@code leasehold fenced} has marked it, or
+   * another host's late write has replaced it.
+   */
   private static boolean isSignedBy(LeaderRecord record, Question question) {
     return record.ownerGeneration() == question.asker().generation()
         && record.resourceName().sameName(question.signature());
   }
 
-  /** The asker's clock has run on since it wrote its record, at least as long as that is known. */
+  /**
+   * Whether a question is a replay. The asker's clock must have advanced since it wrote its record,
+   * at least by the time for which we have known that record.
+   */
   private static boolean isOld(Question question, Seen seen, long now) {
     Duration passed = Duration.ofNanos(now - seen.since());
     Duration atLeast = passed.minus(Timing.drift(passed)).minus(SLACK);
