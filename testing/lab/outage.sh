@@ -1,10 +1,10 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # outage.sh [SCENE...]: guests that write all the time, on two booted hosts with a watchdog, while their storage is away (docs/outages.md).
-# kvm1 has NFS 4.2, and kvm2 has NFS 3 with locks. The default is "off off off cable reset fast volume":
-#   off     the NFS server loses its power for OUTAGE seconds (300), and both daemons are killed in the middle of that.
-#           A third guest is on a soft mount, so an I/O error pauses it
+# kvm1 has NFS 4.2, and kvm2 has NFS 3 with locks. The default is "off off off cable killed reset fast volume":
+#   off     the NFS server loses its power for OUTAGE seconds (300). A third guest is on a soft mount, so an I/O error pauses it
 #   cable   the same, but the server's cable is pulled
+#   killed  the server is off for 120 s, and both daemons are killed in the middle of that
 #   volume  a volume is added as a second store, and holds all I/O for 120 s, as multipath does, and both daemons are told to restart in the middle of that
 #   reset   kvm2, which is a virtual machine, is reset, and the time until its guest runs again is measured
 #   fast    with fast_failover, kvm2 loses its power, and the time until its guest runs on kvm1 is measured
@@ -41,10 +41,10 @@ prepare() {
     both 'echo 1 > /sys/module/nfs/parameters/recover_lost_locks' &&
     writer kvm1 web 1 && writer kvm2 db 2 && writes_on web && writes_on db
 }
-outlives() { # BEGIN END: the commands that take the server away, and bring it back
+outlives() { # BEGIN END [MIDDLE]: the commands that take the server away, that bring it back, and that are run in between
   local before from
   survivable && before=$(processes) && $1 && sleep $((outage / 2)) &&
-    both 'systemctl kill -s KILL --kill-whom=main leasehold' && sleep $((outage / 2)) && both 'leasehold status --monitor | grep "STORAGE OUTAGE"' && $2 || return
+    ${3:-true} && sleep $((outage / 2)) && both 'leasehold status --monitor | grep "STORAGE OUTAGE"' && $2 || return
   from=$SECONDS
   writes_on web && writes_on db && echo -n ": both write again after $((SECONDS - from)) s" &&
     writes_on soft && says kvm1 'leasehold events' 'guest soft was paused by an I/O error' && unharmed "$before"
@@ -72,6 +72,7 @@ reset() {
 }
 power_off() { "$L" stop srv; }
 power_on() { "$L" start srv 1 && must srv /lab/srv.sh; }
+kill_daemons() { both 'systemctl kill -s KILL --kill-whom=main leasehold'; }
 pull() { "$L" mute srv on; }
 plug() { "$L" mute srv off; }
 fast() {
@@ -91,10 +92,11 @@ must srv /lab/srv.sh || fail "the file server did not come up"
 step "kvm1 is set up to survive outages, with NFS 4.2" must kvm1 '/lab/kvm-host.sh 4.2 --survive-outages'
 step "kvm2 is set up, with NFS 3 and locks" must kvm2 '/lab/kvm-host.sh 3,lock'
 step "guests write on each host" prepare
-[ $# -gt 0 ] || set -- off off off cable reset fast volume
+[ $# -gt 0 ] || set -- off off off cable killed reset fast volume
 for scene; do
   case $scene in
     off) step "the server is off for $outage s; no write and no process is lost" outlives power_off power_on ;;
+    killed) outage=120 step "the server is off for 120 s, and both daemons are killed meanwhile; nothing is lost" outlives power_off power_on kill_daemons ;;
     cable) step "the server's cable is pulled for $outage s; no write and no process is lost" outlives pull plug ;;
     volume) step "the volume holds its I/O for 120 s; no process is lost, and a guest on NFS can be started" volume ;;
     reset) step "kvm2 is reset; its guest runs again" reset ;;

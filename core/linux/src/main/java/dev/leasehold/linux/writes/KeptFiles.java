@@ -11,7 +11,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 
 /**
  * Keeps NFS files open for another process, which may have to cut their server off ({@link
@@ -23,9 +22,6 @@ import java.util.Map;
 public final class KeptFiles implements AutoCloseable {
   /** The most descriptors that one message can carry (SCM_MAX_FD). */
   private static final int BATCH = 253;
-
-  /** As many as the daemon may have open. */
-  private static final int MOST_OWN_FILES = 65_536;
 
   private final Descriptor entrance;
   private final Descriptor exit;
@@ -87,18 +83,13 @@ public final class KeptFiles implements AutoCloseable {
   }
 
   /**
-   * Keeps all NFS files that this process has open for writing, without touching their server. The
-   * last close of a file on NFS 4 waits for the server, and nothing interrupts that wait in a
-   * process that exits (docs/spec/late-writes.md 8). While another process has the socket, no close
-   * of this process is the last one.
+   * Keeps all NFS files that this process has open, without touching their server. The last close
+   * of a file on NFS 4 waits for the server, and nothing interrupts that wait in a process that
+   * exits (docs/spec/late-writes.md 8). While another process has the socket, no close of this
+   * process is the last one.
    */
   public void keepOwn() throws IOException {
-    OpenFiles own = new OpenFiles.Scanner(Path.of("/proc/self"), MOST_OWN_FILES).scan();
-    keepAll(
-        own.files().entrySet().stream()
-            .filter(open -> open.getValue().mount().filter(Mount::isNfs).isPresent())
-            .mapToInt(Map.Entry::getKey)
-            .toArray());
+    keepAll(OpenFiles.ownOnNfs());
   }
 
   void keepAll(int... numbers) {

@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 
 /**
@@ -222,6 +223,28 @@ record OpenFiles(
     } catch (IOException e) {
       return Optional.empty();
     }
+  }
+
+  /** The numbers of all descriptors of this process that are on NFS. Touches no storage. */
+  static int[] ownOnNfs() throws IOException {
+    Path proc = Path.of("/proc/self");
+    Mounts mounts = Mounts.own();
+    IntStream.Builder numbers = IntStream.builder();
+    try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(proc.resolve("fd"))) {
+      for (Path descriptor : descriptors) {
+        int number = Integer.parseInt(descriptor.getFileName().toString());
+        try {
+          if (mount(info(proc, number), mounts).filter(Mount::isNfs).isPresent()) {
+            numbers.add(number);
+          }
+        } catch (IOException e) {
+          // The descriptor was closed meanwhile.
+        }
+      }
+    } catch (DirectoryIteratorException e) {
+      throw e.getCause();
+    }
+    return numbers.build().toArray();
   }
 
   private static List<String> info(Path proc, int number) throws IOException {

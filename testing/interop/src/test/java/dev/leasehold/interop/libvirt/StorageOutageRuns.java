@@ -170,9 +170,9 @@ class StorageOutageRuns {
     awaitEvent(lab, "b", "storage_outage");
     storage(lab, "ok", "b");
     awaitEvent(lab, "b", "lease_safe_again");
+    awaitUnrenewed(lab, "a", BEYOND_RESET);
     assertThat(lab.start("b", "web").failed().output())
         .contains("through a storage outage, so its leases are free at");
-    awaitUnrenewed(lab, "a", BEYOND_RESET);
     storage(lab, "ok", "a");
     awaitEvent(lab, "a", "lease_safe_again");
     assertThat(processes(lab)).isEqualTo(before);
