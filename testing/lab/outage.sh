@@ -72,7 +72,11 @@ reset() {
 }
 power_off() { "$L" stop srv; }
 power_on() { "$L" start srv 1 && must srv /lab/srv.sh; }
-kill_daemons() { both 'systemctl kill -s KILL --kill-whom=main leasehold'; }
+kill_daemons() { must kvm1 'grep storage_outage /run/told' && both 'systemctl kill -s KILL --kill-whom=main leasehold'; }
+killed() { # While a guest has cached writes, every close of its disk waits for the server, also that in a new or a dying process.
+  must kvm1 "echo 'notify_command = \"env >> /run/told\"' >> /etc/leasehold/leasehold.conf; systemctl restart leasehold" &&
+    cache=writeback writer kvm1 cached 6 && sleep 20 && outage=120 outlives power_off power_on kill_daemons && must kvm1 'virsh destroy cached'
+}
 pull() { "$L" mute srv on; }
 plug() { "$L" mute srv off; }
 fast() {
@@ -96,7 +100,7 @@ step "guests write on each host" prepare
 for scene; do
   case $scene in
     off) step "the server is off for $outage s; no write and no process is lost" outlives power_off power_on ;;
-    killed) outage=120 step "the server is off for 120 s, and both daemons are killed meanwhile; nothing is lost" outlives power_off power_on kill_daemons ;;
+    killed) step "the server is off for 120 s; notify_command runs, both daemons are killed, and nothing is lost" killed ;;
     cable) step "the server's cable is pulled for $outage s; no write and no process is lost" outlives pull plug ;;
     volume) step "the volume holds its I/O for 120 s; no process is lost, and a guest on NFS can be started" volume ;;
     reset) step "kvm2 is reset; its guest runs again" reset ;;

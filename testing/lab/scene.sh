@@ -37,7 +37,7 @@ define() { # HOST GUEST NUMBER DISK [DRIVER-ATTRIBUTES]: the guest halts at once
     virsh define /dev/stdin <<X
 <domain type='qemu'><name>$2</name><uuid>00000000-0000-4000-8000-00000000000$3</uuid><memory unit='MiB'>32</memory>
 <os><type arch='x86_64' machine='pc'>hvm</type></os><devices><controller type='usb' model='none'/><memballoon model='none'/>
-<disk $source='$4'/><driver type='raw' cache='none' ${5-}/><target dev='vda'/></disk></devices></domain>
+<disk $source='$4'/><driver type='raw' cache='${cache:-none}' ${5-}/><target dev='vda'/></disk></devices></domain>
 X"
 }
 

@@ -29,6 +29,7 @@ public final class SocketCalls {
   private static final int AF_UNIX = 1;
   private static final int SOCK_STREAM = 1;
   private static final int SOCK_DGRAM = 2;
+  private static final int MSG_PEEK = 0x2;
   private static final int MSG_DONTWAIT = 0x40;
   private static final int MSG_NOSIGNAL = 0x4000;
   private static final int MSG_CMSG_CLOEXEC = 0x4000_0000;
@@ -200,10 +201,19 @@ public final class SocketCalls {
    * there is none.
    */
   public static int receiveDescriptor(int socket) {
+    return receiveDescriptor(socket, 0);
+  }
+
+  /** Like {@link #receiveDescriptor}, but returns a copy, and leaves the message in the socket. */
+  public static int peekDescriptor(int socket) {
+    return receiveDescriptor(socket, MSG_PEEK);
+  }
+
+  private static int receiveDescriptor(int socket, int flags) {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment rights = rights(arena, -Errno.EAGAIN);
       long message = message(arena, ".", rights).address();
-      int result = callInt("recvmsg", socket, message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+      int result = callInt("recvmsg", socket, message, flags | MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
       return result < 0 ? result : rights.get(JAVA_INT, CMSGHDR);
     }
   }

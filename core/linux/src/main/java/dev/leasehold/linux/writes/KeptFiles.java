@@ -89,7 +89,7 @@ public final class KeptFiles implements AutoCloseable {
    * process is the last one.
    */
   public void keepOwn() throws IOException {
-    keepAll(OpenFiles.ownOnNfs());
+    keepAll(Arrays.stream(OpenFiles.ownOnNfs()).filter(number -> number != descriptor()).toArray());
   }
 
   void keepAll(int... numbers) {

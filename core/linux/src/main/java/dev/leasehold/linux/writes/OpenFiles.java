@@ -225,7 +225,10 @@ record OpenFiles(
     }
   }
 
-  /** The numbers of all descriptors of this process that are on NFS. Touches no storage. */
+  /**
+   * The numbers of all descriptors of this process that are on NFS, or are sockets in which a
+   * descriptor waits, as {@link Writer} keeps its files. Touches no storage.
+   */
   static int[] ownOnNfs() throws IOException {
     Path proc = Path.of("/proc/self");
     Mounts mounts = Mounts.own();
@@ -234,7 +237,9 @@ record OpenFiles(
       for (Path descriptor : descriptors) {
         int number = Integer.parseInt(descriptor.getFileName().toString());
         try {
-          if (mount(info(proc, number), mounts).filter(Mount::isNfs).isPresent()) {
+          List<String> info = info(proc, number);
+          if (mount(info, mounts).filter(Mount::isNfs).isPresent()
+              || value(info, "scm_fds:").filter("1"::equals).isPresent()) {
             numbers.add(number);
           }
         } catch (IOException e) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.writes;
 
+import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Target.Device;
 import dev.leasehold.linux.Threads;
@@ -8,6 +9,7 @@ import dev.leasehold.linux.ffi.AccountCalls;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
+import dev.leasehold.linux.ffi.SocketCalls;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.file.Files;
@@ -106,6 +108,9 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   private static final class Watched {
     /** Our own descriptor of the file, or why there is none. Written by the worker thread. */
     private int descriptor = NOT_OPEN;
+
+    /** Whether {@link #descriptor} is a socket in which the file waits; see {@link #park}. */
+    private boolean isParked;
 
     /** The number of scans since the file was last seen open. */
     private int missed;
@@ -385,17 +390,43 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     for (OpenFile file : wanted) {
       waitFor(file);
       owner.pin(file);
-      int descriptor = open(file);
+      int opened = open(file);
+      OptionalInt socket =
+          file.mount().filter(Mount::isNfs).isPresent() ? park(opened) : OptionalInt.empty();
+      int descriptor = socket.orElse(opened);
       boolean isKept;
       synchronized (owner) {
         Optional<Watched> state = Optional.ofNullable(files.get(file));
         state.ifPresent(found -> found.descriptor = descriptor);
+        state.ifPresent(found -> found.isParked = socket.isPresent());
         isKept = state.isPresent();
       }
       if (!isKept) {
         close(descriptor);
       }
     }
+  }
+
+  /**
+   * Moves a descriptor into a socket, as an unread message. Every close of a guest's disk on NFS
+   * can wait for the server (docs/spec/late-writes.md 7). With the descriptor itself this process
+   * could neither start a program nor exit while the server is away.
+   *
+   * @return the socket; empty if the descriptor stays as it is
+   */
+  private static OptionalInt park(int descriptor) {
+    int[] ends = new int[2];
+    if (descriptor < 0 || SocketCalls.socketPair(ends) < 0) {
+      return OptionalInt.empty();
+    }
+    boolean isSent = SocketCalls.sendDescriptor(ends[0], descriptor) > 0;
+    close(ends[0]);
+    closeLater(isSent ? descriptor : ends[1]);
+    return isSent ? OptionalInt.of(ends[1]) : OptionalInt.empty();
+  }
+
+  private static void closeLater(int descriptor) {
+    Threads.start("leasehold-close", () -> close(descriptor));
   }
 
   private void waitFor(OpenFile file) {
@@ -505,6 +536,21 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       // earlier writes arrive in time.
       return ANSWERS.contains(-descriptor) && mayTrustTime();
     }
+    if (!state.isParked) {
+      return drainFile(file, state, descriptor);
+    }
+    int copy = SocketCalls.peekDescriptor(descriptor);
+    if (copy < 0) {
+      return false; // no descriptor is free just now
+    }
+    try {
+      return drainFile(file, state, copy);
+    } finally {
+      closeLater(copy);
+    }
+  }
+
+  private boolean drainFile(OpenFile file, Watched state, int descriptor) {
     int flushed = FileSystemCalls.fsync(descriptor);
     try (Arena arena = Arena.ofConfined()) {
       long read = FileSystemCalls.pread(descriptor, arena.allocate(1), 0);
