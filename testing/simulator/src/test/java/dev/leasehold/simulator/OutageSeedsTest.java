@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator;
 
+import java.util.ArrayList;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.simulator.cluster.ClusterRun;
@@ -50,13 +51,15 @@ class OutageSeedsTest {
   private static Map<String, Long> run(Set<Fault> allowed, Fault always) {
     System.out.println("simulator: " + SEEDS + " seeds with " + always + " from " + FIRST);
     Map<String, Long> counts = new TreeMap<>();
+    List<String> violations = new ArrayList<>();
     for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
       ClusterRun.Order order = orderOf(seed, allowed, always);
       ClusterRun.Result result = ClusterRun.run(order);
-      assertThat(result.violation()).as("%s", order).isEmpty();
+      result.violation().ifPresent(found -> violations.add(found + " in " + order));
       result.counts().forEach((what, count) -> counts.merge(what, count, Long::sum));
     }
     System.out.println("simulator: " + counts);
+    assertThat(violations).isEmpty();
     return counts;
   }
 
