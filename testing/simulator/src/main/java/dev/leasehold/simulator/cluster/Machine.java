@@ -285,6 +285,7 @@ final class Machine {
       return;
     }
     daemon = null;
+    isShuttingDown = false; // the task that would have switched the machine off is gone
     say("daemon killed");
     aloneSince = world.scheduler().now();
     Optional<Resumption> noted = gone.node().left();
