@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator;
 
-import java.util.ArrayList;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.simulator.cluster.ClusterRun;
 import dev.leasehold.simulator.cluster.Fault;
 import dev.leasehold.simulator.kernel.Dice;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
