@@ -15,6 +15,7 @@ import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -31,6 +32,9 @@ final class OrderlyEnd {
    * The unit has the same timeout.
    */
   private static final Duration MORE_TIME = Duration.ofSeconds(45);
+
+  /** A renewal that has not ended after so many seconds may hang. */
+  private static final long SLOW_SECONDS = 2;
 
   private static final int SIGINT = 2;
 
@@ -159,9 +163,24 @@ final class OrderlyEnd {
    * and with them the guests of all hosts.
    */
   private boolean hangsInOutage() {
+    long now = context.clock().monotonicSeconds();
     return context.manager().lockspaces().all().stream()
         .filter(space -> space.goodUntil().isPresent() && !space.dead())
-        .anyMatch(space -> space.lastResult().equals(Optional.of(ErrorCode.AIO_TIMEOUT)));
+        .anyMatch(
+            space -> hangs(space.lastResult(), space.lastSuccess(), space.lastAttempt(), now));
+  }
+
+  /**
+   * Whether a renewal hangs. It need not have missed its deadline yet, which is minutes for a
+   * write. EAGAIN means that so many transfers hang that no further one is begun.
+   *
+   * @param now in seconds of CLOCK_MONOTONIC, like the other times
+   */
+  static boolean hangs(
+      Optional<ErrorCode> lastResult, long lastSuccess, long lastAttempt, long now) {
+    boolean isSlow = lastAttempt > lastSuccess && now - lastAttempt >= SLOW_SECONDS;
+    return isSlow
+        || lastResult.filter(Set.of(ErrorCode.AIO_TIMEOUT, ErrorCode.EAGAIN)::contains).isPresent();
   }
 
   /**
