@@ -262,7 +262,8 @@ final class StoreOutagePort implements OutagePort {
     long now = services.clock().bootNanos();
     boolean areOld = now - contactsReadAt >= ADDRESS_AGE.toNanos();
     Map<Long, Contact> before = contacts.map(Contacts::byHostId).orElse(Map.of());
-    Map<Long, Contact> found = new TreeMap<>();
+    // The witnesses return after an announced outage, and the store may not answer by then.
+    Map<Long, Contact> found = new TreeMap<>(view.get().witnesses().isEmpty() ? before : Map.of());
     for (OutageView.WitnessView witness : view.get().witnesses()) {
       Optional<Contact> contact = Optional.ofNullable(before.get(witness.hostId()));
       if (areOld || contact.isEmpty() || witness.answer().isEmpty()) {

@@ -296,9 +296,14 @@ final class OutageKeeper {
   }
 
   private void noticeTrouble() {
-    if (term.unrenewed().compareTo(lockspace.timing().io().multipliedBy(4)) > 0) {
+    if (isTroubled()) {
       witness.troubled();
     }
+  }
+
+  /** Whether two renewals in a row are missing. */
+  private boolean isTroubled() {
+    return term.unrenewed().compareTo(lockspace.timing().io().multipliedBy(4)) > 0;
   }
 
   private void prolong() {
@@ -519,7 +524,11 @@ final class OutageKeeper {
    */
   private Set<Long> candidates() {
     Set<Long> named = term.counted().map(OutageTerms::witnesses).orElse(Set.of());
+    // A witness counts from the begin of a write, also of one that fails. So an outage that has
+    // begun without a witness, as an announced one does, must not come to depend on it.
+    boolean takesNew = !isTroubled() || term.counted().isEmpty();
     return others()
+        .filter(host -> takesNew || named.contains(host.hostId()))
         .filter(host -> !isGone(host) && !HostNames.isRun(host.ownerName().toString()))
         .filter(host -> host.lastLive() > host.firstCheck() || named.contains(host.hostId()))
         .filter(

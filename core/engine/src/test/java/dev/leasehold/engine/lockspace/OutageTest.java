@@ -34,10 +34,15 @@ class OutageTest {
   private static final double USUAL_TIME = 75;
 
   /** A host that tolerates an outage of 15 minutes, and has no network. */
-  private static final class LonePort implements OutagePort {
+  private record LonePort(boolean isAnnounced) implements OutagePort {
+    LonePort() {
+      this(false);
+    }
+
     @Override
     public Optional<OutagePolicy> policy() {
-      return Optional.of(new OutagePolicy(Optional.empty(), Duration.ofMinutes(15), false, false));
+      return Optional.of(
+          new OutagePolicy(Optional.empty(), Duration.ofMinutes(15), isAnnounced, false));
     }
 
     @Override
@@ -299,6 +304,30 @@ class OutageTest {
           lab.sleep(30);
 
           assertThat(staying.heard("lost")).isEmpty();
+        });
+  }
+
+  /** The storage answers reads, so each attempt to renew begins a write with new terms. */
+  @Test
+  void anAnnouncedOutageNeedsNoNetworkAfterTheAnnouncementHasEnded() {
+    Lab.run(
+        lab -> {
+          convert(lab);
+          TestHost host = lab.host("kvm1");
+          host.lockspaces.outages().use(Lab.NAME, Lab.PATH, new LonePort(true));
+          host.join(1, 1);
+          lab.host("kvm2").join(2, 1);
+          lab.sleep(10);
+          lab.storage.always(Lab.writes("kvm1"), Fault.EIO);
+          lab.sleep(10);
+
+          host.lockspaces.outages().use(Lab.NAME, Lab.PATH, new LonePort(false));
+          lab.sleep(30);
+          assertThat(host.heard("lost")).isEmpty();
+
+          lab.storage.heal();
+          lab.sleep(6);
+          assertThat(lab.record(1).outageTerms().orElseThrow().witnesses()).containsExactly(2L);
         });
   }
 }
