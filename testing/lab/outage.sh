@@ -4,7 +4,7 @@
 # kvm1 has NFS 4.2, and kvm2 has NFS 3 with locks. The default is "off off off cable killed reset fast volume":
 #   off     the NFS server loses its power for OUTAGE seconds (300). A third guest is on a soft mount, so an I/O error pauses it
 #   cable   the same, but the server's cable is pulled
-#   killed  the server is off for 120 s, and both daemons are killed in the middle of that
+#   killed  like off, with a guest that has cached writes, and both daemons are killed in the middle
 #   volume  a volume is added as a second store, and holds all I/O for 120 s, as multipath does, and both daemons are told to restart in the middle of that
 #   reset   kvm2, which is a virtual machine, is reset, and the time until its guest runs again is measured
 #   fast    with fast_failover, kvm2 loses its power, and the time until its guest runs on kvm1 is measured
@@ -44,7 +44,7 @@ prepare() {
 outlives() { # BEGIN END [MIDDLE]: the commands that take the server away, that bring it back, and that are run in between
   local before from
   survivable && before=$(processes) && $1 && sleep $((outage / 2)) &&
-    ${3:-true} && sleep $((outage / 2)) && both 'leasehold status --monitor | grep "STORAGE OUTAGE"' && $2 || return
+    ${3:-true} && sleep $((outage / 2)) && both 'until leasehold status --monitor | grep "STORAGE OUTAGE"; do sleep 3; done' && $2 || return
   from=$SECONDS
   writes_on web && writes_on db && echo -n ": both write again after $((SECONDS - from)) s" &&
     writes_on soft && says kvm1 'leasehold events' 'guest soft was paused by an I/O error' && unharmed "$before"
@@ -75,7 +75,7 @@ power_on() { "$L" start srv 1 && must srv /lab/srv.sh; }
 kill_daemons() { must kvm1 'grep storage_outage /run/told' && both 'systemctl kill -s KILL --kill-whom=main leasehold'; }
 killed() { # While a guest has cached writes, every close of its disk waits for the server, also that in a new or a dying process.
   must kvm1 "echo 'notify_command = \"env >> /run/told\"' >> /etc/leasehold/leasehold.conf; systemctl restart leasehold" &&
-    cache=writeback writer kvm1 cached 6 && sleep 20 && outage=120 outlives power_off power_on kill_daemons && must kvm1 'virsh destroy cached'
+    cache=writeback writer kvm1 cached 6 && sleep 20 && outlives power_off power_on kill_daemons && must kvm1 'virsh destroy cached'
 }
 pull() { "$L" mute srv on; }
 plug() { "$L" mute srv off; }
@@ -100,7 +100,7 @@ step "guests write on each host" prepare
 for scene; do
   case $scene in
     off) step "the server is off for $outage s; no write and no process is lost" outlives power_off power_on ;;
-    killed) step "the server is off for 120 s; notify_command runs, both daemons are killed, and nothing is lost" killed ;;
+    killed) step "the server is off for $outage s; notify_command runs, both daemons are killed, and nothing is lost" killed ;;
     cable) step "the server's cable is pulled for $outage s; no write and no process is lost" outlives pull plug ;;
     volume) step "the volume holds its I/O for 120 s; no process is lost, and a guest on NFS can be started" volume ;;
     reset) step "kvm2 is reset; its guest runs again" reset ;;
