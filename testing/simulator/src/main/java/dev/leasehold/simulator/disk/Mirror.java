@@ -39,6 +39,7 @@ final class Mirror {
     }
   }
 
+  @SuppressWarnings("ReferenceEquality") // see held
   private void hold(int position, byte[] content) {
     if (held[position] != content) {
       held[position] = content;

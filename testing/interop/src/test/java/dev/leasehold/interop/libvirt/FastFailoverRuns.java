@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Measures the time from a power cut until the guest runs on the other host, with {@code
+ * fast_failover} and the usual io timeout (docs/performance.md). Run by name only, on a quiet
+ * machine; it takes four minutes.
+ */
+@Tag("lab")
+class FastFailoverRuns {
+  private static final Duration LONG = Duration.ofMinutes(4);
+  private static final List<String> HOSTS = List.of("a", "b");
+
+  /** A daemon that has just started leaves the guests of other hosts alone for a minute. */
+  private static final Duration SETTLING = Duration.ofSeconds(60);
+
+  private static final String CONF =
+      """
+      restart_guests = "all"
+      restart_reserve = 0
+      io_timeout = 10
+      watchdog_fire_timeout = 15
+      """;
+
+  @Test
+  void theGuestOfADeadHostRunsOnTheOtherOne() throws Exception {
+    LibvirtLab.require();
+    try (LibvirtLab lab = LibvirtLab.up(Map.of("WDMD_FIRE", "15", "CONF_LINES", CONF))) {
+      lab.explained(
+          () -> {
+            prepare(lab);
+            long cut = System.nanoTime();
+            lab.run("cut", "a").succeeded();
+            eventually("web runs on b", LONG, () -> lab.log("b").contains("guest web runs again"));
+            Duration down = Duration.ofNanos(System.nanoTime() - cut);
+            assertThat(lab.state("b", "web")).isEqualTo("running");
+            System.out.println(
+                "from the power cut to the running guest: " + down.toSeconds() + " s");
+          });
+    }
+  }
+
+  private static void prepare(LibvirtLab lab) {
+    lab.leasehold("a", "key", "new").succeeded();
+    String key = lab.leasehold("a", "key", "export").succeeded().output();
+    lab.on("b", "sh", "-c", "echo '%s' | %s key import".formatted(key, lab.leasehold()))
+        .succeeded();
+    lab.define("a", "web", lab.disk("web.raw"));
+    lab.start("a", "web").succeeded();
+    assertThat(lab.leasehold("a", "settings", "fast_failover", "1").failed().output())
+        .contains("convert it first");
+    lab.leasehold("a", "stores", "convert", "--to", "leasehold").succeeded();
+    lab.leasehold("a", "settings", "fast_failover", "1").succeeded();
+    for (String host : HOSTS) {
+      lab.run("stop-svc", host, "virtlockd", "KILL").succeeded();
+      lab.run("start-svc", host, "virtlockd").succeeded();
+    }
+    long settled = System.nanoTime() + SETTLING.toNanos();
+    for (String host : HOSTS) {
+      eventually(
+          "host " + host + " states the short time",
+          LONG,
+          () ->
+              System.nanoTime() > settled
+                  && lab.leasehold(host, "status", "--json", "--no-wait")
+                      .output()
+                      .matches("(?s).*failover_seconds\": ?16\\b.*"));
+    }
+  }
+}
