@@ -85,7 +85,7 @@ fast() {
     must kvm1 'leasehold settings fast_failover 1 && leasehold settings io_timeout 10' && sleep 20 &&
     both 'systemctl stop leasehold && umount /mnt/share && mount /mnt/share && systemctl start leasehold' &&
     must kvm2 'virsh start db && sync' && writes_on db &&
-    both 'until leasehold status --json --no-wait | grep -E "failover_seconds.: ?16"; do sleep 3; done' && sleep 60 || return
+    both 'until leasehold status --no-wait | grep "without a promise for 16 s"; do sleep 3; done' && sleep 60 || return
   from=$SECONDS
   "$L" stop kvm2 && must kvm1 'until leasehold events | grep "guest db runs again"; do sleep 1; done' && echo ": after $((SECONDS - from)) s" &&
     boot kvm2 && survivable

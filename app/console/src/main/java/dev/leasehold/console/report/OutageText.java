@@ -19,8 +19,12 @@ public final class OutageText {
       return "stops the guests after %d s: %s"
           .formatted(outage.failoverTime().toSeconds(), Printable.line(outage.obstacle().get()));
     }
-    return "is survived for %s, because %s"
-        .formatted(length(outage.tolerance()), Printable.line(reason(outage)));
+    String unpromised = "; without a promise for " + outage.failoverTime().toSeconds() + " s";
+    return "is survived for %s, because %s%s"
+        .formatted(
+            length(outage.tolerance()),
+            Printable.line(reason(outage)),
+            outage.witnesses().isEmpty() ? "" : unpromised);
   }
 
   /** Why the guests outlive an outage, as a clause. */

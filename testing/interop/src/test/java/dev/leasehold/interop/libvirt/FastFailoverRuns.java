@@ -71,9 +71,9 @@ class FastFailoverRuns {
           LONG,
           () ->
               System.nanoTime() > settled
-                  && lab.leasehold(host, "status", "--json", "--no-wait")
+                  && lab.leasehold(host, "status", "--no-wait")
                       .output()
-                      .matches("(?s).*failover_seconds\": ?16\\b.*"));
+                      .contains("without a promise for 16 s"));
     }
   }
 }
