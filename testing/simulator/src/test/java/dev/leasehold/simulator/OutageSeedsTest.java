@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
  */
 class OutageSeedsTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.seed", 1);
-  private static final long SEEDS = Long.getLong("leasehold.simulate.outages", 8);
+  private static final long SEEDS = Long.getLong("leasehold.simulate.outages", 12);
 
   /** The faults that the cluster needs more than leases for, or that are not about outages. */
   private static final Set<Fault> LEFT_OUT = EnumSet.of(Fault.VM_SAVE, Fault.C_HOSTS);
@@ -46,6 +46,13 @@ class OutageSeedsTest {
     assertThat(counts)
         .containsKeys("PROLONGED", "FAREWELL", "RESUME")
         .doesNotContainKey("watchdog");
+  }
+
+  /** An announcement has just ended, and only the host that is rebooted names no witness yet. */
+  @Test
+  void aHostWithoutWitnessesSaysFarewell() {
+    ClusterRun.Order order = orderOf(1814, Fault.HARMLESS, Fault.COMMON_OUTAGE);
+    assertThat(ClusterRun.run(order).violation()).isEmpty();
   }
 
   private static Map<String, Long> run(Set<Fault> allowed, Fault always) {

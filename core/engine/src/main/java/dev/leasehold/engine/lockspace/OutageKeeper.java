@@ -99,6 +99,9 @@ final class OutageKeeper {
    */
   private volatile long overdueAskerAt = Long.MIN_VALUE;
 
+  /** When any host has last asked. It relies on this host, even if this host names no witness. */
+  private volatile long askedAt = Long.MIN_VALUE;
+
   /** Whether this host is leaving, and its host id is not known to be given back. */
   private volatile boolean isUnreleased;
 
@@ -218,7 +221,9 @@ final class OutageKeeper {
     isUnreleased = !isReleased;
     boolean hasWitnesses = term.counted().filter(terms -> !terms.witnesses().isEmpty()).isPresent();
     long lately = services.clock().bootNanos() - MISSED_ROUNDS * calmRound().toNanos();
-    if (hasWitnesses && (!isReleased || overdueAskerAt > lately) && mayAnswer()) {
+    if ((hasWitnesses || askedAt > lately)
+        && (!isReleased || overdueAskerAt > lately)
+        && mayAnswer()) {
       boolean _ = stop.sleep(calmRound().multipliedBy(5).dividedBy(2));
     }
   }
@@ -346,6 +351,7 @@ final class OutageKeeper {
       return Optional.empty();
     }
     noticeTrouble();
+    askedAt = services.clock().bootNanos();
     if (question.isOverdue()) {
       overdueAskerAt = services.clock().bootNanos();
     }
