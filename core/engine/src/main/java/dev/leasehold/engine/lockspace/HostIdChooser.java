@@ -131,17 +131,18 @@ final class HostIdChooser {
    */
   OptionalLong nextStale(List<Slot> before, List<Slot> after, Set<Long> claimed) {
     List<Long> stale = new ArrayList<>();
+    List<Long> claims = new ArrayList<>();
     for (int i = 0; i < after.size(); i++) {
       Slot slot = after.get(i);
       if (slot.use() == Use.HELD
           && !busy.contains(slot.hostId())
           && !claimed.contains(slot.hostId())
           && slot.record().equals(before.get(i).record())) {
-        stale.add(slot.hostId());
+        (slot.record().isClaim() ? claims : stale).add(slot.hostId());
       }
     }
     if (stale.isEmpty()) {
-      return OptionalLong.empty();
+      return claims.stream().mapToLong(Long::longValue).findFirst(); // these take the longest time
     }
     long preferred = choice.preferred().orElse(0);
     return OptionalLong.of(stale.contains(preferred) ? preferred : stale.getFirst());

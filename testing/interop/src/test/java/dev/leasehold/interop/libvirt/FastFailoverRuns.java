@@ -55,16 +55,18 @@ class FastFailoverRuns {
     lab.on("b", "sh", "-c", "echo '%s' | %s key import".formatted(key, lab.leasehold()))
         .succeeded();
     lab.define("a", "web", lab.disk("web.raw"));
-    lab.start("a", "web").succeeded();
+    lab.start("a", "web").succeeded(); // this waits for the join
+    lab.destroy("a", "web");
     assertThat(lab.leasehold("a", "settings", "fast_failover", "1").failed().output())
         .contains("convert it first");
     lab.leasehold("a", "stores", "convert", "--to", "leasehold").succeeded();
     lab.leasehold("a", "settings", "fast_failover", "1").succeeded();
     for (String host : HOSTS) {
-      lab.run("stop-svc", host, "virtlockd", "KILL").succeeded();
+      lab.run("stop-svc", host, "virtlockd", "TERM").succeeded();
       lab.run("start-svc", host, "virtlockd").succeeded();
     }
     long settled = System.nanoTime() + SETTLING.toNanos();
+    lab.start("a", "web").succeeded();
     for (String host : HOSTS) {
       eventually(
           "host " + host + " states the short time",
