@@ -19,6 +19,7 @@ import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -29,6 +30,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * The {@link HostRecord}s of one store. The registry publishes this host's record, reads those of
@@ -286,6 +288,17 @@ final class HostRegistry implements HostPublications {
   }
 
   /**
+   * The dead hosts to publish. They include those that were read, because after a reboot this
+   * host's own earlier record may be the only one that names them.
+   */
+  private List<ExpiredRenewal> knownDead() {
+    return Stream.concat(foundDead().stream(), last.dead().stream())
+        .distinct()
+        .sorted(Comparator.comparingLong(ExpiredRenewal::hostId))
+        .toList();
+  }
+
+  /**
    * The hosts that this host has found dead. Empty in sanlock's format, where all hosts wait for
    * the same time, so that nobody needs to be told.
    */
@@ -316,7 +329,7 @@ final class HostRegistry implements HostPublications {
             facts.get(),
             Math.max(services.fireTimeout(), clusterFireTimeout.get().orElse(0)),
             services.settingsInEffect(),
-            foundDead());
+            knownDead());
     long now = services.clock().bootNanos();
     long lastWrite = own.map(Published::at).orElse(now);
     Optional<HostRecord> stored = read(wanted.member().hostId());

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -18,6 +19,8 @@ import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EngineSnapshot;
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
@@ -26,6 +29,7 @@ import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.outage.Outages;
+import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.ResourceSnapshot;
@@ -469,5 +473,33 @@ class StoreMembershipTest {
     }
 
     assertThat(primary.read(StoreList.questionAbout(away))).isEmpty();
+  }
+
+  /** After a reboot a host must watch for the usual time before it can use that death. */
+  @Test
+  void aRebootedHostKeepsPublishingADeathThatItHadFound() throws Exception {
+    LeaseholdConfig config = config("disk_lease_dir = \"" + directory + "\"\n");
+    Files.createFile(Path.of(config.lockspacePath()));
+    Records records = LeaseStore.at(host(), config.primary()).records();
+    List<ExpiredRenewal> dead = List.of(new ExpiredRenewal(1, 1, 900));
+    HostFacts facts = new HostFacts("test", false, 0);
+    new HostRecord(new Member(3, 7), "kvm3", facts, 60, ClusterSettings.NONE, dead).write(records);
+    List<HostView> hosts = List.of(seen(1, HostState.UNKNOWN), seen(3, HostState.LIVE));
+    Lockspaces lockspaces = proxy(Lockspaces.class, Map.of("hostsIfKnown", () -> hosts));
+    EngineConfig engine = EngineConfig.of(Name.of("kvm3"));
+    LeaseManager manager =
+        proxy(LeaseManager.class, Map.of("lockspaces", () -> lockspaces, "config", () -> engine));
+
+    membership(manager, config).registry().refresh(Optional.of(joining(10)));
+
+    HostRecord published = HostRecord.read(records, 3).orElseThrow();
+    assertThat(published.member()).isEqualTo(new Member(3, 0));
+    assertThat(published.dead()).isEqualTo(dead);
+  }
+
+  private static HostView seen(long hostId, HostState state) {
+    Name name = Name.ofOwner("kvm" + hostId);
+    return new HostView(
+        hostId, hostId, 1, name, 900, 10, 0, 0, 0, 0, state, false, false, 60, Respite.NONE);
   }
 }
