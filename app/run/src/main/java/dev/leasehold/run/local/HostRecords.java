@@ -34,7 +34,9 @@ public record HostRecords(LeaseDirectory leases, int watchdogFire) {
   }
 
   /**
-   * Frees the host ids of a run. All processes of the run must be dead.
+   * Frees the host ids of a run. All processes of the run must be dead. The claim of a run that has
+   * not joined stays: it may have landed late on the delta lease of a rival, whose leases would be
+   * free with it (docs/outage-design.md).
    *
    * @throws LeaseException with ESTALE if another host may be about to take the host id, or if I/O
    *     fails
@@ -47,6 +49,10 @@ public record HostRecords(LeaseDirectory leases, int watchdogFire) {
       OptionalLong unseen = OptionalLong.of(run.origin().suspendedSince());
       Clock clock = HostPorts.clock();
       for (long id : AbandonedHostId.heldBy(area, LOCKSPACE, name(run), timeout)) {
+        if (run.phase() == RunRecord.Phase.JOINING
+            && DeltaRecords.read(area, LOCKSPACE, id, timeout).isClaim()) {
+          continue;
+        }
         boolean _ =
             AbandonedHostId.giveBack(
                 area, LOCKSPACE, id, name(run), unseen, watchdogFire, run.ioTimeout(), clock);
