@@ -49,7 +49,12 @@ class FastFailoverRuns {
     }
   }
 
+  private static String status(LibvirtLab lab, String host) {
+    return lab.leasehold(host, "status", "--no-wait").output();
+  }
+
   private static void prepare(LibvirtLab lab) {
+    lab.run("connect").succeeded();
     lab.leasehold("a", "key", "new").succeeded();
     String key = lab.leasehold("a", "key", "export").succeeded().output();
     lab.on("b", "sh", "-c", "echo '%s' | %s key import".formatted(key, lab.leasehold()))
@@ -62,6 +67,10 @@ class FastFailoverRuns {
     lab.leasehold("a", "stores", "convert", "--to", "leasehold").succeeded();
     lab.leasehold("a", "settings", "fast_failover", "1").succeeded();
     for (String host : HOSTS) {
+      eventually(
+          "host " + host + " has read the setting",
+          LONG,
+          () -> status(lab, host).contains("fast_failover has changed"));
       lab.run("stop-svc", host, "virtlockd", "TERM").succeeded();
       lab.run("start-svc", host, "virtlockd").succeeded();
     }
@@ -73,9 +82,7 @@ class FastFailoverRuns {
           LONG,
           () ->
               System.nanoTime() > settled
-                  && lab.leasehold(host, "status", "--no-wait")
-                      .output()
-                      .contains("without a promise for 16 s"));
+                  && status(lab, host).contains("without a promise for 16 s"));
     }
   }
 }
