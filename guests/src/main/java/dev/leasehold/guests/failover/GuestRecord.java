@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 /**
  * What all hosts know of the last run of a guest. The leases say whether the guest is lost, so a
  * record of an earlier run starts nothing: its lease versions are old. Leases can be forged,
- * however. That is why the record also says when the run has {@linkplain Run#ended ended}.
+ * however. That is why the record also says when the run has {@linkplain Run#end ended}.
  *
  * @param leases the exclusive leases of the guest's disks
  * @param restarts the times of the last few failovers of the guest
@@ -83,7 +83,7 @@ public record GuestRecord(
    * @param fireTimeout the {@code watchdog_fire_timeout} of that host, in seconds
    * @param since when the guest came to that host
    * @param noted since when the guest has had these disks in this run
-   * @param ended whether its host has seen the process end for another cause than lost leases
+   * @param end how the process has ended, as far as its host has recorded that
    */
   public record Run(
       String machine,
@@ -94,7 +94,24 @@ public record GuestRecord(
       int pid,
       Instant since,
       Instant noted,
-      boolean ended) {}
+      End end) {}
+
+  /** How the process of a run has ended. */
+  public enum End {
+    /** The process runs, or it was lost together with its host or its leases. */
+    NONE,
+    /** The guest was shut down, destroyed or saved, or it has migrated. No host restarts it. */
+    ON_PURPOSE,
+    /** QEMU has crashed or was killed, for example because the host ran out of memory. */
+    CRASHED,
+    /** The guest was stopped only because its host was shut down. */
+    HOST_SHUTDOWN;
+
+    /** Whether the guest releases its leases in the usual way, although it should be running. */
+    public boolean isUnintended() {
+      return this == CRASHED || this == HOST_SHUTDOWN;
+    }
+  }
 
   /** The lease of a disk, in the version that the guest had. */
   public record RecordedLease(String name, String disk, long lver) {}
@@ -127,12 +144,12 @@ public record GuestRecord(
   }
 
   /** Whether the guest is to be restarted if its leases say that it is lost. */
-  boolean wantsFailover() {
-    return guest.wanted() && !run.ended();
+  public boolean wantsFailover() {
+    return guest.wanted() && run.end() != End.ON_PURPOSE;
   }
 
-  /** This record after the guest was shut down, destroyed or saved, or after its QEMU crashed. */
-  public GuestRecord ended() {
+  /** This record after the guest's process has ended in the given way. */
+  public GuestRecord ended(End end) {
     Run over =
         new Run(
             run.machine(),
@@ -143,7 +160,7 @@ public record GuestRecord(
             run.pid(),
             run.since(),
             run.noted(),
-            true);
+            end);
     return new GuestRecord(guest, over, leases, restarts, tried, starter);
   }
 
@@ -187,7 +204,7 @@ public record GuestRecord(
             "",
             "",
             0),
-        new Run("", "", run.member(), false, 0, 0, run.since(), run.noted(), true),
+        new Run("", "", run.member(), false, 0, 0, run.since(), run.noted(), End.ON_PURPOSE),
         List.of(),
         List.of(),
         false,

@@ -12,6 +12,7 @@ import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.StoredTime;
+import dev.leasehold.guests.failover.GuestRecord.End;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
@@ -34,6 +35,7 @@ import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 
 /**
  * The records in the directory {@code guests} beside the leases (docs/restarts.md, "What is kept").
@@ -51,11 +53,13 @@ import java.util.function.Supplier;
 public final class GuestStore {
   private static final RecordKind GUEST_KIND = new RecordKind("guest", 1);
   private static final RecordKind OFFER_KIND = new RecordKind("offer", 1);
-  private static final RecordKind PAUSE_KIND = new RecordKind("pause", 1);
+
+  /** A policy was only a pause at first. It keeps that name, so that older hosts see its pause. */
+  private static final RecordKind POLICY_KIND = new RecordKind("pause", 1);
 
   private static final String GUEST = "guest-";
   private static final String HOST = "host-";
-  private static final String PAUSE = "pause-";
+  private static final String POLICY = "pause-";
   private static final String WITHDRAWN = "withdrawn-";
 
   /** A survey names at most this many refused files. */
@@ -281,7 +285,8 @@ public final class GuestStore {
             .put("pid", run.pid())
             .put("since", run.since())
             .put("noted", run.noted())
-            .put("ended", run.ended())
+            .put("ended", run.end() != End.NONE) // for hosts with an older version
+            .put("end", run.end())
             .putItems("lease", record.leases().stream().map(GuestStore::fields).toList())
             .putAll("restarts", record.restarts())
             .put("tried", record.tried());
@@ -390,11 +395,16 @@ public final class GuestStore {
             head.get("pid", Integer::parseInt),
             head.get("since", StoredTime::parse),
             head.get("noted", StoredTime::parse),
-            head.find("ended", Boolean::parseBoolean).orElse(false)),
+            endOf(head)),
         held,
         head.all("restarts", StoredTime::parse),
         head.get("tried", Boolean::parseBoolean),
         head.find("starter", GuestStore::member));
+  }
+
+  private static End endOf(Fields head) throws DamagedRecordException {
+    boolean hasEnded = head.find("ended", Boolean::parseBoolean).orElse(false);
+    return head.find("end", End::valueOf).orElse(hasEnded ? End.ON_PURPOSE : End.NONE);
   }
 
   private static String leaseName(String text) {
@@ -421,7 +431,7 @@ public final class GuestStore {
     directory.remove(GUEST + guest);
   }
 
-  // ---- offers and pauses ----
+  // ---- offers and policies ----
 
   /** The offers of all hosts that have ever made one. */
   public List<Offer> offers() throws IOException {
@@ -461,28 +471,38 @@ public final class GuestStore {
   }
 
   /**
-   * Suspends failover until a given time.
+   * Reads the policy of a guest or a host.
    *
-   * @param what a machine, or the UUID of a guest
+   * @param what a machine id, or the UUID of a guest
    */
-  public void pause(String what, Instant until) throws IOException {
-    write(files(), PAUSE + what, PAUSE_KIND.encode(new Fields().put("until", until)), new byte[0]);
+  public Policy policy(String what) throws IOException {
+    return one(POLICY + what, GuestStore::readPolicy).orElse(Policy.USUAL);
+  }
+
+  /**
+   * Changes the policy of a guest or a host. Of two simultaneous changes, one may be lost.
+   *
+   * @param what a machine id, or the UUID of a guest
+   */
+  public void change(String what, UnaryOperator<Policy> change) throws IOException {
+    byte[] head = POLICY_KIND.encode(change.apply(policy(what)).fields());
+    write(files(), POLICY + what, head, new byte[0]);
   }
 
   /** Until when any of these machines or guests is paused; empty if none is paused now. */
   public Optional<Instant> pausedUntil(Instant now, String... whats) throws IOException {
     List<Instant> ends = new ArrayList<>();
     for (String what : whats) {
-      one(PAUSE + what, GuestStore::readPause).ifPresent(ends::add);
+      policy(what).pauseAt(now).ifPresent(ends::add);
     }
-    return ends.stream().filter(now::isBefore).max(Instant::compareTo);
+    return ends.stream().max(Instant::compareTo);
   }
 
-  private static Optional<Instant> readPause(SealedFiles files, String name) throws IOException {
+  private static Optional<Policy> readPolicy(SealedFiles files, String name) throws IOException {
     Optional<byte[]> head = files.head(name);
     return head.isEmpty()
         ? Optional.empty()
-        : Optional.of(PAUSE_KIND.decode(head.get()).get("until", StoredTime::parse));
+        : Optional.of(Policy.of(POLICY_KIND.decode(head.get())));
   }
 
   // ---- keys ----
@@ -502,7 +522,7 @@ public final class GuestStore {
     return !foreignKeysOf(GUEST + guest, keyIds()).isEmpty();
   }
 
-  /** Removes the files of all guests, hosts and pauses, because they may be forged. */
+  /** Removes the files of all guests, hosts and policies, because they may be forged. */
   public void removeAll() throws IOException {
     for (String name : directory.names("")) {
       // Any other file was not written by Leasehold.

@@ -25,9 +25,11 @@ import java.util.stream.Stream;
  * Decides which lost guests this host restarts, and when.
  *
  * <p><b>A guest is lost</b> if the generation of its host has ended, and its leases are still as
- * its record has them: the guest has not released them, and nobody has acquired them since. Hosts
- * do not talk to each other. Each goes through the lost guests in the same order, and takes the
- * next guest for which it has room and gets the claim, which is a lease too.
+ * its record has them: the guest has not released them, and nobody has acquired them since. A guest
+ * whose record says that it {@linkplain GuestRecord.End#isUnintended ended unintentionally} is lost
+ * too, if nobody has acquired its leases since it released them. Hosts do not talk to each other.
+ * Each goes through the lost guests in the same order, and takes the next guest for which it has
+ * room and gets the claim, which is a lease too.
  *
  * <p>This class does not keep two writers off a disk. The leases of the disks do that, which
  * libvirt asks for as at any start. One task calls {@link #look}, and a separate task for each
@@ -124,8 +126,8 @@ public final class Restarter {
     /** Reads the leader record of a lease; empty if the lease was removed. */
     Optional<Leader> leader(String lease) throws IOException;
 
-    /** Returns the end of any pause of failover for this guest, for its host, or for this host. */
-    Optional<Instant> pausedUntil(GuestRecord guest) throws IOException;
+    /** Reads the policy of a guest, by its UUID, or of a host, by its machine id. */
+    Policy policy(String guestOrMachine) throws IOException;
 
     /** Returns the host id and generation that a machine has published last, if any. */
     Optional<Member> lastAs(String machine) throws IOException;
@@ -279,7 +281,11 @@ public final class Restarter {
         if (over.contains(record) || !record.wantsFailover()) {
           continue;
         }
-        if (life == Life.SILENT && asks && !wanted.contains(host) && isWaitedFor(record)) {
+        if (record.run().end().isUnintended()) {
+          if (isDown(record, hosts, next)) {
+            lost.add(record.uuid());
+          }
+        } else if (life == Life.SILENT && asks && !wanted.contains(host) && isWaitedFor(record)) {
           wanted.add(host);
           site.wanted(host);
         } else if (life.isOver() && isDown(record, hosts, next)) {
@@ -287,7 +293,7 @@ public final class Restarter {
         }
       } catch (IOException | RuntimeException e) {
         // A fault in the record or the leases of one guest must not hold up the other guests.
-        if (life.isOver()) {
+        if (life.isOver() || record.run().end().isUnintended()) {
           lost.add(record.uuid());
           Down guest = down.computeIfAbsent(record.uuid(), _ -> new Down(record, now));
           guest.why = Reason.of(e) + "; look at the storage";
@@ -299,6 +305,11 @@ public final class Restarter {
     return next;
   }
 
+  /** Has the next {@link #look} read the records again, because this host has changed one. */
+  public void recordsChanged() {
+    isOutdated = true;
+  }
+
   /** Whether the guest would be restarted if its unresponsive host were fenced. */
   private boolean isWaitedFor(GuestRecord record) throws IOException {
     if (record.guest().bound().isEmpty()
@@ -306,7 +317,8 @@ public final class Restarter {
         && record.isWhole()
         && record.guest().memory() <= Math.max(0, site.room())
         && record.recentRestarts(site.now()).size() < MOST_RESTARTS
-        && site.pausedUntil(record).isEmpty()) {
+        && !policyOf(record).isHaOff()
+        && pausedUntil(record).isEmpty()) {
       for (RecordedLease lease : record.leases()) {
         if (site.leader(lease.name())
             .equals(Optional.of(new Leader(record.run().member(), lease.lver(), false)))) {
@@ -350,6 +362,11 @@ public final class Restarter {
       // The guest's leases could not be released, so its record must tell the other hosts.
       return !site.replace(record, with(record, List.of(), record.restarts(), Optional.empty()));
     }
+    if (policyOf(record).isHaOff()) {
+      // The guest's host can no longer note the choice, which is final for this loss.
+      isOutdated = true;
+      return !site.replace(record, record.ended(GuestRecord.End.ON_PURPOSE));
+    }
     Down guest = down.computeIfAbsent(record.uuid(), _ -> new Down(record, now));
     guest.notBefore = now + (found.inUse() ? AGAIN.toNanos() : 0);
     if (found.inUse() || isLeftToItsHost(record, guest, hosts, now)) {
@@ -385,6 +402,7 @@ public final class Restarter {
         boolean same =
             leader.lver() == lease.lver()
                 && (record.tried()
+                    || record.run().end().isUnintended()
                     || (!leader.free() && leader.owner().equals(record.run().member())));
         boolean tried =
             leader.lver() == lease.lver() + 1
@@ -395,6 +413,17 @@ public final class Restarter {
       }
     }
     return new Found(untouched, inUse);
+  }
+
+  private Policy policyOf(GuestRecord record) throws IOException {
+    return site.policy(record.uuid().toString());
+  }
+
+  /** Returns the end of any pause of failover for a guest, for its host, or for this host. */
+  private Optional<Instant> pausedUntil(GuestRecord record) throws IOException {
+    return Stream.of(policyOf(record), site.policy(record.run().machine()), site.policy(machine))
+        .flatMap(policy -> policy.pauseAt(site.now()).stream())
+        .max(Comparator.naturalOrder());
   }
 
   private boolean isOfThisMachine(GuestRecord record) {
@@ -414,7 +443,7 @@ public final class Restarter {
       return false;
     }
     Duration later = Duration.ofSeconds((long) record.run().fireTimeout() - site.fireTimeout());
-    if (now - guest.since < later.toNanos()) {
+    if (!record.run().end().isUnintended() && now - guest.since < later.toNanos()) {
       return true;
     }
     if (isOfThisMachine(record)) {
@@ -424,6 +453,7 @@ public final class Restarter {
         || (now - guest.since < HOME_FIRST.toNanos()
             && (life == Life.REPLACED
                 || life == Life.LEFT
+                || life == Life.LIVES
                 || site.lastAs(record.run().machine())
                     .filter(back -> hosts.life(back) == Life.LIVES)
                     .isPresent()));
@@ -435,7 +465,7 @@ public final class Restarter {
     String host = record.run().host();
     Life life = hosts.life(record.run().member());
     boolean isAtHome = record.isAtHome(machine, hosts.me());
-    Optional<Instant> paused = site.pausedUntil(record);
+    Optional<Instant> paused = pausedUntil(record);
     if (paused.isPresent()) {
       return Optional.of("restarts are paused until " + site.shown(paused.get()));
     }
@@ -459,6 +489,7 @@ public final class Restarter {
     // A host rejoins only after its guests have ended, and an earlier starter has checked this.
     boolean hasEnded =
         record.run().watchdog()
+            || record.run().end().isUnintended()
             || life == Life.OFF
             || life == Life.LEFT
             || isAtHome
@@ -547,6 +578,7 @@ public final class Restarter {
       // Another host may have held the claim since the poll.
       Found found = found(chosen, hosts);
       if (found.inUse()
+          || policyOf(chosen).isHaOff()
           || (isOfThisMachine(chosen) && site.endedOnPurpose(chosen))
           || refusal(chosen, found, hosts).isPresent()) {
         return Optional.empty();
@@ -614,7 +646,7 @@ public final class Restarter {
       return AtBoot.MOVED;
     }
     Member member = record.run().member();
-    if (member.equals(hosts.me())) {
+    if (member.equals(hosts.me()) && record.run().end() != GuestRecord.End.CRASHED) {
       return AtBoot.STARTS;
     }
     if (!record.wantsFailover() || found(record, hosts).untouched().isEmpty()) {
@@ -629,7 +661,8 @@ public final class Restarter {
       }
       return AtBoot.STARTS;
     }
-    return hosts.life(member).isOver() && !site.endedOnPurpose(record) ? AtBoot.LOST : AtBoot.LATER;
+    boolean hasEnded = hosts.life(member).isOver() || record.run().end().isUnintended();
+    return hasEnded && !site.endedOnPurpose(record) ? AtBoot.LOST : AtBoot.LATER;
   }
 
   /**

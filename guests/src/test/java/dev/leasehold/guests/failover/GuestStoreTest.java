@@ -78,7 +78,7 @@ class GuestStoreTest {
     store.offer(
         new GuestStore.Offer(
             "m1", "kvm1", SampleRecords.KVM1, THEN, 1, List.of(), List.of(), key.ids()));
-    store.pause("m1", THEN.plusSeconds(1));
+    store.change("m1", it -> it.withPause(THEN.plusSeconds(1)));
     Domain domain =
         GuestFiles.parse(
                 ("<domain><uuid>" + CLUSTER + "</uuid></domain>").getBytes(StandardCharsets.UTF_8))
@@ -167,7 +167,7 @@ class GuestStoreTest {
     ClusterKey forgers = ClusterKey.generate();
     GuestStore forger = host("forger", forgers, CLUSTER);
     forger.keep(WEB, archive);
-    forger.pause(db.uuid().toString(), THEN.plusSeconds(1));
+    forger.change(db.uuid().toString(), it -> it.withPause(THEN.plusSeconds(1)));
 
     assertThat(store.records()).containsExactly(db);
     assertThat(store.kept(WEB.uuid())).isEmpty();

@@ -5,6 +5,7 @@ import static dev.leasehold.guests.failover.SampleRecords.KVM1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.guests.failover.GuestRecord.End;
 import dev.leasehold.guests.failover.Restarter.Leader;
 import dev.leasehold.guests.failover.Restarter.Life;
 import dev.leasehold.lease.Member;
@@ -27,6 +28,7 @@ class RestarterTest implements Restarter.Site {
 
   private final Map<UUID, GuestRecord> records = new HashMap<>();
   private final Map<String, Leader> leases = new HashMap<>();
+  private final Map<String, Policy> policies = new HashMap<>();
   private final List<String> told = new ArrayList<>();
   private final RestartPolicy policy =
       new RestartPolicy(RestartPolicy.Which.ALL, List.of("dns", "db*"), 0);
@@ -80,10 +82,48 @@ class RestarterTest implements Restarter.Site {
 
   @Test
   void forgedLeasesRestartNoGuestThatHasEnded() throws IOException {
-    ran(SampleRecords.of("ended").ended());
+    ran(SampleRecords.of("ended").ended(End.ON_PURPOSE));
     ran(SampleRecords.of("web"));
     pass(30, Life.OFF);
     assertThat(told).containsExactly("web runs");
+  }
+
+  private void crashed(String name) {
+    GuestRecord record = SampleRecords.of(name).ended(End.CRASHED);
+    records.put(record.uuid(), record);
+    leases.put("/" + name, new Leader(KVM1, 5, true));
+  }
+
+  @Test
+  void aCrashedGuestIsRestartedByItsOwnHostAtOnceAndByOthersAfterAMinute() throws IOException {
+    crashed("web");
+    Restarter home = new Restarter(this, "m1", _ -> 0);
+    assertThat(home.look(new Restarter.Cluster(KVM1, Map.of(KVM1, Life.LIVES)))).hasSize(1);
+    pass(60, Life.LIVES);
+    assertThat(told).isEmpty();
+    pass(1, Life.LIVES);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  @Test
+  void aCrashedGuestWaitsForItsWritesAndStaysDownIfSomebodyHasHadItsDisk() throws IOException {
+    crashed("web");
+    leases.put("/web", new Leader(KVM1, 5, false));
+    pass(100, Life.LIVES);
+    leases.put("/web", new Leader(KVM1, 6, true));
+    pass(100, Life.LIVES);
+    assertThat(told).isEmpty();
+  }
+
+  @Test
+  void switchingHaOffCancelsAFailoverForGood() throws IOException {
+    ran(SampleRecords.of("web"));
+    policies.put(SampleRecords.uuid("web").toString(), Policy.USUAL.withHa(Optional.of(false)));
+    pass(5, Life.SILENT);
+    pass(5, Life.OFF);
+    policies.clear();
+    pass(100, Life.OFF);
+    assertThat(told).isEmpty();
   }
 
   @Test
@@ -331,8 +371,8 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Override
-  public Optional<Instant> pausedUntil(GuestRecord guest) {
-    return Optional.empty();
+  public Policy policy(String guestOrMachine) {
+    return policies.getOrDefault(guestOrMachine, Policy.USUAL);
   }
 
   @Override

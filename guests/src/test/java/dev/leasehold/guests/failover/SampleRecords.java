@@ -38,7 +38,7 @@ final class SampleRecords {
             bound,
             "",
             digest),
-        new GuestRecord.Run("m1", "kvm1", KVM1, true, 60, 42, THEN, THEN, false),
+        new GuestRecord.Run("m1", "kvm1", KVM1, true, 60, 42, THEN, THEN, GuestRecord.End.NONE),
         (leases.length == 0 ? disks : List.of(leases))
             .stream().map(disk -> new GuestRecord.RecordedLease(disk, disk, 5)).toList(),
         List.of(),

@@ -294,7 +294,8 @@ final class SimulatedCluster {
                   "",
                   "",
                   0),
-              new GuestRecord.Run("m" + id, "h" + id, member(), watchdog, 60, 1, now, now, false),
+              new GuestRecord.Run(
+                  "m" + id, "h" + id, member(), watchdog, 60, 1, now, now, GuestRecord.End.NONE),
               got,
               Optional.ofNullable(records.get(guest.uuid))
                   .map(GuestRecord::restarts)
@@ -396,8 +397,8 @@ final class SimulatedCluster {
     }
 
     @Override
-    public Optional<Instant> pausedUntil(GuestRecord guest) {
-      return Optional.empty();
+    public Policy policy(String guestOrMachine) {
+      return Policy.USUAL;
     }
 
     @Override

@@ -148,11 +148,12 @@ public final class GuestsCommand implements Command {
     }
     if (arguments.flag("pause")) {
       Instant until = now.plusSeconds(arguments.seconds("pause", 0, LONGEST_PAUSE).orElseThrow());
-      store.pause(
+      store.change(
           name.isPresent()
               ? one(name, guests).uuid().toString()
               : ThisMachine.of(StateDirectory.path(), config).id(),
-          until.equals(now) ? Instant.EPOCH : until); // in the past by every host's clock
+          // The epoch is in the past by the clock of every host.
+          policy -> policy.withPause(until.equals(now) ? Instant.EPOCH : until));
       String whose =
           name.map(it -> "of guest " + Printable.line(it)).orElse("from and on this host");
       String how =
@@ -233,7 +234,7 @@ public final class GuestsCommand implements Command {
     if (!guest.guest().unfit().isEmpty()) {
       return "stays down: " + guest.guest().unfit();
     }
-    if (guest.run().ended()) {
+    if (guest.run().end() == GuestRecord.End.ON_PURPOSE) {
       return "stays down: shut off";
     }
     if (!guest.guest().bound().isEmpty()) {

@@ -27,6 +27,7 @@ import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.Policy;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.Restarter.Cluster;
 import dev.leasehold.guests.failover.Restarter.Life;
@@ -267,6 +268,9 @@ public final class FailoverService implements Service {
           readKeys();
         }
         keeper.follow(keys); // without a key, this withdraws the records that become stale
+        if (keeper.hasRecordedCrash()) {
+          restarter.recordsChanged();
+        }
         if (keyFault.isPresent()) {
           throw keyFault.get();
         }
@@ -545,8 +549,8 @@ public final class FailoverService implements Service {
     }
 
     @Override
-    public Optional<Instant> pausedUntil(GuestRecord guest) throws IOException {
-      return store.pausedUntil(now(), guest.uuid().toString(), guest.run().machine(), machine.id());
+    public Policy policy(String guestOrMachine) throws IOException {
+      return store.policy(guestOrMachine);
     }
 
     @Override
@@ -559,7 +563,7 @@ public final class FailoverService implements Service {
 
     @Override
     public boolean endedOnPurpose(GuestRecord guest) throws IOException {
-      if (local.endedOnPurpose(guest.uuid(), guest.run().pid())) {
+      if (keeper.endedOnPurpose(guest)) {
         return true;
       }
       // An administrator who has undefined the guest here, or changed its disks, has taken charge.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.key.ClusterKeyException;
@@ -17,11 +18,13 @@ import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestRecord.End;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.PathLinks;
+import dev.leasehold.guests.failover.QemuLog;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.leases.DiskLeases;
@@ -43,6 +46,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -80,6 +84,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** The result of the last packing of the files of each guest. */
   private final Map<UUID, Packing> packings = new ConcurrentHashMap<>();
 
+  private final AtomicBoolean recordedCrash = new AtomicBoolean();
   private final PackingPauses pauses = new PackingPauses();
 
   /**
@@ -268,7 +273,8 @@ final class GuestKeeper implements DiskLeases.Witness {
     startedWith.keySet().removeIf(guest -> ProcessHandle.of(guest.pid()).isEmpty());
     followed.keySet().retainAll(all);
     faults.keySet().retainAll(all);
-    written.keySet().retainAll(all);
+    // The cause of an end is known only when libvirt has cleaned up after the process.
+    written.values().removeIf(record -> !all.contains(record.uuid()) && !isEnding(record));
     packings.keySet().retainAll(all);
     pauses.retain(all);
     List<LeaseSnapshot> leases = leases();
@@ -293,8 +299,13 @@ final class GuestKeeper implements DiskLeases.Witness {
   void recordEnds(List<GuestRecord> records) {
     for (GuestRecord record : records) {
       try {
-        if (!record.run().ended() && hasEnded(record.uuid(), record.run())) {
-          boolean _ = replace(record, record.ended());
+        if (record.run().end() == End.NONE
+            && hasEnded(record.uuid(), record.run())
+            && !isEnding(record)) {
+          End end = endOf(record);
+          if (replace(record, record.ended(end)) && end == End.CRASHED) {
+            recordedCrash.set(true);
+          }
         }
       } catch (IOException | RuntimeException e) {
         // The next survey of all records tries again.
@@ -303,6 +314,33 @@ final class GuestKeeper implements DiskLeases.Witness {
             .debug("the end of " + record.guest().name() + " is not recorded: " + Reason.of(e));
       }
     }
+  }
+
+  /** Whether {@link #recordEnds} has recorded a crash since the last call of this method. */
+  boolean hasRecordedCrash() {
+    return recordedCrash.getAndSet(false);
+  }
+
+  /** Whether libvirt still has the status file of a run, whose process may be gone. */
+  private static boolean isEnding(GuestRecord record) {
+    return DomainStatus.read(ConfigFiles.RUNNING_GUESTS, record.guest().name())
+        .filter(status -> status.pid() == record.run().pid())
+        .isPresent();
+  }
+
+  /** Says how a process has ended that was not stopped for lost leases. */
+  private static End endOf(GuestRecord record) {
+    return QemuLog.hasCrashed(record.guest().name()) ? End.CRASHED : End.ON_PURPOSE;
+  }
+
+  /**
+   * Whether a person has ended or suspended a guest of this host, although its record does not say
+   * so yet. Does not touch the storage.
+   */
+  boolean endedOnPurpose(GuestRecord record) {
+    return record.run().end() == End.NONE
+        && local.endedOnPurpose(record.uuid(), record.run().pid())
+        && (isEnding(record) || endOf(record) == End.ON_PURPOSE);
   }
 
   /**
@@ -419,7 +457,7 @@ final class GuestKeeper implements DiskLeases.Witness {
                           .map(Run::since)
                           .orElse(now),
                       sameDisks.map(it -> it.run().noted()).orElse(now),
-                      false),
+                      End.NONE),
                   hasAll ? leases : own.orElseThrow().leases(),
                   before.map(GuestRecord::restarts).orElse(List.of()),
                   false,
