@@ -13,6 +13,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
 
 /**
  * Records as the files of one directory, each replaced through {@link AtomicFile}. Other users may
@@ -160,6 +162,23 @@ public final class RecordDirectory implements Records {
     } catch (NoSuchFileException e) {
       return List.of();
     }
+  }
+
+  /**
+   * The records whose names begin with a prefix, each with a version stamp that changes when the
+   * record is replaced. Opens none of them.
+   */
+  public SortedMap<String, Object> stamps(String prefix) throws IOException {
+    SortedMap<String, Object> stamps = new TreeMap<>();
+    try (OpenDirectory records = open(false)) {
+      for (String name :
+          records.names(it -> it.startsWith(prefix) && NAME.matcher(it).matches(), MOST_FILES)) {
+        records.find(name).ifPresent(entry -> stamps.put(name, entry));
+      }
+    } catch (NoSuchFileException e) {
+      // No record was written yet.
+    }
+    return stamps;
   }
 
   private OpenDirectory open(boolean creates) throws IOException {

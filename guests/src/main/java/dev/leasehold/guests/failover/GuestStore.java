@@ -16,24 +16,29 @@ import dev.leasehold.guests.failover.GuestRecord.End;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
+import dev.leasehold.guests.failover.RecordCache.Contents;
+import dev.leasehold.guests.failover.RecordListing.Listed;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
@@ -46,6 +51,10 @@ import java.util.function.UnaryOperator;
  * A refused file counts as missing. A host that cannot update the record of a running guest, for
  * example because it lacks the key, {@linkplain #withdraw withdraws} the record and leaves its file
  * as it is.
+ *
+ * <p>The methods for all guests, offers or policies read only the records that have changed since
+ * their last call. The methods for one guest or one policy always read the storage, and only their
+ * results may decide a failover.
  *
  * <p>Every method blocks for as long as the storage does, and throws a {@link ClusterKeyException}
  * if it needs the key and this host has none. Thread-safe.
@@ -75,6 +84,10 @@ public final class GuestStore {
   private final Path keyFile;
   private final SerialMemory serials;
   private final Supplier<Optional<UUID>> cluster;
+  private final RecordListing listing;
+  private final RecordCache<GuestRecord> guestCache = new RecordCache<>();
+  private final RecordCache<Offer> offerCache = new RecordCache<>();
+  private final RecordCache<Policy> policyCache = new RecordCache<>();
 
   /**
    * What a host with failover publishes about once a minute, for the {@link FailoverCheck} of other
@@ -140,6 +153,17 @@ public final class GuestStore {
     this.keyFile = keyFile;
     this.serials = new SerialMemory(state.resolve("failover").resolve("serials"));
     this.cluster = cluster;
+    this.listing = new RecordListing(directory);
+  }
+
+  /**
+   * Makes {@link #records}, {@link #survey} and {@link #policies} cheap enough for a daemon to call
+   * every second. They then see a change that was made without this class up to 20 s late.
+   *
+   * @param nanos a clock that never jumps
+   */
+  public void preparePolling(LongSupplier nanos) {
+    listing.reuse(nanos);
   }
 
   /** Creates the store for a command, with the cluster identity that this host remembers. */
@@ -157,7 +181,37 @@ public final class GuestStore {
 
   /** The records of all guests. */
   public List<GuestRecord> records() throws IOException {
-    return all(GUEST, this::readRecord, (_, _) -> {});
+    return guests().values();
+  }
+
+  private Contents<GuestRecord> guests() throws IOException {
+    Listed listed = listing.current();
+    return all(guestCache, listed.number(), () -> guestStamps(listed.stamps()), this::readRecord);
+  }
+
+  /** A withdrawal changes what the record of a guest says, so it is part of that record's stamp. */
+  private static Map<String, ?> guestStamps(SortedMap<String, ?> all) {
+    Map<String, Object> stamps = new LinkedHashMap<>();
+    withPrefix(all, GUEST)
+        .forEach(
+            (name, stamp) ->
+                stamps.put(
+                    name,
+                    List.of(stamp, all.containsKey(WITHDRAWN + name.substring(GUEST.length())))));
+    return stamps;
+  }
+
+  private static Map<String, ?> withPrefix(SortedMap<String, ?> all, String prefix) {
+    return all.subMap(prefix, prefix + Character.MAX_VALUE);
+  }
+
+  /** Whether {@link #records} has this very record; false if the records cannot be listed. */
+  public boolean isListed(GuestRecord record) {
+    try {
+      return record.equals(guests().byName().get(GUEST + record.uuid()));
+    } catch (IOException e) {
+      return false; // The caller then reads that one record, and reports a fault of the storage.
+    }
   }
 
   /** Reads the files of all guests and hosts, and says what is wrong with them. */
@@ -174,9 +228,15 @@ public final class GuestStore {
             refused.add(new RefusedFile(directory.describe(name), cause));
           }
         };
-    List<GuestRecord> records = all(GUEST, this::readRecord, note);
-    List<Offer> offers = all(HOST, GuestStore::readOffer, note);
-    return new Survey(records, offers, refused, foreign.stream().limit(MOST_FOREIGN_KEYS).toList());
+    Contents<GuestRecord> guests = guests();
+    Contents<Offer> offers = hosts();
+    guests.refused().forEach(note);
+    offers.refused().forEach(note);
+    return new Survey(
+        guests.values(),
+        offers.values(),
+        refused,
+        foreign.stream().limit(MOST_FOREIGN_KEYS).toList());
   }
 
   /** Whether a guest has a file, whatever is in it. Needs no key. */
@@ -194,7 +254,11 @@ public final class GuestStore {
 
   /** The record of one guest, without its archive. */
   public Optional<GuestRecord> record(UUID guest) throws IOException {
-    return one(GUEST + guest, this::readRecord);
+    Optional<GuestRecord> record = one(GUEST + guest, this::readRecord);
+    if (guestCache.forgetUnless(GUEST + guest, record)) {
+      listing.outdate();
+    }
+    return record;
   }
 
   /** The record of one guest, with its archive. */
@@ -217,6 +281,7 @@ public final class GuestStore {
     write(files, name, GUEST_KIND.encode(fields(record).put("serial", serial)), archive.bytes());
     serials.remember(files.cluster(), name, serial);
     directory.remove(WITHDRAWN + record.uuid());
+    listing.announceChange();
   }
 
   /**
@@ -248,6 +313,7 @@ public final class GuestStore {
     try {
       if (directory.readPart(GUEST + guest, _ -> true).isPresent() && !exists(WITHDRAWN + guest)) {
         directory.replace(WITHDRAWN + guest, new byte[0]);
+        listing.announceChange();
       }
     } catch (DamagedRecordException | RecordDirectory.NoDirectoryException e) {
       // A link or a directory is in the way, so there is no record that any host would believe.
@@ -429,13 +495,20 @@ public final class GuestStore {
   /** Removes the record and the archive of a guest. Needs no key. */
   public void remove(UUID guest) throws IOException {
     directory.remove(GUEST + guest);
+    listing.announceChange();
   }
 
   // ---- offers and policies ----
 
   /** The offers of all hosts that have ever made one. */
   public List<Offer> offers() throws IOException {
-    return all(HOST, GuestStore::readOffer, (_, _) -> {});
+    return hosts().values();
+  }
+
+  /** Offers set no change mark: in a large cluster, one of them is renewed every few seconds. */
+  private Contents<Offer> hosts() throws IOException {
+    Map<String, ?> stamps = directory.stamps(HOST);
+    return all(offerCache, new Object(), () -> stamps, GuestStore::readOffer);
   }
 
   private static Optional<Offer> readOffer(SealedFiles files, String name) throws IOException {
@@ -487,6 +560,21 @@ public final class GuestStore {
   public void change(String what, UnaryOperator<Policy> change) throws IOException {
     byte[] head = POLICY_KIND.encode(change.apply(policy(what)).fields());
     write(files(), POLICY + what, head, new byte[0]);
+    listing.announceChange();
+  }
+
+  /** The policies that were ever changed, by the machine id or the UUID of the guest. */
+  public Map<String, Policy> policies() throws IOException {
+    Listed listed = listing.current();
+    Map<String, Policy> policies = new HashMap<>();
+    all(
+            policyCache,
+            listed.number(),
+            () -> withPrefix(listed.stamps(), POLICY),
+            GuestStore::readPolicy)
+        .byName()
+        .forEach((name, policy) -> policies.put(name.substring(POLICY.length()), policy));
+    return policies;
   }
 
   /** Until when any of these machines or guests is paused; empty if none is paused now. */
@@ -514,7 +602,7 @@ public final class GuestStore {
 
   /** Whether any host has written a record. Needs no key. */
   public boolean hasRecords() throws IOException {
-    return !directory.names("").isEmpty();
+    return directory.names("").stream().anyMatch(name -> !name.equals(RecordListing.MARK));
   }
 
   /** Whether the file of a guest claims to be sealed with a key that this host lacks. */
@@ -530,6 +618,8 @@ public final class GuestStore {
         directory.remove(name);
       }
     }
+    listing.outdate();
+    directory.remove(RecordListing.MARK);
   }
 
   /** The keys with which a file claims to be sealed, if this host has none of them. */
@@ -597,27 +687,21 @@ public final class GuestStore {
     }
   }
 
-  /**
-   * The contents of all files whose names begin with a prefix, and that are not refused.
-   *
-   * @param refused takes the name of each refused file, and what is wrong with that file
-   */
-  private <T> List<T> all(String prefix, Decoder<T> decoder, BiConsumer<String, String> refused)
+  /** The contents of the files of a listing. If it has none, this needs no key. */
+  private <T> Contents<T> all(
+      RecordCache<T> cache, Object listed, Supplier<Map<String, ?>> stamps, Decoder<T> decoder)
       throws IOException {
-    List<T> all = new ArrayList<>();
-    List<String> names = directory.names(prefix);
-    if (names.isEmpty()) {
-      return all;
-    }
-    SealedFiles files = files();
-    for (String name : names) {
-      try {
-        decoder.read(files, name).ifPresent(all::add);
-      } catch (DamagedRecordException | AccessDeniedException | RuntimeException e) {
-        refused.accept(name, Reason.of(e));
+    SealedFiles files;
+    try {
+      files = files();
+    } catch (ClusterKeyException e) {
+      if (stamps.get().isEmpty()) {
+        return Contents.none();
       }
+      throw e;
     }
-    return all;
+    List<Object> keys = List.of(files.key().ids(), files.cluster());
+    return cache.update(listed, stamps, keys, name -> decoder.read(files, name));
   }
 
   private void write(SealedFiles files, String name, byte[] head, byte[] body) throws IOException {

@@ -55,7 +55,7 @@ public final class Restarter {
 
   private static final Duration AGAIN = Duration.ofSeconds(3);
   private static final Duration LONGEST_PAUSE = Duration.ofMinutes(5);
-  private static final Duration READ_ALL = Duration.ofMinutes(1);
+  private static final Duration READ_ALL = Duration.ofSeconds(2);
 
   /** What has become of one generation of a host. */
   public enum Life {
@@ -114,10 +114,10 @@ public final class Restarter {
     /** Formats a time for messages. */
     String shown(Instant at);
 
-    /** Reads the records of all guests from the storage. */
+    /** Returns the records of all guests. They may be some seconds old, and decide no start. */
     List<GuestRecord> records() throws IOException;
 
-    /** Reads the current record of one guest. */
+    /** Reads the current record of one guest from the storage, and never from a cache. */
     Optional<GuestRecord> record(UUID guest) throws IOException;
 
     /** Replaces a record; returns false if the stored record is no longer {@code before}. */
@@ -180,11 +180,15 @@ public final class Restarter {
    */
   public record Cluster(Member me, Map<Member, Life> all) {
     Life life(Member member) {
+      Life ofLastGeneration = all.get(member);
+      if (ofLastGeneration != null) {
+        return ofLastGeneration;
+      }
       boolean isReplaced =
           all.keySet().stream()
               .anyMatch(
                   it -> it.hostId() == member.hostId() && it.generation() > member.generation());
-      return isReplaced ? Life.REPLACED : all.getOrDefault(member, Life.LIVES);
+      return isReplaced ? Life.REPLACED : Life.LIVES;
     }
   }
 
@@ -225,6 +229,7 @@ public final class Restarter {
   private final Set<GuestRecord> over = new HashSet<>();
 
   private volatile Optional<Cluster> cluster = Optional.empty();
+  private List<GuestRecord> listed = List.of();
   private List<GuestRecord> records = List.of();
   private volatile boolean isOutdated;
 
@@ -258,8 +263,7 @@ public final class Restarter {
   public List<GuestRecord> look(Cluster hosts) throws IOException {
     long now = site.nanos();
     if (isOutdated || !cluster.equals(Optional.of(hosts)) || now - readAt > READ_ALL.toNanos()) {
-      records = site.records().stream().sorted(order).toList();
-      over.retainAll(new HashSet<>(records));
+      takeRecords(site.records());
       readAt = now;
       isOutdated =
           down.values().stream().anyMatch(guest -> guest.starting); // a start may still fail
@@ -278,7 +282,9 @@ public final class Restarter {
       Member host = record.run().member();
       Life life = hosts.life(host);
       try {
-        if (over.contains(record) || !record.wantsFailover()) {
+        if (!record.wantsFailover()
+            || (life == Life.LIVES && !record.run().end().isUnintended())
+            || over.contains(record)) {
           continue;
         }
         if (record.run().end().isUnintended()) {
@@ -303,6 +309,16 @@ public final class Restarter {
     }
     down.values().removeIf(guest -> tell(guest, lost.contains(guest.first.uuid()), now));
     return next;
+  }
+
+  private void takeRecords(List<GuestRecord> read) {
+    if (!read.equals(listed)) {
+      listed = List.copyOf(read);
+      records = read.stream().sorted(order).toList();
+      if (!over.isEmpty()) {
+        over.retainAll(new HashSet<>(records));
+      }
+    }
   }
 
   /** Has the next {@link #look} read the records again, because this host has changed one. */
@@ -348,7 +364,7 @@ public final class Restarter {
       return true;
     }
     Optional<GuestRecord> present = site.record(known.uuid());
-    if (present.filter(record -> record.run().equals(known.run())).isEmpty()) {
+    if (present.filter(it -> it.run().equals(known.run()) && it.wantsFailover()).isEmpty()) {
       isOutdated = true;
       return false;
     }

@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -124,6 +125,60 @@ class GuestStoreTest {
           files.write(name, head, new byte[0]);
           use.read(head);
         });
+  }
+
+  @Test
+  void aPollSeesEachChangeOfAnotherHostAtOnce() throws IOException {
+    store.preparePolling(() -> 0);
+    GuestStore other = host("kvm2", key, CLUSTER);
+    assertThat(store.records()).isEmpty();
+
+    other.keep(WEB, archive);
+    assertThat(store.records()).containsExactly(WEB);
+    other.withdraw(WEB.uuid());
+    assertThat(store.records()).containsExactly(WEB.withdrawn());
+    other.keep(WEB.forgotten(), archive);
+    assertThat(store.isListed(WEB)).isFalse();
+    assertThat(store.isListed(WEB.forgotten())).isTrue();
+    other.change("m1", policy -> policy.withDrained(true));
+    assertThat(store.policies()).isEqualTo(Map.of("m1", Policy.USUAL.withDrained(true)));
+    offer(other, "m2");
+    assertThat(store.offers()).hasSize(1);
+    other.remove(WEB.uuid());
+    assertThat(store.records()).isEmpty();
+  }
+
+  @Test
+  void aPollReadsOnlyTheRecordsThatHaveChanged() throws IOException {
+    store.preparePolling(() -> 0);
+    store.keep(WEB, archive);
+    GuestRecord cached = store.records().getFirst();
+
+    host("kvm2", key, CLUSTER).keep(SampleRecords.of("db"), archive);
+
+    assertThat(store.records()).hasSize(2).anySatisfy(it -> assertThat(it).isSameAs(cached));
+    host("kvm1", ClusterKey.generate(), CLUSTER);
+    assertThat(store.records()).as("with another key").isEmpty();
+  }
+
+  @Test
+  void aChangeWithoutAMarkIsPolledLateButTheRecordOfOneGuestIsNeverStale() throws IOException {
+    AtomicLong nanos = new AtomicLong();
+    store.preparePolling(nanos::get);
+    GuestRecord db = SampleRecords.of("db");
+    store.keep(WEB, archive);
+    store.keep(db, archive);
+    assertThat(store.records()).hasSize(2);
+
+    Files.delete(file);
+    assertThat(store.records()).hasSize(2);
+    assertThat(store.record(WEB.uuid())).isEmpty();
+    assertThat(store.records()).containsExactly(db);
+
+    Files.delete(file.resolveSibling("guest-" + db.uuid()));
+    assertThat(store.records()).containsExactly(db);
+    nanos.addAndGet(RecordListing.LONGEST_USE.toNanos());
+    assertThat(store.records()).isEmpty();
   }
 
   @Test
@@ -308,7 +363,7 @@ class GuestStoreTest {
     assertThat(command.commit(name)).as("written since it was staged").isFalse();
 
     assertThat(store.records()).containsExactly(WEB);
-    assertThat(directory.names("")).containsExactly(name);
+    assertThat(directory.names("")).containsExactly(RecordListing.MARK, name);
   }
 
   /** A start is refused if reading or withdrawing the record of its guest fails. */

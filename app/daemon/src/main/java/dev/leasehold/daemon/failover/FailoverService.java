@@ -96,6 +96,7 @@ public final class FailoverService implements Service {
             ClusterKey.FILE,
             context.environment().stateDirectory(),
             this::clusterId);
+    store.preparePolling(context.clock()::bootNanos);
   }
 
   /** The identity of the lockspace that this host has joined, or was a member of last. */

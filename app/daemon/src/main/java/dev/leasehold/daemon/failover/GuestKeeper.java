@@ -59,7 +59,7 @@ import java.util.stream.Stream;
  * failover. Thread-safe; blocks on storage.
  */
 final class GuestKeeper implements DiskLeases.Witness {
-  /** How often a record is read again, because another host may have replaced it late. */
+  /** How often a record is checked, because another host may have replaced it late. */
   private static final Duration CHECK = Duration.ofSeconds(20);
 
   private final DaemonContext context;
@@ -370,9 +370,8 @@ final class GuestKeeper implements DiskLeases.Witness {
     Optional<GuestRecord> record = Optional.empty();
     boolean isStale = alike.map(Followed::isStale).orElse(true);
     try {
-      Optional<GuestRecord> stored = store.record(guest.uuid());
-      boolean isCurrent = stored.isPresent() && stored.equals(same.flatMap(Followed::record));
-      record = isCurrent ? stored : keep(guest);
+      Optional<GuestRecord> unchanged = same.flatMap(Followed::record).filter(store::isListed);
+      record = unchanged.isPresent() ? unchanged : keep(guest);
       isStale = false;
     } catch (ClusterKeyException e) {
       // The status names the fault of the key. A guest without leases may run on another host.
