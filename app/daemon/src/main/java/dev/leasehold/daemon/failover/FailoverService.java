@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
-import dev.leasehold.cluster.Heartbeat;
-import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
@@ -17,26 +15,21 @@ import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Service;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.daemon.events.EventName;
-import dev.leasehold.engine.HostState;
-import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseManager;
-import dev.leasehold.engine.LockspaceOnDisk;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.HostLives;
 import dev.leasehold.guests.failover.Policy;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.Restarter.Cluster;
-import dev.leasehold.guests.failover.Restarter.Life;
 import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.Threads;
-import dev.leasehold.ondisk.ErrorCode;
-import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.Reason;
@@ -48,7 +41,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -75,6 +67,7 @@ public final class FailoverService implements Service {
   private final LeaseManager manager;
   private final LeaseholdConfig config;
   private final GuestStore store;
+  private final HostLives lives;
 
   /** The fault that keeps a thread from its work, by the name of the thread. */
   private final Map<String, Problem> faults = new ConcurrentHashMap<>();
@@ -90,6 +83,7 @@ public final class FailoverService implements Service {
     this.context = context;
     this.manager = context.manager();
     this.config = config;
+    this.lives = new HostLives(manager, context.clock(), config.primary(), config.ioTimeout());
     this.store =
         new GuestStore(
             config.diskLeaseDir(),
@@ -211,16 +205,8 @@ public final class FailoverService implements Service {
     private final VirshStarts virsh;
     private final Restarter restarter;
 
-    /**
-     * When each host was last known to live. For the time before this daemon, {@link #lastOffer}
-     * has that by machine.
-     */
-    private final RecentMembers<Instant> lastSign = new RecentMembers<>();
-
+    /** When each machine made its last offer before this daemon was started. */
     private final Map<String, Instant> lastOffer = new ConcurrentHashMap<>();
-
-    /** When the disks of unresponsive hosts become free, by the boot-time clock. */
-    private final RecentMembers<Long> freeAt = new RecentMembers<>();
 
     /** What was wrong with the records when this host made its last offer. */
     private volatile List<Problem> refusals = List.of();
@@ -236,7 +222,7 @@ public final class FailoverService implements Service {
     AtWork(ThisMachine machine, Path own) {
       this.machine = machine;
       this.local = new LocalGuests(context, own.resolve("ended"));
-      this.keeper = new GuestKeeper(context, config, store, machine, local);
+      this.keeper = new GuestKeeper(context, config, store, machine, local, lives);
       this.virsh = new VirshStarts(context, config, own, () -> closed);
       this.restarter = new Restarter(this, machine.id(), config.restarts()::rank);
     }
@@ -263,7 +249,7 @@ public final class FailoverService implements Service {
     }
 
     private boolean keepRecords() throws IOException {
-      Optional<Member> me = keeper.member();
+      Optional<Member> me = lives.member();
       if (me.isPresent()) {
         if (isDue(keysReadAt, KEY_CHECK)) {
           readKeys();
@@ -336,7 +322,7 @@ public final class FailoverService implements Service {
     }
 
     private boolean restart() throws IOException {
-      Optional<Cluster> hosts = cluster();
+      Optional<Cluster> hosts = lives.cluster();
       if (hosts.isPresent() && !retired) {
         for (GuestRecord guest : restarter.look(hosts.get())) {
           Threads.start("leasehold-restart", () -> restarter.attempt(guest));
@@ -392,7 +378,7 @@ public final class FailoverService implements Service {
       if (GuestDisks.ofGuest(name).orElse(List.of()).isEmpty()) {
         return Restarter.AtBoot.STARTS; // the guest needs no lease
       }
-      Optional<Cluster> hosts = cluster();
+      Optional<Cluster> hosts = lives.cluster();
       if (hosts.isEmpty()) {
         return Restarter.AtBoot.LATER;
       }
@@ -434,71 +420,6 @@ public final class FailoverService implements Service {
       context.events().add(EventName.AUTOSTART_SKIPPED, LOCKSPACE, facts, words);
     }
 
-    // ---- the hosts ----
-
-    private Optional<Cluster> cluster() {
-      Optional<Member> me = keeper.member();
-      try {
-        if (me.isEmpty()) {
-          return Optional.empty();
-        }
-        Map<Member, Life> all = new HashMap<>();
-        for (HostView host : manager.lockspaces().hostStatus(LOCKSPACE)) {
-          if (host.hostId() != me.get().hostId()) {
-            Member member = new Member(host.hostId(), host.generation());
-            all.put(member, life(member, host));
-          }
-        }
-        all.put(me.get(), Life.LIVES);
-        lastSign.put(me.get(), now());
-        return Optional.of(new Cluster(me.get(), all));
-      } catch (LeaseException e) {
-        return Optional.empty(); // the lockspace was left meanwhile
-      }
-    }
-
-    private Life life(Member member, HostView host) {
-      long begun = nanos();
-      Heartbeat heartbeat = Heartbeat.of(host, config.ioTimeout(), begun);
-      Liveness liveness = heartbeat.liveness();
-      if (liveness == Liveness.ALIVE) {
-        lastSign.put(member, now().minus(heartbeat.silence()));
-      }
-      return switch (liveness) {
-        case ALIVE, UNKNOWN -> Life.LIVES;
-        case LEFT -> Life.LEFT;
-        case FENCED -> Life.OFF;
-        case LATE, UNRESPONSIVE, DEAD -> {
-          Duration deadAfter = heartbeat.deadAfter().orElse(heartbeat.timing().hostDead(0));
-          freeAt.put(member, begun + deadAfter.minus(heartbeat.silence()).toNanos());
-          yield host.state() == HostState.DEAD ? Life.DEAD : confirmed(host, liveness);
-        }
-      };
-    }
-
-    /**
-     * Reads a host's delta lease now. The next renewal would show it up to two io timeouts later.
-     */
-    private Life confirmed(HostView host, Liveness ifUnchanged) {
-      try {
-        LockspaceOnDisk record =
-            manager
-                .lockspaces()
-                .readLockspace(config.lockspacePath(), 0, host.hostId(), Optional.of(LOCKSPACE));
-        if (record.generation() != host.generation()) {
-          return Life.SILENT;
-        }
-        if (record.timestamp() == 0) {
-          return Life.LEFT;
-        }
-        return record.timestamp() == host.timestamp() && ifUnchanged == Liveness.DEAD
-            ? Life.DEAD
-            : Life.SILENT;
-      } catch (LeaseException e) {
-        return Life.SILENT;
-      }
-    }
-
     // ---- the restarter's port ----
 
     @Override
@@ -538,15 +459,7 @@ public final class FailoverService implements Service {
 
     @Override
     public Optional<Restarter.Leader> leader(String lease) throws IOException {
-      try {
-        LeaderRecord leader = manager.leases().readResource(config.primary().lease(lease));
-        return Restarter.Leader.of(leader);
-      } catch (LeaseException e) {
-        if (e.code() == ErrorCode.ENOENT) {
-          return Optional.empty();
-        }
-        throw new IOException("a lease of it cannot be read: " + e.detail(), e);
-      }
+      return lives.leader(lease);
     }
 
     @Override
@@ -589,7 +502,7 @@ public final class FailoverService implements Service {
     @Override
     public void wanted(Member silent) {
       manager.outages().want(LOCKSPACE, silent);
-      fence.accept(silent, freeAt.find(silent).orElseGet(this::nanos));
+      fence.accept(silent, lives.freeAt(silent).orElseGet(this::nanos));
     }
 
     @Override
@@ -655,8 +568,8 @@ public final class FailoverService implements Service {
     @Override
     public void restarted(GuestRecord guest) {
       Optional<Instant> since =
-          lastSign
-              .find(guest.run().member())
+          lives
+              .lastHeartbeat(guest.run().member())
               .or(() -> Optional.ofNullable(lastOffer.get(guest.run().machine())));
       Optional<Long> down = since.map(at -> Math.max(0, Duration.between(at, now()).toSeconds()));
       String words =

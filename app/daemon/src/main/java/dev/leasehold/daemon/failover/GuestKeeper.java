@@ -12,7 +12,6 @@ import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.HostStanding;
-import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
@@ -23,6 +22,7 @@ import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.HostLives;
 import dev.leasehold.guests.failover.PathLinks;
 import dev.leasehold.guests.failover.QemuLog;
 import dev.leasehold.guests.failover.Restarter;
@@ -31,7 +31,6 @@ import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
-import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -67,6 +66,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   private final GuestStore store;
   private final ThisMachine machine;
   private final LocalGuests local;
+  private final HostLives lives;
   private final Map<UUID, Object> locks = new ConcurrentHashMap<>();
 
   /** The records by which this host is starting lost guests. */
@@ -126,12 +126,14 @@ final class GuestKeeper implements DiskLeases.Witness {
       LeaseholdConfig config,
       GuestStore store,
       ThisMachine machine,
-      LocalGuests local) {
+      LocalGuests local,
+      HostLives lives) {
     this.context = context;
     this.config = config;
     this.store = store;
     this.machine = machine;
     this.local = local;
+    this.lives = lives;
   }
 
   // ---- while libvirt waits for a lease ----
@@ -627,16 +629,7 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   /** The host id and generation of this host; empty unless its delta lease is valid. */
   Optional<Member> member() {
-    try {
-      Lockspaces lockspaces = context.manager().lockspaces();
-      lockspaces.ensureValid(FailoverService.LOCKSPACE);
-      return lockspaces
-          .find(FailoverService.LOCKSPACE)
-          .filter(space -> !space.missing())
-          .map(space -> new Member(space.spec().hostId(), space.generation()));
-    } catch (LeaseException e) {
-      return Optional.empty();
-    }
+    return lives.member();
   }
 
   private List<LeaseSnapshot> leases() {

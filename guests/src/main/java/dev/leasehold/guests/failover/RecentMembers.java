@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.failover;
+package dev.leasehold.guests.failover;
 
 import dev.leasehold.lease.Member;
 import java.util.LinkedHashMap;
