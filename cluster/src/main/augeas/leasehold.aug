@@ -73,12 +73,12 @@ module Leasehold =
 
   let own_bools   = bools | /protect_backing_files|fast_failover/
   let own_numbers = numbers | /grace_period|watchdog_fire_timeout|min_hosts|max_hosts|restart_reserve/
-                  | /outage_tolerance/
+                  | /outage_tolerance|reboot_wait/
   let own_texts   = texts
                   | /watchdog_device|host_name|sanlock_socket|virtlockd_socket/
                   | /libvirt_uri|fence_command|fence_hosts|notify_command/
                   | /metrics_listen|metrics_names|restart_first|local_directories/
-                  | /witness_listen/
+                  | /witness_listen|migrate_uri|migrate_options/
 
   let entry (e:lens) =
       entry_of own_bools bool e

@@ -53,6 +53,7 @@ record ClusterServices(
             Key.WATCHDOG_FIRE_TIMEOUT, Integer.toString(fireTimeout()),
             Key.LEASE_IDENTITY, config.leaseIdentity().name().toLowerCase(Locale.ROOT),
             Key.RESTART_GUESTS, config.restarts().guests().name().toLowerCase(Locale.ROOT),
+            Key.REBOOT_WAIT, Long.toString(config.maintenance().rebootWait().toSeconds()),
             Key.OUTAGE_TOLERANCE, Long.toString(config.outages().tolerance().toSeconds()),
             Key.FAST_FAILOVER, config.outages().failsOverFast() ? "1" : "0"));
   }

@@ -30,6 +30,7 @@ public record ClusterSettings(Map<Key, String> values) {
           Key.WATCHDOG_FIRE_TIMEOUT,
           Key.LEASE_IDENTITY,
           Key.RESTART_GUESTS,
+          Key.REBOOT_WAIT,
           Key.OUTAGE_TOLERANCE,
           Key.FAST_FAILOVER);
 

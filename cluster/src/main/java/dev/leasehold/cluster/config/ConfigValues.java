@@ -48,6 +48,8 @@ final class ConfigValues {
               "/(.*/)?sanlock\\.sock",
               "an absolute path of at most 107 bytes that ends in /sanlock.sock, where clients"
                   + " look, or \"\" for none"),
+          Key.MIGRATE_URI,
+          new Form(Integer.MAX_VALUE, "[^-].*\\{host}.*", "a libvirt URI that contains {host}"),
           Key.WITNESS_LISTEN,
           new Form(
               Integer.MAX_VALUE,
@@ -117,8 +119,17 @@ final class ConfigValues {
             words(Key.RESTART_FIRST),
             number(Key.RESTART_RESERVE).orElse(RestartPolicy.USUAL.reserve())),
         stores.subList(1, stores.size()),
-        localDirectories(),
-        outages());
+        split(text(Key.LOCAL_DIRECTORIES).orElse("")),
+        outages(),
+        maintenance());
+  }
+
+  private MaintenanceSettings maintenance() {
+    MaintenanceSettings usual = MaintenanceSettings.USUAL;
+    return new MaintenanceSettings(
+        Duration.ofSeconds(number(Key.REBOOT_WAIT).orElse((int) usual.rebootWait().toSeconds())),
+        text(Key.MIGRATE_URI).filter(uri -> !uri.isEmpty()).orElse(usual.migrateUri()),
+        text(Key.MIGRATE_OPTIONS).map(ConfigValues::split).orElse(usual.migrateOptions()));
   }
 
   private OutageSettings outages() {
@@ -208,11 +219,9 @@ final class ConfigValues {
     return Optional.of(text(key).orElse(usual)).filter(place -> !place.isEmpty());
   }
 
-  /** Splits at white space only. Unlike the words of other keys, a path may contain a comma. */
-  private List<String> localDirectories() {
-    return Stream.of(text(Key.LOCAL_DIRECTORIES).orElse("").split("\\s+", -1))
-        .filter(path -> !path.isEmpty())
-        .toList();
+  /** Splits at white space only, because a path or an option may contain a comma. */
+  private static List<String> split(String text) {
+    return Stream.of(text.split("\\s+", -1)).filter(word -> !word.isEmpty()).toList();
   }
 
   private List<String> words(Key key) {

@@ -50,6 +50,7 @@ import java.util.stream.Collectors;
  * @param additionalStores what {@code disk_lease_dir} names behind the primary store
  * @param localDirectories absolute paths of the directories whose disks belong to this host alone
  * @param outages how guests outlive an outage of the storage
+ * @param maintenance how guests leave a host for its maintenance
  */
 public record LeaseholdConfig(
     boolean autoDiskLeases,
@@ -80,7 +81,8 @@ public record LeaseholdConfig(
     RestartPolicy restarts,
     List<String> additionalStores,
     List<String> localDirectories,
-    OutageSettings outages) {
+    OutageSettings outages,
+    MaintenanceSettings maintenance) {
 
   /** Name of the lockspace, and of its file in the lease directory. */
   public static final String LOCKSPACE = "__LIBVIRT__DISKS__";

@@ -8,6 +8,7 @@ import dev.leasehold.cluster.naming.LeaseIdentity;
 import dev.leasehold.ondisk.Name;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -61,7 +62,8 @@ class ConfigFilesTest {
                 new RestartPolicy(RestartPolicy.Which.NONE, List.of(), 1024),
                 List.of(),
                 List.of(),
-                OutageSettings.USUAL));
+                OutageSettings.USUAL,
+                MaintenanceSettings.USUAL));
   }
 
   @Test
@@ -92,6 +94,7 @@ class ConfigFilesTest {
             fence_command = "off $LEASEHOLD_HOST"; notify_command = 'mail "$LEASEHOLD_TEXT"'
             fence_hosts = "kvm* db1"; local_directories = " /images  /a,b"
             restart_guests = "autostart"; restart_first = "dns db*"; restart_reserve = 0
+            reboot_wait = 0; migrate_uri = "qemu+tls://{host}/system"; migrate_options = "--tls a,b"
             metrics_listen = "[::1]:9600"; metrics_names = "kvm1 kvm1.example"
             """);
     assertThat(config)
@@ -125,7 +128,9 @@ class ConfigFilesTest {
                 new RestartPolicy(RestartPolicy.Which.AUTOSTART, List.of("dns", "db*"), 0),
                 List.of(),
                 List.of("/images", "/a,b"),
-                OutageSettings.USUAL));
+                OutageSettings.USUAL,
+                new MaintenanceSettings(
+                    Duration.ZERO, "qemu+tls://{host}/system", List.of("--tls", "a,b"))));
     assertThat(config.fileMode()).isEqualTo(0660);
     assertThat(config("").fileMode()).isEqualTo(0600);
   }

@@ -228,8 +228,12 @@ public record DomainStatus(
 
   /** Whether a person has suspended the guest, started it paused, or is saving it. */
   public boolean isSuspended() {
-    return is(Operation.SAVE)
-        || (state.equals("paused") && (reason.equals("user") || reason.equals("from snapshot")));
+    return is(Operation.SAVE) || isPausedByPerson();
+  }
+
+  /** Whether a person has suspended the guest, or started it paused. */
+  public boolean isPausedByPerson() {
+    return state.equals("paused") && (reason.equals("user") || reason.equals("from snapshot"));
   }
 
   /** Whether the process is new, and libvirt is still setting it up or loading its memory. */

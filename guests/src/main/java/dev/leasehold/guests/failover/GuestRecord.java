@@ -105,11 +105,18 @@ public record GuestRecord(
     /** QEMU has crashed or was killed, for example because the host ran out of memory. */
     CRASHED,
     /** The guest was stopped only because its host was shut down. */
-    HOST_SHUTDOWN;
+    HOST_SHUTDOWN,
+    /** {@code leasehold drain --cold} has shut the guest down, for another host to start it. */
+    DRAINED;
 
     /** Whether the guest releases its leases in the usual way, although it should be running. */
     public boolean isUnintended() {
-      return this == CRASHED || this == HOST_SHUTDOWN;
+      return this == CRASHED || isMaintenance();
+    }
+
+    /** Whether the guest was stopped for work on its host, which is no fault of the guest. */
+    public boolean isMaintenance() {
+      return this == HOST_SHUTDOWN || this == DRAINED;
     }
   }
 
@@ -145,7 +152,7 @@ public record GuestRecord(
 
   /** Whether the guest is to be restarted if its leases say that it is lost. */
   public boolean wantsFailover() {
-    return guest.wanted() && run.end() != End.ON_PURPOSE;
+    return run.end() == End.DRAINED || (guest.wanted() && run.end() != End.ON_PURPOSE);
   }
 
   /** This record after the guest's process has ended in the given way. */
@@ -222,6 +229,14 @@ public record GuestRecord(
    */
   public boolean isAtHome(String machine, Member member) {
     return run.machine().equals(machine) && run.member().hostId() == member.hostId();
+  }
+
+  /**
+   * Whether the guest was stopped for a shutdown of this very host. To start it here is then no
+   * failover, but what libvirt-guests would do.
+   */
+  public boolean isAfterRebootOf(String machine, Member member) {
+    return run.end() == End.HOST_SHUTDOWN && isAtHome(machine, member);
   }
 
   /** Whether {@code name} is the guest's name or its UUID. */

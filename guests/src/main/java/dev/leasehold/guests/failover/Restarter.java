@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
+import dev.leasehold.cluster.config.MaintenanceSettings;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -111,6 +112,11 @@ public final class Restarter {
     /** This host's {@code watchdog_fire_timeout}, in seconds. */
     int fireTimeout();
 
+    /** For how long the guests of a host that was shut down wait for that host. */
+    default Duration rebootWait() {
+      return MaintenanceSettings.USUAL.rebootWait();
+    }
+
     /** Formats a time for messages. */
     String shown(Instant at);
 
@@ -202,6 +208,10 @@ public final class Restarter {
     private volatile int failures;
     private volatile String why = "";
     private long whySince;
+
+    /** Since when the guest should be running. A wait for the reboot of its host does not count. */
+    private long dueSince;
+
     private volatile boolean told;
 
     Down(GuestRecord first, long now) {
@@ -209,6 +219,7 @@ public final class Restarter {
       this.since = now;
       this.notBefore = now;
       this.whySince = now;
+      this.dueSince = now;
     }
   }
 
@@ -333,7 +344,8 @@ public final class Restarter {
         && record.isWhole()
         && record.guest().memory() <= Math.max(0, site.room())
         && record.recentRestarts(site.now()).size() < MOST_RESTARTS
-        && !policyOf(record).isHaOff()
+        && !isHaOff(record)
+        && !site.policy(machine).drained()
         && pausedUntil(record).isEmpty()) {
       for (RecordedLease lease : record.leases()) {
         if (site.leader(lease.name())
@@ -378,13 +390,18 @@ public final class Restarter {
       // The guest's leases could not be released, so its record must tell the other hosts.
       return !site.replace(record, with(record, List.of(), record.restarts(), Optional.empty()));
     }
-    if (policyOf(record).isHaOff()) {
+    if (isHaOff(record)) {
       // The guest's host can no longer note the choice, which is final for this loss.
       isOutdated = true;
       return !site.replace(record, record.ended(GuestRecord.End.ON_PURPOSE));
     }
     Down guest = down.computeIfAbsent(record.uuid(), _ -> new Down(record, now));
     guest.notBefore = now + (found.inUse() ? AGAIN.toNanos() : 0);
+    if (waitsForMaintenance(record, guest, hosts, now)) {
+      guest.dueSince = now;
+      guest.notBefore = now + AGAIN.toNanos();
+      return true;
+    }
     if (found.inUse() || isLeftToItsHost(record, guest, hosts, now)) {
       return true;
     }
@@ -442,6 +459,26 @@ public final class Restarter {
         .max(Comparator.naturalOrder());
   }
 
+  /**
+   * Whether a guest that was stopped for the maintenance of its host is not to be started here yet.
+   * The host itself waits until it has joined anew. The others give it the time for a reboot,
+   * unless it is confirmed as fenced, or has handed the guest over in a drain.
+   */
+  private boolean waitsForMaintenance(GuestRecord record, Down guest, Cluster hosts, long now) {
+    GuestRecord.Run run = record.run();
+    if (isOfThisMachine(record)) {
+      return run.end().isMaintenance() && run.member().equals(hosts.me());
+    }
+    return run.end() == GuestRecord.End.HOST_SHUTDOWN
+        && hosts.life(run.member()) != Life.OFF
+        && now - guest.since < site.rebootWait().toNanos();
+  }
+
+  /** Whether HA was switched off for a guest. A guest that a drain hands over needs no HA. */
+  private boolean isHaOff(GuestRecord record) throws IOException {
+    return record.run().end() != GuestRecord.End.DRAINED && policyOf(record).isHaOff();
+  }
+
   private boolean isOfThisMachine(GuestRecord record) {
     return record.run().machine().equals(machine);
   }
@@ -455,7 +492,10 @@ public final class Restarter {
   private boolean isLeftToItsHost(GuestRecord record, Down guest, Cluster hosts, long now)
       throws IOException {
     Life life = hosts.life(record.run().member());
-    if (record.isAtHome(machine, hosts.me()) || record.tried() || life == Life.OFF) {
+    if (record.isAtHome(machine, hosts.me())
+        || record.tried()
+        || life == Life.OFF
+        || record.run().end().isMaintenance()) {
       return false;
     }
     Duration later = Duration.ofSeconds((long) record.run().fireTimeout() - site.fireTimeout());
@@ -481,6 +521,13 @@ public final class Restarter {
     String host = record.run().host();
     Life life = hosts.life(record.run().member());
     boolean isAtHome = record.isAtHome(machine, hosts.me());
+    if (record.isAfterRebootOf(machine, hosts.me())
+        && found.untouched().size() == record.leases().size()) {
+      return Optional.empty();
+    }
+    if (!isOfThisMachine(record) && site.policy(machine).drained()) {
+      return Optional.of("this host is drained; to let it take guests: leasehold drain --end");
+    }
     Optional<Instant> paused = pausedUntil(record);
     if (paused.isPresent()) {
       return Optional.of("restarts are paused until " + site.shown(paused.get()));
@@ -548,7 +595,7 @@ public final class Restarter {
       }
       return true;
     }
-    if (guest.why.isEmpty() && now - guest.since >= OVERDUE.toNanos()) {
+    if (guest.why.isEmpty() && now - guest.dueSince >= OVERDUE.toNanos()) {
       guest.why = "it has not started yet; see whether libvirt answers: virsh list";
     }
     if (guest.why.isEmpty()) {
@@ -594,14 +641,17 @@ public final class Restarter {
       // Another host may have held the claim since the poll.
       Found found = found(chosen, hosts);
       if (found.inUse()
-          || policyOf(chosen).isHaOff()
+          || isHaOff(chosen)
           || (isOfThisMachine(chosen) && site.endedOnPurpose(chosen))
           || refusal(chosen, found, hosts).isPresent()) {
         return Optional.empty();
       }
       // Count the restart first: if the guest crashes this host, nothing can be written later.
       List<Instant> restarts =
-          Stream.concat(chosen.recentRestarts(site.now()).stream(), Stream.of(site.now())).toList();
+          chosen.run().end().isMaintenance()
+              ? chosen.restarts()
+              : Stream.concat(chosen.recentRestarts(site.now()).stream(), Stream.of(site.now()))
+                  .toList();
       GuestRecord begun = with(chosen, found.untouched(), restarts, Optional.of(hosts.me()));
       if (!site.replace(chosen, begun)) {
         return Optional.empty();

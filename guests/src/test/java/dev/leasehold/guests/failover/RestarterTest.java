@@ -115,6 +115,62 @@ class RestarterTest implements Restarter.Site {
     assertThat(told).isEmpty();
   }
 
+  private GuestRecord stoppedFor(End end, String name) {
+    GuestRecord record = SampleRecords.of(name).ended(end);
+    records.put(record.uuid(), record);
+    leases.put("/" + name, new Leader(KVM1, 5, true));
+    return record;
+  }
+
+  @Test
+  void theGuestsOfAHostThatWasShutDownWaitQuietlyAndThenStartElsewhere() throws IOException {
+    stoppedFor(End.HOST_SHUTDOWN, "web");
+    stoppedFor(End.HOST_SHUTDOWN, "used");
+    pass(20, Life.LIVES);
+    leases.put("/used", new Leader(KVM2, 6, true));
+    pass(280, Life.LEFT);
+    assertThat(told).isEmpty();
+    pass(30, Life.LEFT);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  @Test
+  void aHostStartsItsGuestsAfterItsRebootEvenIfItIsPausedOrDrained() throws IOException {
+    GuestRecord web = stoppedFor(End.HOST_SHUTDOWN, "web");
+    policies.put("m1", Policy.USUAL.withDrained(true).withPause(now().plusSeconds(3600)));
+    Restarter home = new Restarter(this, "m1", _ -> 0);
+    assertThat(home.look(new Restarter.Cluster(KVM1, Map.of(KVM1, Life.LIVES)))).isEmpty();
+
+    Member again = new Member(1, 2);
+    Restarter.Cluster hosts = new Restarter.Cluster(again, Map.of(again, Life.LIVES));
+    Restarter booted = new Restarter(this, "m1", _ -> 0);
+    assertThat(booted.atBoot(web, hosts)).isEqualTo(Restarter.AtBoot.LOST);
+    booted.look(hosts).forEach(booted::attempt);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  @Test
+  void aDrainedHostTakesNoGuestAndFencesNobody() throws IOException {
+    ran(SampleRecords.of("web"));
+    policies.put("m2", Policy.USUAL.withDrained(true));
+    pass(10, Life.SILENT);
+    pass(30, Life.OFF);
+    assertThat(told).singleElement().asString().contains("leasehold drain --end");
+    policies.clear();
+    pass(5, Life.OFF);
+    assertThat(told).endsWith("web runs");
+  }
+
+  @Test
+  void aGuestThatADrainHandsOverStartsElsewhereAtOnceEvenWithoutHa() throws IOException {
+    GuestRecord web = stoppedFor(End.DRAINED, "web");
+    policies.put(web.uuid().toString(), Policy.USUAL.withHa(Optional.of(false)));
+    Restarter home = new Restarter(this, "m1", _ -> 0);
+    assertThat(home.look(new Restarter.Cluster(KVM1, Map.of(KVM1, Life.LIVES)))).isEmpty();
+    pass(1, Life.LIVES);
+    assertThat(told).containsExactly("web runs");
+  }
+
   @Test
   void switchingHaOffCancelsAFailoverForGood() throws IOException {
     ran(SampleRecords.of("web"));

@@ -49,10 +49,10 @@ public final class SettingsCommand implements Command {
             "settings", "show or change the settings that all hosts of the cluster share")
         .described(
             "The settings io_timeout, watchdog_fire_timeout, lease_identity, restart_guests,"
-                + " outage_tolerance and fast_failover must be the same on all hosts. They are kept"
-                + " once, in the primary lease store, and override each host's leasehold.conf."
-                + " Without operands, the command shows them, and the values that each host has in"
-                + " effect.",
+                + " reboot_wait, outage_tolerance and fast_failover must be the same on all hosts."
+                + " They are kept once, in the primary lease store, and override each host's"
+                + " leasehold.conf. Without operands, the command shows them, and the values that"
+                + " each host has in effect.",
             "With KEY and VALUE it changes one; run that as root on one host. The value \"unset\""
                 + " leaves the key to each host's file. A host takes new settings when its daemon"
                 + " is restarted (systemctl restart leasehold), and its guests keep running"

@@ -60,6 +60,10 @@ public final class FailoverService implements Service {
   static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
 
   private static final Duration LOOK = Duration.ofMillis(500);
+
+  /** How long a shutdown of the host waits for the last records. systemd allows 45 s in all. */
+  private static final Duration LAST_RECORDS = Duration.ofSeconds(20);
+
   private static final Duration KEY_CHECK = Duration.ofSeconds(3);
   private static final Duration OFFER = Duration.ofMinutes(1);
 
@@ -158,6 +162,7 @@ public final class FailoverService implements Service {
   @Override
   public void retire() {
     retired = true;
+    work.ifPresent(AtWork::awaitRecordsOfShutdown);
   }
 
   @Override
@@ -241,6 +246,17 @@ public final class FailoverService implements Service {
       restarter.downGuests().forEach(guest -> report.addProblem(problemOf(guest)));
       keeper.problems().forEach(report::addProblem);
       refusals.forEach(report::addProblem);
+    }
+
+    /**
+     * Keeps this host in the lockspace until the records say which guests its shutdown has stopped.
+     * Without that note, the other hosts would not start them if this host stayed away.
+     */
+    void awaitRecordsOfShutdown() {
+      long end = nanos() + LAST_RECORDS.toNanos();
+      while (keeper.hasUnrecordedEnds() && local.isHostShuttingDown() && nanos() < end) {
+        context.tasks().sleep(LOOK);
+      }
     }
 
     private boolean lookHere() {
@@ -438,6 +454,11 @@ public final class FailoverService implements Service {
     }
 
     @Override
+    public Duration rebootWait() {
+      return config.maintenance().rebootWait();
+    }
+
+    @Override
     public String shown(Instant at) {
       return ClockTime.of(at, now());
     }
@@ -507,7 +528,12 @@ public final class FailoverService implements Service {
 
     @Override
     public Optional<Restarter.Start> claim(GuestRecord guest) throws IOException {
-      ConfiguredCommand process = virsh.restart(guest.uuid());
+      if (local.isHostShuttingDown()) {
+        return Optional.empty();
+      }
+      boolean isAfterReboot =
+          keeper.member().filter(me -> guest.isAfterRebootOf(machine.id(), me)).isPresent();
+      ConfiguredCommand process = virsh.restart(guest, isAfterReboot);
       boolean claimed = false;
       try {
         // Named like the lease of a disk, so that a cleanup removes it.

@@ -276,7 +276,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     followed.keySet().retainAll(all);
     faults.keySet().retainAll(all);
     // The cause of an end is known only when libvirt has cleaned up after the process.
-    written.values().removeIf(record -> !all.contains(record.uuid()) && !isEnding(record));
+    List<GuestRecord> settled = gone.stream().filter(record -> !isEnding(record)).toList();
     packings.keySet().retainAll(all);
     pauses.retain(all);
     List<LeaseSnapshot> leases = leases();
@@ -291,7 +291,14 @@ final class GuestKeeper implements DiskLeases.Witness {
         fault(guest, e); // One guest must not hold up the others.
       }
     }
-    recordEnds(gone);
+    recordEnds(settled);
+    settled.forEach(record -> written.remove(record.uuid(), record));
+  }
+
+  /** Whether a guest has ended whose end {@link #follow} has yet to record. */
+  boolean hasUnrecordedEnds() {
+    return written.values().stream()
+        .anyMatch(record -> !DomainStatus.isQemuOf(record.uuid(), record.run().pid()));
   }
 
   /**
@@ -305,7 +312,7 @@ final class GuestKeeper implements DiskLeases.Witness {
             && hasEnded(record.uuid(), record.run())
             && !isEnding(record)) {
           End end = endOf(record);
-          if (replace(record, record.ended(end)) && end == End.CRASHED) {
+          if (replace(record, record.ended(end)) && end.isUnintended()) {
             recordedCrash.set(true);
           }
         }
@@ -323,15 +330,22 @@ final class GuestKeeper implements DiskLeases.Witness {
     return recordedCrash.getAndSet(false);
   }
 
-  /** Whether libvirt still has the status file of a run, whose process may be gone. */
-  private static boolean isEnding(GuestRecord record) {
-    return DomainStatus.read(ConfigFiles.RUNNING_GUESTS, record.guest().name())
-        .filter(status -> status.pid() == record.run().pid())
-        .isPresent();
+  /**
+   * Whether libvirt still has the status file of a run, whose process may be gone. That does not
+   * matter in a shutdown of the host, in which libvirt may have ended before the guest.
+   */
+  private boolean isEnding(GuestRecord record) {
+    return !local.endedWithHost(record.uuid(), record.run().pid())
+        && DomainStatus.read(ConfigFiles.RUNNING_GUESTS, record.guest().name())
+            .filter(status -> status.pid() == record.run().pid())
+            .isPresent();
   }
 
   /** Says how a process has ended that was not stopped for lost leases. */
-  private static End endOf(GuestRecord record) {
+  private End endOf(GuestRecord record) {
+    if (local.endedWithHost(record.uuid(), record.run().pid())) {
+      return End.HOST_SHUTDOWN;
+    }
     return QemuLog.hasCrashed(record.guest().name()) ? End.CRASHED : End.ON_PURPOSE;
   }
 
@@ -534,7 +548,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     return new Traits(
         files.uuid(),
         files.name(),
-        config.restarts().wants(files.autostart()) && !files.status().isSuspended(),
+        config.restarts().wants(files.autostart()) && !local.isSuspended(files),
         files.autostart(),
         files.memory(),
         files.disks(),

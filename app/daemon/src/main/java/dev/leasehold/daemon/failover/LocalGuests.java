@@ -6,6 +6,7 @@ import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -32,6 +33,7 @@ final class LocalGuests {
   /** A directory with a file for each process that has ended, unless it ended for lost leases. */
   private final Path ended;
 
+  private final SystemShutdown shutdown;
   private final Map<String, Seen> guests = new HashMap<>();
 
   /** Processes that were killed here, and have not ended yet. */
@@ -42,6 +44,30 @@ final class LocalGuests {
   LocalGuests(DaemonContext context, Path ended) {
     this.context = context;
     this.ended = ended;
+    this.shutdown = new SystemShutdown(SystemProgram.within(5), context.clock()::bootNanos);
+  }
+
+  /** Whether this host is being shut down or rebooted. */
+  boolean isHostShuttingDown() {
+    return shutdown.hasBegun();
+  }
+
+  /**
+   * Whether a person has suspended the guest, or is saving it. A save by libvirt-guests in a
+   * shutdown of the host does not count.
+   */
+  boolean isSuspended(GuestFiles guest) {
+    return guest.status().isSuspended()
+        && (guest.status().isPausedByPerson() || !isHostShuttingDown());
+  }
+
+  /** Whether this process of a guest has ended while the host was being shut down. */
+  boolean endedWithHost(UUID guest, int pid) {
+    return Files.exists(shutdownMark(guest, pid));
+  }
+
+  private Path shutdownMark(UUID guest, int pid) {
+    return ended.resolve(guest + "." + pid + ".shutdown");
   }
 
   /** Notes which guests have ended since the last call, and returns the guests that run now. */
@@ -91,6 +117,10 @@ final class LocalGuests {
     if (!wasLost || guest.status().isSuspended()) {
       try {
         Files.createDirectories(ended);
+        if (!wasLost && isHostShuttingDown()) {
+          Path cause = shutdownMark(guest.uuid(), guest.pid());
+          Files.writeString(cause, "\n", StandardOpenOption.CREATE, StandardOpenOption.SYNC);
+        }
         Path mark = mark(guest.uuid(), guest.pid());
         Files.writeString(mark, "\n", StandardOpenOption.CREATE, StandardOpenOption.SYNC);
       } catch (IOException e) {

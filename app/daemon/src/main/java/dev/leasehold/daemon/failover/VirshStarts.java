@@ -70,9 +70,15 @@ record VirshStarts(
 
   // ---- lost guests ----
 
-  /** Creates the process that is to start a lost guest, but does not run it yet. */
-  ConfiguredCommand restart(UUID guest) throws IOException {
-    return command("leasehold-restart-" + guest, RESTART, guest.toString());
+  /**
+   * Creates the process that is to start a lost guest, but does not run it yet.
+   *
+   * @param isAfterReboot see {@link GuestRecord#isAfterRebootOf}
+   */
+  ConfiguredCommand restart(GuestRecord guest, boolean isAfterReboot) throws IOException {
+    Optional<String> start = isAfterReboot ? RebootStart.command(guest) : Optional.empty();
+    String script = start.map(verb -> "v " + verb + " \"$LEASEHOLD_GUEST\"").orElse(RESTART);
+    return command("leasehold-restart-" + guest.uuid(), script, guest.uuid().toString());
   }
 
   private ConfiguredCommand command(String unit, String script, String guest) throws IOException {

@@ -6,6 +6,7 @@ import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.PromiseNetwork;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.LostLeaseAction;
+import dev.leasehold.cluster.config.MaintenanceSettings;
 import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.config.WatchdogChoice;
@@ -160,7 +161,8 @@ final class TestHost implements AutoCloseable {
         RestartPolicy.USUAL,
         List.of(),
         List.of(),
-        OutageSettings.USUAL);
+        OutageSettings.USUAL,
+        MaintenanceSettings.USUAL);
   }
 
   /** A process that stands for a guest's; it is gone with this host. */

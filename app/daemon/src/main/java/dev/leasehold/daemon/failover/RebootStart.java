@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.failover.GuestRecord;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Optional;
+
+/**
+ * How a host starts a guest that was stopped for its own reboot. Unlike a failover, this uses the
+ * persistent definition, so that pending changes take effect, and it restores the memory that
+ * libvirt-guests has saved.
+ */
+final class RebootStart {
+  /** Where libvirt keeps the files of {@code virsh managedsave}. */
+  private static final Path SAVED = Path.of("/var/lib/libvirt/qemu/save");
+
+  private RebootStart() {}
+
+  /**
+   * Returns the virsh command that starts the guest, without its name. The result is empty for a
+   * transient guest, which is created from its record as in a failover.
+   *
+   * @throws IOException if the guest is transient, and its record may not name its newest data
+   */
+  static Optional<String> command(GuestRecord record) throws IOException {
+    String name = record.guest().name();
+    if (GuestFiles.uuidOf(name).equals(Optional.of(record.uuid()))) {
+      Optional<Instant> saved = GuestFiles.changed(SAVED.resolve(name + ".save"));
+      return Optional.of(command(saved, record.run().noted()));
+    }
+    if (!record.isWhole() || !record.guest().unfit().isEmpty()) {
+      throw new IOException(
+          "it is transient, and its record may not name the images that have its data; start it by"
+              + " hand");
+    }
+    return Optional.empty();
+  }
+
+  /**
+   * Memory that was saved before the guest's last run is stale: the guest has failed over since,
+   * and has come back. Its restore would be refused, so it is discarded.
+   */
+  static String command(Optional<Instant> saved, Instant lastRun) {
+    return saved.filter(lastRun::isAfter).isPresent() ? "start --force-boot" : "start";
+  }
+}

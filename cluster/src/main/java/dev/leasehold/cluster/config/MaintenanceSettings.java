@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.config;
+
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * How guests leave a host for its maintenance (docs/maintenance.md).
+ *
+ * @param rebootWait for how long the HA guests of a host that was shut down wait for that host
+ * @param migrateUri the libvirt URI of another host, in which {@link #HOST} stands for its name
+ * @param migrateOptions further options of {@code virsh migrate}, which may contain {@link #HOST}
+ */
+public record MaintenanceSettings(
+    Duration rebootWait, String migrateUri, List<String> migrateOptions) {
+  /** The placeholder for the name of the host to which a guest moves. */
+  public static final String HOST = "{host}";
+
+  /** The settings if no key is set. */
+  public static final MaintenanceSettings USUAL =
+      new MaintenanceSettings(
+          Duration.ofMinutes(5), "qemu+ssh://" + HOST + "/system", List.of("--auto-converge"));
+
+  /** Returns the libvirt URI of a host. */
+  public String uriOf(String host) {
+    return migrateUri.replace(HOST, host);
+  }
+
+  /** Returns the further options of a migration to a host. */
+  public List<String> optionsFor(String host) {
+    return migrateOptions.stream().map(option -> option.replace(HOST, host)).toList();
+  }
+}
