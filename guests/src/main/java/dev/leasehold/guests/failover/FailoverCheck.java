@@ -1,194 +1,134 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
-import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Finding.Topic;
-import dev.leasehold.cluster.host.HostSystem;
-import dev.leasehold.cluster.key.ClusterKeyException;
-import dev.leasehold.guests.domain.LibvirtFiles;
-import dev.leasehold.guests.failover.GuestStore.Offer;
-import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.storage.Reason;
-import java.io.IOException;
-import java.nio.file.Path;
-import java.time.Instant;
+import dev.leasehold.guests.failover.Placement.Choice;
 import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 
-/** Says which guests would not be restarted on another host if this host died now, and why. */
+/** Words a {@link FailoverForecast} for {@code leasehold check}. Does no I/O. */
 public final class FailoverCheck {
-  private final LeaseholdConfig config;
-  private final GuestStore store;
-  private final ThisMachine machine;
-  private final Instant now;
+  private final FailoverFacts facts;
+  private final FailoverForecast forecast;
 
-  /** The free memory that is left on each other host, in MiB. */
-  private final Map<Offer, Long> room = new HashMap<>();
-
-  FailoverCheck(LeaseholdConfig config, GuestStore store, ThisMachine machine, Instant now) {
-    this.config = config;
-    this.store = store;
-    this.machine = machine;
-    this.now = now;
+  /** Checks all guests of the cluster. */
+  public FailoverCheck(FailoverFacts facts) {
+    this.facts = facts;
+    this.forecast = new FailoverForecast(facts);
   }
 
-  /**
-   * Checks the guests that run on this host. There are no findings without {@code restart_guests}.
-   * Blocks on storage.
-   *
-   * @param state the state directory
-   */
-  public static List<Finding> of(LeaseholdConfig config, HostSystem host, Path state, Instant now) {
-    if (!config.restarts().isOn()) {
-      return List.of();
-    }
-    try {
-      GuestStore store = GuestStore.of(host, state, config.diskLeaseDir());
-      GuestStore.Survey survey = store.survey();
-      List<String> foreignKeys = survey.foreignKeys();
-      List<Finding> findings = new ArrayList<>();
-      if (!foreignKeys.isEmpty()) {
-        findings.add(Finding.warning(Topic.RESTARTS, store.mismatch(foreignKeys), ""));
-      }
-      ThisMachine machine = ThisMachine.of(state, config);
-      List<String> names = LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS);
-      findings.addAll(
-          new FailoverCheck(config, store, machine, now)
-              .play(
-                  survey.offers(),
-                  names.stream().flatMap(name -> GuestFiles.of(name).stream()).toList()));
-      return findings;
-    } catch (ClusterKeyException e) {
-      return List.of(
-          Finding.warning(Topic.RESTARTS, "failover does not work: " + Reason.of(e), ""));
-    } catch (IOException e) {
-      return List.of(
-          Finding.warning(
-              Topic.RESTARTS,
-              "it is not known which guests would run again: " + Reason.of(e),
-              "run this as root, with the lease directory mounted"));
-    }
+  /** Whether the result may change within seconds, because a host has yet to check a guest. */
+  public boolean isPending() {
+    return forecast.choices().stream().anyMatch(Choice::isPending);
   }
 
-  List<Finding> play(List<Offer> offers, List<GuestFiles> guests) throws IOException {
-    for (Offer offer : offers) {
-      if (!offer.machine().equals(machine.id())
-          && offer.isFresh(now)
-          && store.pausedUntil(now, offer.machine()).isEmpty()) {
-        room.put(offer, offer.room());
-      }
-    }
-    if (room.isEmpty()) {
-      return List.of(
-          Finding.warning(
-              Topic.RESTARTS,
-              "no other host would start the guests of this one",
-              "see that they run, have restart_guests in leasehold.conf, and have no pause"));
-    }
+  /** Says whether the cluster can lose any one host, and names each guest that would stay down. */
+  public List<Finding> findings() {
     List<Finding> findings = new ArrayList<>();
-    Comparator<GuestFiles> order = Comparator.comparingInt(it -> config.restarts().rank(it.name()));
-    for (GuestFiles guest : guests.stream().sorted(order).toList()) {
-      obstacle(guest).ifPresent(findings::add);
+    Map<String, List<Choice>> byHost =
+        forecast.choices().stream()
+            .collect(
+                Collectors.groupingBy(
+                    choice -> choice.guest().run().host(), TreeMap::new, Collectors.toList()));
+    byHost.forEach((host, choices) -> findings.addAll(ofHost(host, choices)));
+    List<String> withoutHa =
+        facts.running().stream()
+            .filter(guest -> !guest.wantsFailover())
+            .map(guest -> guest.guest().name())
+            .sorted()
+            .toList();
+    findings.addFirst(summary(withoutHa.size()));
+    if (!withoutHa.isEmpty() && !byHost.isEmpty()) {
+      findings.add(
+          ok(
+              "guests that do not fail over, because their HA is off or they are suspended: "
+                  + Placement.listed(withoutHa)));
     }
-    findings.addFirst(
-        Finding.ok(
-            Topic.RESTARTS,
-            "if this host died now, %d of its %d guests would run again on other hosts"
-                .formatted(guests.size() - findings.size(), guests.size())));
+    findings.addAll(groupsTogether());
     return findings;
   }
 
-  private Optional<Finding> obstacle(GuestFiles guest) throws IOException {
-    String name = ShellWord.of(guest.name());
-    if (!config.restarts().wants(guest.autostart())) {
-      return stays(guest, "it is not marked", "if it is to: virsh autostart " + name);
+  private Finding summary(int withoutHa) {
+    int all = forecast.choices().size();
+    long placed = forecast.choices().stream().filter(it -> it.target().isPresent()).count();
+    if (all == 0) {
+      return withoutHa == 0
+          ? ok("no guest runs that would have to fail over")
+          : warning(
+              "no guest would fail over, because no running guest has HA on",
+              "switch it on for each guest that needs it: leasehold ha GUEST on");
     }
-    if (guest.status().isSuspended() || guest.disks().isEmpty()) {
-      return stays(guest, "it is paused, or has no disk with a lease for itself", "");
+    if (placed == all) {
+      return ok(
+          "the cluster can lose any one host: %d of %d HA guests would fail over"
+              .formatted(placed, all));
     }
-    Optional<GuestRecord> record =
-        store
-            .record(guest.uuid())
-            .filter(it -> it.run().machine().equals(machine.id()) && it.run().pid() == guest.pid());
-    if (record.isEmpty()) {
-      return stays(guest, "its definition is not kept", "\"leasehold status\" says why");
-    }
-    if (store.pausedUntil(now, machine.id(), guest.uuid().toString()).isPresent()) {
-      return stays(guest, "restarts are paused", "\"leasehold guests\" says until when");
-    }
-    if (!guest.unfit().isEmpty()) {
-      return stays(guest, guest.unfit(), "");
-    }
-    if (!record.get().guest().unfit().isEmpty()) {
-      return stays(guest, record.get().guest().unfit(), "\"leasehold status\" says why");
-    }
-    if (!record.get().isWhole()) {
-      return stays(guest, "a snapshot or block job is changing its disks", "");
-    }
-    if (!record.get().guest().bound().isEmpty()) {
-      return stays(guest, "it has " + record.get().guest().bound(), "");
-    }
-    Optional<String> link =
-        PathLinks.refusal(
-            guest.domain(), record.get().guest().paths(), Path.of(config.diskLeaseDir()));
-    if (link.isPresent()) {
-      return stays(guest, link.get(), "");
-    }
-    if (record.get().recentRestarts(now).size() >= Restarter.MOST_RESTARTS) {
-      return stays(guest, "it has had its restarts for this hour", "");
-    }
-    if (!record.get().run().watchdog() && config.fenceCommand().isEmpty()) {
-      return stays(
-          guest,
-          "this host has no watchdog, so others wait until somebody says that it is off",
-          "load a driver (modprobe softdog), or set fence_command");
-    }
-    return place(guest);
+    boolean isCertain =
+        forecast.choices().stream().anyMatch(it -> it.target().isEmpty() && !it.isPending());
+    return warning(
+        "%s: %d of %d HA guests would fail over"
+            .formatted(
+                isCertain
+                    ? "guests would stay down after the loss of a host"
+                    : "it is not known yet whether the cluster can lose any one host",
+                placed,
+                all),
+        "");
   }
 
-  private Optional<Finding> place(GuestFiles guest) {
-    List<Map.Entry<Offer, Long>> hosts =
-        room.entrySet().stream()
-            .filter(
-                host -> !ThisMachine.conflicts(host.getKey().guests(), guest.uuid(), guest.name()))
-            .toList();
-    if (hosts.isEmpty()) {
-      return stays(
-          guest,
-          "each other host has another guest with its name or its UUID",
-          "undefine or rename that one; a guest need not be defined there");
+  private List<Finding> ofHost(String host, List<Choice> choices) {
+    List<Finding> findings = new ArrayList<>();
+    for (Choice choice : choices) {
+      String guest = "guest %s on %s".formatted(choice.guest().guest().name(), host);
+      String verdict = choice.isPending() ? " may not fail over: " : " would not fail over: ";
+      choice
+          .obstacle()
+          .ifPresent(it -> findings.add(warning(guest + verdict + it.cause(), it.remedy())));
+      if (choice.isBesideMate()) {
+        findings.add(
+            ok(
+                "%s would fail over to %s, although that host has another guest of the group %s"
+                    .formatted(
+                        guest,
+                        choice.target().orElseThrow().host(),
+                        facts.policyOf(choice.guest()).apart())));
+      }
     }
-    Optional<Map.Entry<Offer, Long>> best =
-        hosts.stream()
-            .filter(host -> host.getKey().networks().containsAll(guest.networks()))
-            .max(Map.Entry.comparingByValue());
-    if (best.isEmpty()) {
-      return stays(
-          guest,
-          "no other host has " + String.join(" and ", guest.networks()),
-          "make and start that on the other hosts");
-    }
-    long spare = Math.max(0, best.get().getValue());
-    if (spare < guest.memory()) {
-      return stays(
-          guest,
-          "it needs %d MiB, and no other host has more than %d left"
-              .formatted(guest.memory(), spare),
-          "make room there, or name the guests that count most in restart_first");
-    }
-    best.get().setValue(spare - guest.memory());
-    return Optional.empty();
+    return findings;
   }
 
-  private static Optional<Finding> stays(GuestFiles guest, String why, String remedy) {
-    return Optional.of(
-        Finding.warning(
-            Topic.RESTARTS, "guest " + guest.name() + " would not run again: " + why, remedy));
+  /** Names the guests that should be kept apart, and share a host now. */
+  private List<Finding> groupsTogether() {
+    Map<String, List<String>> guests = new TreeMap<>();
+    for (GuestRecord guest : facts.running()) {
+      String group = facts.policyOf(guest).apart();
+      if (!group.isEmpty()) {
+        String where = "of the group %s share the host %s".formatted(group, guest.run().host());
+        guests.computeIfAbsent(where, _ -> new ArrayList<>()).add(guest.guest().name());
+      }
+    }
+    return guests.entrySet().stream()
+        .filter(entry -> entry.getValue().size() > 1)
+        .map(
+            entry ->
+                warning(
+                    "guests %s %s"
+                        .formatted(
+                            Placement.listed(entry.getValue().stream().sorted().toList()),
+                            entry.getKey()),
+                    "migrate one of them; Leasehold moves no guest that runs"))
+        .toList();
+  }
+
+  private static Finding ok(String words) {
+    return Finding.ok(Topic.RESTARTS, words);
+  }
+
+  private static Finding warning(String words, String remedy) {
+    return Finding.warning(Topic.RESTARTS, words, remedy);
   }
 }

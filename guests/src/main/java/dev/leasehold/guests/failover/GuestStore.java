@@ -90,13 +90,14 @@ public final class GuestStore {
   private final RecordCache<Policy> policyCache = new RecordCache<>();
 
   /**
-   * What a host with failover publishes about once a minute, for the {@link FailoverCheck} of other
-   * hosts. This is not part of the cluster's host record: the list of guests can outgrow the 4 KiB
-   * of that record on a device, and an offer belongs to a machine, whichever host id it has.
+   * What a host with failover publishes after a change and once a minute, for the {@link
+   * FailoverCheck} of other hosts. This is not part of the cluster's host record: the verdicts can
+   * outgrow the 4 KiB of that record on a device, and an offer belongs to a machine, whichever host
+   * id it has.
    *
-   * @param room the memory that the host has for further guests, in MiB
-   * @param networks as {@link GuestFiles#networks} names them
-   * @param guests the guests that are defined there, as {@link ThisMachine#guests} names them
+   * @param room the memory that the host has for further guests
+   * @param fences whether the host has a {@code fence_command}
+   * @param verdicts which guests the host has checked against itself, and what it has found
    * @param keys the ids of the cluster keys that the host has, the newest first
    */
   public record Offer(
@@ -104,9 +105,9 @@ public final class GuestStore {
       String host,
       Member member,
       Instant at,
-      long room,
-      List<String> networks,
-      List<String> guests,
+      Room room,
+      boolean fences,
+      Verdicts verdicts,
       List<String> keys) {
     private static final Duration FRESH = Duration.ofMinutes(3);
 
@@ -522,9 +523,9 @@ public final class GuestStore {
         offer.text("host"),
         offer.get("member", GuestStore::member),
         offer.get("at", StoredTime::parse),
-        offer.get("room", Long::parseLong),
-        offer.all("networks"),
-        offer.all("guests"),
+        new Room(offer.get("room", Long::parseLong), offer.all("huge_pages", HugePages::parse)),
+        offer.find("fences", Boolean::parseBoolean).orElse(false),
+        Verdicts.in(offer),
         offer.all("keys"));
   }
 
@@ -536,10 +537,11 @@ public final class GuestStore {
             .put("host", offer.host())
             .put("member", text(offer.member()))
             .put("at", offer.at())
-            .put("room", offer.room())
-            .putAll("networks", offer.networks())
-            .putAll("guests", offer.guests())
+            .put("room", offer.room().memory())
+            .putAll("huge_pages", offer.room().hugePages().stream().map(HugePages::text).toList())
+            .put("fences", offer.fences())
             .putAll("keys", offer.keys());
+    offer.verdicts().putInto(fields);
     write(files(), HOST + offer.machine(), OFFER_KIND.encode(fields), new byte[0]);
   }
 

@@ -30,7 +30,8 @@ import java.util.stream.Stream;
  * whose record says that it {@linkplain GuestRecord.End#isUnintended ended unintentionally} is lost
  * too, if nobody has acquired its leases since it released them. Hosts do not talk to each other.
  * Each goes through the lost guests in the same order, and takes the next guest for which it has
- * room and gets the claim, which is a lease too.
+ * room and gets the claim, which is a lease too. It passes over a guest that does not fit its
+ * {@link FailoverPlan}.
  *
  * <p>This class does not keep two writers off a disk. The leases of the disks do that, which
  * libvirt asks for as at any start. One task calls {@link #look}, and a separate task for each
@@ -53,6 +54,12 @@ public final class Restarter {
 
   /** After this long a guest is reported as down, even if no obstacle is known. */
   private static final Duration OVERDUE = Duration.ofMinutes(2);
+
+  /**
+   * For this long a host leaves a guest to the others if it has another guest of the same group.
+   * The hosts see the end of a lease up to two io timeouts apart.
+   */
+  static final Duration APART = Duration.ofSeconds(30);
 
   private static final Duration AGAIN = Duration.ofSeconds(3);
   private static final Duration LONGEST_PAUSE = Duration.ofMinutes(5);
@@ -135,8 +142,11 @@ public final class Restarter {
     /** Reads the policy of a guest, by its UUID, or of a host, by its machine id. */
     Policy policy(String guestOrMachine) throws IOException;
 
-    /** Returns the host id and generation that a machine has published last, if any. */
-    Optional<Member> lastAs(String machine) throws IOException;
+    /** Reads all policies; see {@link GuestStore#policies}. */
+    Map<String, Policy> policies() throws IOException;
+
+    /** Reads the last offers of all hosts. */
+    List<GuestStore.Offer> offers() throws IOException;
 
     /**
      * Whether the guest was deliberately ended or suspended on this host, or its disks were
@@ -212,6 +222,9 @@ public final class Restarter {
     /** Since when the guest should be running. A wait for the reboot of its host does not count. */
     private long dueSince;
 
+    /** When this host first left the guest to others, because of another guest of its group. */
+    private Optional<Long> leftAt = Optional.empty();
+
     private volatile boolean told;
 
     Down(GuestRecord first, long now) {
@@ -233,7 +246,7 @@ public final class Restarter {
 
   private final Site site;
   private final String machine;
-  private final Comparator<GuestRecord> order;
+  private final ToIntFunction<String> rank;
   private final Map<UUID, Down> down = new ConcurrentHashMap<>();
 
   /** Records whose guests are not lost, and never will be: lease versions only grow. */
@@ -242,6 +255,7 @@ public final class Restarter {
   private volatile Optional<Cluster> cluster = Optional.empty();
   private List<GuestRecord> listed = List.of();
   private List<GuestRecord> records = List.of();
+  private Optional<FailoverPlan> plan = Optional.empty();
   private volatile boolean isOutdated;
 
   /** Whether a guest waits, in this poll, to see how much memory the earlier starts leave. */
@@ -260,10 +274,7 @@ public final class Restarter {
   public Restarter(Site site, String machine, ToIntFunction<String> rank) {
     this.site = site;
     this.machine = machine;
-    this.order =
-        Comparator.comparing(
-            record -> record.guest().name(),
-            Comparator.comparingInt(rank).thenComparing(Comparator.naturalOrder()));
+    this.rank = rank;
   }
 
   /**
@@ -281,6 +292,7 @@ public final class Restarter {
       if (cluster.filter(before -> before.me().equals(hosts.me())).isEmpty()) {
         joinedAt = now;
       }
+      plan = plan.filter(_ -> cluster.equals(Optional.of(hosts)));
       cluster = Optional.of(hosts);
     }
     List<GuestRecord> next = new ArrayList<>();
@@ -318,6 +330,8 @@ public final class Restarter {
         }
       }
     }
+    plan = plan.filter(_ -> !lost.isEmpty());
+    plan.ifPresent(it -> it.retain(lost));
     down.values().removeIf(guest -> tell(guest, lost.contains(guest.first.uuid()), now));
     return next;
   }
@@ -325,7 +339,7 @@ public final class Restarter {
   private void takeRecords(List<GuestRecord> read) {
     if (!read.equals(listed)) {
       listed = List.copyOf(read);
-      records = read.stream().sorted(order).toList();
+      records = read.stream().sorted(FailoverFacts.order(rank)).toList();
       if (!over.isEmpty()) {
         over.retainAll(new HashSet<>(records));
       }
@@ -339,14 +353,11 @@ public final class Restarter {
 
   /** Whether the guest would be restarted if its unresponsive host were fenced. */
   private boolean isWaitedFor(GuestRecord record) throws IOException {
-    if (record.guest().bound().isEmpty()
-        && record.guest().unfit().isEmpty()
-        && record.isWhole()
+    Veto.Loss ifFenced = new Veto.Loss(pausedUntil(record).isPresent(), false, true, true);
+    if (Veto.of(record, ifFenced, site.now()).isEmpty()
         && record.guest().memory() <= Math.max(0, site.room())
-        && record.recentRestarts(site.now()).size() < MOST_RESTARTS
         && !isHaOff(record)
-        && !site.policy(machine).drained()
-        && pausedUntil(record).isEmpty()) {
+        && !site.policy(machine).drained()) {
       for (RecordedLease lease : record.leases()) {
         if (site.leader(lease.name())
             .equals(Optional.of(new Leader(record.run().member(), lease.lver(), false)))) {
@@ -413,11 +424,64 @@ public final class Restarter {
       guest.notBefore = now + AGAIN.toNanos();
     } else if (tooBig.isPresent()) {
       isRoomOpen = true; // later guests must not overtake this one
-    } else if (starting.size() < AT_ONCE && !isRoomOpen) {
+    } else if (starting.size() < AT_ONCE
+        && !isRoomOpen
+        && !isLeftToOthers(record, guest, hosts, room)) {
       guest.starting = true;
       next.add(record);
     }
     return true;
+  }
+
+  /** Whether another host is the better one for a guest, so that this host passes it over now. */
+  private boolean isLeftToOthers(GuestRecord record, Down guest, Cluster hosts, long room)
+      throws IOException {
+    if (record.isAtHome(machine, hosts.me())) {
+      return false;
+    }
+    if (plan.filter(it -> it.covers(record)).isEmpty()) {
+      plan = Optional.of(newPlan(record, hosts));
+    }
+    if (plan.orElseThrow().takesReservedRoom(record, room, this::waitsForItsTurn)) {
+      return true;
+    }
+    Stream<GuestRecord> here =
+        Stream.concat(
+            records.stream()
+                .filter(it -> it.run().member().equals(hosts.me()))
+                .filter(it -> it.run().end() == GuestRecord.End.NONE),
+            down.values().stream().filter(it -> it.starting || it.started).map(it -> it.first));
+    if (!plan.orElseThrow().meetsMate(record, here, this::waitsForItsTurn)) {
+      return false;
+    }
+    long now = site.nanos();
+    guest.leftAt = guest.leftAt.or(() -> Optional.of(now));
+    return now - guest.leftAt.orElseThrow() < APART.toNanos();
+  }
+
+  /** Whether this host has neither begun to start a lost guest, nor found that it cannot. */
+  private boolean waitsForItsTurn(GuestRecord record) {
+    Down guest = down.get(record.uuid());
+    return guest == null || (!guest.starting && !guest.started && guest.why.isEmpty());
+  }
+
+  /** Places a lost guest together with all others that seem to be lost, and may fail over. */
+  private FailoverPlan newPlan(GuestRecord lost, Cluster hosts) throws IOException {
+    FailoverFacts facts =
+        new FailoverFacts(
+            records,
+            site.offers(),
+            site.policies(),
+            host -> hosts.life(host) == Life.LIVES,
+            rank,
+            site.now());
+    Stream<GuestRecord> others =
+        records.stream()
+            .filter(
+                it -> it.wantsFailover() && !over.contains(it) && !it.uuid().equals(lost.uuid()))
+            .filter(it -> hosts.life(it.run().member()).isOver() || it.run().end().isUnintended())
+            .filter(it -> FailoverForecast.obstacleAtHome(it, true, facts).isEmpty());
+    return new FailoverPlan(facts, Stream.concat(Stream.of(lost), others).toList(), machine);
   }
 
   /**
@@ -510,9 +574,9 @@ public final class Restarter {
             && (life == Life.REPLACED
                 || life == Life.LEFT
                 || life == Life.LIVES
-                || site.lastAs(record.run().machine())
-                    .filter(back -> hosts.life(back) == Life.LIVES)
-                    .isPresent()));
+                || site.offers().stream()
+                    .filter(offer -> offer.machine().equals(record.run().machine()))
+                    .anyMatch(back -> hosts.life(back.member()) == Life.LIVES)));
   }
 
   /** Why a lost guest may not be started here now, and what to do. */
@@ -529,51 +593,49 @@ public final class Restarter {
       return Optional.of("this host is drained; to let it take guests: leasehold drain --end");
     }
     Optional<Instant> paused = pausedUntil(record);
-    if (paused.isPresent()) {
-      return Optional.of("restarts are paused until " + site.shown(paused.get()));
-    }
-    if (!record.guest().unfit().isEmpty()) {
-      return Optional.of(
-          record.guest().unfit() + "; find out which images have its data, and start it by hand");
-    }
-    if (!record.isWhole() || found.untouched().size() < record.leases().size()) {
-      return Optional.of(
-          "its disks were being changed (a snapshot, a block job, a disk plugged in or out), or"
-              + " somebody has had one of them since; find out which of %s have its data, and start it"
-                  .formatted(
-                      String.join(", ", record.leases().stream().map(RecordedLease::disk).toList()))
-              + " by hand");
-    }
-    if (!isAtHome && !record.guest().bound().isEmpty()) {
-      return Optional.of(
-          "it has %s, which stays with host %s; bring that host back"
-              .formatted(record.guest().bound(), host));
-    }
     // A host rejoins only after its guests have ended, and an earlier starter has checked this.
     boolean hasEnded =
-        record.run().watchdog()
-            || record.run().end().isUnintended()
+        record.run().end().isUnintended()
             || life == Life.OFF
             || life == Life.LEFT
             || isAtHome
             || record.tried();
-    if (!hasEnded) {
-      return Optional.of(
-          "host %s has no watchdog, so the guest may still run there; if that host is off, %s"
-              .formatted(
-                  host,
-                  life == Life.REPLACED
-                      ? "or has booted since, start the guest by hand"
-                      : "say so: leasehold fenced "
-                          + ShellWord.ofHost(host, record.run().member().hostId())));
-    }
-    List<Instant> recent = record.recentRestarts(site.now());
-    return recent.size() < MOST_RESTARTS
-        ? Optional.empty()
-        : Optional.of(
-            ("it was started again %d times within an hour, and may be what takes hosts down; look"
-                    + " at it before %s, when it is tried again")
-                .formatted(recent.size(), site.shown(recent.getFirst().plusSeconds(3600))));
+    boolean hasAllLeases = found.untouched().size() == record.leases().size();
+    Instant now = site.now();
+    List<Instant> recent = record.recentRestarts(now);
+    return Veto.of(record, new Veto.Loss(paused.isPresent(), isAtHome, hasAllLeases, hasEnded), now)
+        .map(
+            veto ->
+                switch (veto) {
+                  case PAUSED -> "restarts are paused until " + site.shown(paused.orElseThrow());
+                  case UNFIT ->
+                      record.guest().unfit()
+                          + "; find out which images have its data, and start it by hand";
+                  case DISKS_CHANGING ->
+                      ("its disks were being changed (a snapshot, a block job, a disk plugged in or"
+                              + " out), or somebody has had one of them since; find out which of %s"
+                              + " have its data, and start it by hand")
+                          .formatted(
+                              String.join(
+                                  ", ",
+                                  record.leases().stream().map(RecordedLease::disk).toList()));
+                  case BOUND ->
+                      "it has %s, which stays with host %s; bring that host back"
+                          .formatted(record.guest().bound(), host);
+                  case NOT_FENCED ->
+                      "host %s has no watchdog, so the guest may still run there; if that host is off, %s"
+                          .formatted(
+                              host,
+                              life == Life.REPLACED
+                                  ? "or has booted since, start the guest by hand"
+                                  : "say so: leasehold fenced "
+                                      + ShellWord.ofHost(host, record.run().member().hostId()));
+                  case TOO_OFTEN ->
+                      ("it was started again %d times within an hour, and may be what takes hosts"
+                              + " down; look at it before %s, when it is tried again")
+                          .formatted(
+                              recent.size(), site.shown(recent.getFirst().plusSeconds(3600)));
+                });
   }
 
   /**
@@ -659,6 +721,7 @@ public final class Restarter {
       Optional<String> failure = start.run(begun);
       if (failure.isEmpty()) {
         guest.started = true;
+        isOutdated = true; // Its new record says that it runs here.
         site.restarted(chosen);
       } else {
         // Record the present versions, so that a later one is not attributed to this attempt.

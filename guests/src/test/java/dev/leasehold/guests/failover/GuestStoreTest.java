@@ -5,16 +5,12 @@ import static dev.leasehold.guests.failover.SampleRecords.THEN;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.guests.domain.Domain;
-import dev.leasehold.guests.domain.DomainStatus;
-import dev.leasehold.lease.Member;
 import dev.leasehold.testkit.Fuzzer;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -24,7 +20,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneOffset;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -78,7 +73,19 @@ class GuestStoreTest {
         archive);
     store.offer(
         new GuestStore.Offer(
-            "m1", "kvm1", SampleRecords.KVM1, THEN, 1, List.of(), List.of(), key.ids()));
+            "m1",
+            "kvm1",
+            SampleRecords.KVM1,
+            THEN,
+            new Room(1, List.of(new HugePages(2048, 8))),
+            true,
+            Verdicts.of(
+                List.of(
+                    new Verdicts.Verdict(
+                        Verdicts.fingerprintOf(WEB),
+                        Optional.of(new FailoverObstacle("cause", "remedy")),
+                        Optional.of(new HugePages(2048, 4))))),
+            key.ids()));
     store.change("m1", it -> it.withPause(THEN.plusSeconds(1)));
     Domain domain =
         GuestFiles.parse(
@@ -340,9 +347,7 @@ class GuestStoreTest {
   }
 
   private static void offer(GuestStore host, String machine) throws IOException {
-    host.offer(
-        new GuestStore.Offer(
-            machine, machine, SampleRecords.KVM1, THEN, 1, List.of(), List.of(), host.keyIds()));
+    host.offer(SampleOffers.of(machine, SampleRecords.KVM1, THEN, host.keyIds()));
   }
 
   @Test
@@ -438,68 +443,5 @@ class GuestStoreTest {
     Files.delete(leases.resolve(LeaseholdConfig.LOCKSPACE));
     assertThatThrownBy(() -> store.keep(WEB, archive)).isInstanceOf(IOException.class);
     assertThat(leases).isEmptyDirectory();
-  }
-
-  @Test
-  void theFailoverCheckNamesWhatOtherHostsLack() throws Exception {
-    Path conf = Files.writeString(leases.resolve("conf"), "restart_guests = \"all\"\n");
-    LeaseholdConfig config = ConfigFiles.read(conf, leases.resolve("none")).config();
-    List<GuestFiles> guests = new ArrayList<>();
-    for (String name : List.of("a", "b", "net", "tpm", "twin")) {
-      GuestFiles guest = running(name, name.equals("net") ? "backup" : "default");
-      guests.add(guest);
-      store.keep(
-          SampleRecords.of(name, 600, name.equals("tpm") ? "a TPM" : "", 0), GuestArchive.EMPTY);
-    }
-    store.offer(
-        new GuestStore.Offer(
-            "m2",
-            "kvm2",
-            new Member(2, 1),
-            THEN,
-            1000,
-            List.of("network default"),
-            List.of(SampleRecords.uuid("a") + " a", SampleRecords.uuid("x") + " twin"),
-            key.ids()));
-    store.offer(
-        new GuestStore.Offer(
-            "m3",
-            "old",
-            new Member(3, 1),
-            THEN.minusSeconds(600),
-            9999,
-            List.of(),
-            List.of(),
-            key.ids()));
-    assertThat(
-            new FailoverCheck(config, store, new ThisMachine("m1", "kvm1"), THEN)
-                .play(store.offers(), guests))
-        .extracting(Finding::words)
-        .containsExactly(
-            "if this host died now, 1 of its 5 guests would run again on other hosts",
-            "guest b would not run again: it needs 600 MiB, and no other host has more than 400"
-                + " left",
-            "guest net would not run again: no other host has network backup",
-            "guest tpm would not run again: it has a TPM",
-            "guest twin would not run again: each other host has another guest with its name or its"
-                + " UUID");
-  }
-
-  private static GuestFiles running(String name, String network) {
-    String status =
-        """
-        <domstatus state='running' reason='booted' pid='42'>
-          <domain type='kvm' id='1'>
-            <uuid>%s</uuid>
-            <memory unit='KiB'>614400</memory>
-            <devices>
-              <disk type='file' device='disk'><source file='/%s' index='1'/></disk>
-              <interface type='network'><source network='%s' bridge='virbr0'/></interface>
-            </devices>
-          </domain>
-        </domstatus>
-        """;
-    String xml = status.formatted(SampleRecords.uuid(name), name, network);
-    return new GuestFiles(name, DomainStatus.parse(xml, Path.of("/no/libvirt")).orElseThrow());
   }
 }

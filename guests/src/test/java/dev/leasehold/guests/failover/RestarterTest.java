@@ -29,6 +29,7 @@ class RestarterTest implements Restarter.Site {
   private final Map<UUID, GuestRecord> records = new HashMap<>();
   private final Map<String, Leader> leases = new HashMap<>();
   private final Map<String, Policy> policies = new HashMap<>();
+  private final List<GuestStore.Offer> offers = new ArrayList<>();
   private final List<String> told = new ArrayList<>();
   private final RestartPolicy policy =
       new RestartPolicy(RestartPolicy.Which.ALL, List.of("dns", "db*"), 0);
@@ -205,6 +206,58 @@ class RestarterTest implements Restarter.Site {
     pass(5, Life.OFF);
     assertThat(told).endsWith("b runs");
     assertThat(restarter.downGuests()).isEmpty();
+  }
+
+  /** kvm2 has room for one guest, and is the only host that can start the second. */
+  @Test
+  void aGuestDoesNotTakeTheRoomThatTheCheckHasPromisedToALaterOne() throws IOException {
+    ran(SampleRecords.of("a", 60, "", 0));
+    ran(SampleRecords.of("b", 60, "", 0));
+    ran(SampleRecords.of("c", 10, "", 0));
+    offers.add(SampleOffers.of(2, 100, records.values(), Map.of()));
+    offers.add(SampleOffers.of(3, 900, records.values(), Map.of("b", "no network")));
+    pass(3, Life.OFF);
+    assertThat(told).containsExactly("b runs", "c runs");
+  }
+
+  @Test
+  void roomIsNotKeptForAGuestThatCannotBeStarted() throws IOException {
+    ran(SampleRecords.of("a", 60, "", 0));
+    ran(SampleRecords.of("b", 60, "", 0));
+    offers.add(SampleOffers.of(2, 100, records.values(), Map.of()));
+    offers.add(SampleOffers.of(3, 900, records.values(), Map.of("b", "no network")));
+    failure = Optional.of("no");
+    pass(1, Life.OFF);
+    failure = Optional.empty();
+    pass(1, Life.OFF);
+    assertThat(told).containsExactly("a runs");
+  }
+
+  @Test
+  void aGuestWithAMateHereIsLeftToOthersForAWhile() throws IOException {
+    hasMateOnKvm2();
+    offers.add(SampleOffers.of(3, 50, records.values(), Map.of()));
+    pass(30, Life.OFF);
+    assertThat(told).containsExactly("web runs");
+    pass(1, Life.OFF);
+    assertThat(told).containsExactly("web runs", "db1 runs");
+  }
+
+  @Test
+  void theOnlyHostThatIsLeftTakesAMateAtOnce() throws IOException {
+    hasMateOnKvm2();
+    pass(1, Life.OFF);
+    assertThat(told).containsExactly("db1 runs", "web runs");
+  }
+
+  private void hasMateOnKvm2() {
+    ran(SampleRecords.of("db1"));
+    ran(SampleRecords.of("web"));
+    records.put(SampleRecords.uuid("db2"), SampleRecords.on(2, true, SampleRecords.of("db2")));
+    for (String name : List.of("db1", "db2")) {
+      policies.put(SampleRecords.uuid(name).toString(), Policy.USUAL.withApart("db"));
+    }
+    offers.add(SampleOffers.of(2, 100, records.values(), Map.of()));
   }
 
   @Test
@@ -432,8 +485,13 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Override
-  public Optional<Member> lastAs(String machine) {
-    return Optional.of(kvm1IsNow);
+  public Map<String, Policy> policies() {
+    return policies;
+  }
+
+  @Override
+  public List<GuestStore.Offer> offers() {
+    return offers.isEmpty() ? List.of(SampleOffers.of("m1", kvm1IsNow, now(), List.of())) : offers;
   }
 
   @Override

@@ -46,6 +46,22 @@ final class SampleRecords {
         Optional.empty());
   }
 
+  /** The same guest on the host kvmN. */
+  static GuestRecord on(int host, boolean watchdog, GuestRecord guest) {
+    GuestRecord.Run run =
+        new GuestRecord.Run(
+            "m" + host,
+            "kvm" + host,
+            new Member(host, 1),
+            watchdog,
+            60,
+            42,
+            THEN,
+            THEN,
+            GuestRecord.End.NONE);
+    return new GuestRecord(guest.guest(), run, guest.leases(), List.of(), false, Optional.empty());
+  }
+
   static GuestRecord of(String name) {
     return of(name, 1, "", 0);
   }

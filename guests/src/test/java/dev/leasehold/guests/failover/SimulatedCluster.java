@@ -402,9 +402,18 @@ final class SimulatedCluster {
     }
 
     @Override
-    public Optional<Member> lastAs(String machine) throws IOException {
+    public Map<String, Policy> policies() {
+      return Map.of();
+    }
+
+    @Override
+    public List<GuestStore.Offer> offers() throws IOException {
       call();
-      return Optional.of(hosts.get(Integer.parseInt(machine.substring(1)) - 1).member());
+      List<GuestStore.Offer> offers = new ArrayList<>();
+      for (int i = 0; i < hosts.size(); i++) {
+        offers.add(SampleOffers.of("m" + (i + 1), hosts.get(i).member(), now(), List.of()));
+      }
+      return offers;
     }
 
     @Override

@@ -37,7 +37,6 @@ import dev.leasehold.console.report.Report;
 import dev.leasehold.guests.check.Doctor;
 import dev.leasehold.guests.check.OutageCheck;
 import dev.leasehold.guests.check.Surroundings;
-import dev.leasehold.guests.failover.FailoverCheck;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.run.WatchdogFire;
 import java.time.Instant;
@@ -113,10 +112,7 @@ public final class CheckCommand implements Command {
       soon(WatchdogFire.of(files)).ifPresent(findings::add);
     }
     findings.addAll(found);
-    FailoverCheck.of(
-            files.config(), HostPorts.system(), StateDirectory.path(), HostPorts.clock().wallTime())
-        .stream()
-        .forEach(findings::add);
+    findings.addAll(FailoverInquiry.check(leases, files.config(), terminal));
     findings.addAll(outages(leases, files.config(), host));
     findings.replaceAll(one -> accepted.contains(one.topic()) ? one.accepted() : one);
     terminal.endProgress();

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.console.Failure;
 import dev.leasehold.guests.failover.GuestStore.Offer;
+import dev.leasehold.guests.failover.Room;
+import dev.leasehold.guests.failover.Verdicts;
 import dev.leasehold.lease.Member;
 import java.time.Instant;
 import java.util.List;
@@ -16,7 +18,8 @@ class KeyCommandTest {
 
   private static Offer offer(String host, long ageSeconds, String... keys) {
     Instant at = NOW.minusSeconds(ageSeconds);
-    return new Offer(host + at, host, new Member(1, 1), at, 0, List.of(), List.of(), List.of(keys));
+    return new Offer(
+        host + at, host, new Member(1, 1), at, Room.of(0), false, Verdicts.NONE, List.of(keys));
   }
 
   @Test

@@ -26,7 +26,9 @@ import dev.leasehold.guests.failover.HostLives;
 import dev.leasehold.guests.failover.Policy;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.Restarter.Cluster;
+import dev.leasehold.guests.failover.Room;
 import dev.leasehold.guests.failover.ThisMachine;
+import dev.leasehold.guests.failover.Verdicts;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.Threads;
@@ -310,9 +312,9 @@ public final class FailoverService implements Service {
               machine.name(),
               me,
               now(),
-              room(),
-              ThisMachine.networks(),
-              ThisMachine.guests(),
+              Room.of(room()),
+              config.fenceCommand().isPresent(),
+              Verdicts.NONE,
               keys));
       GuestStore.Survey survey = store.survey();
       refusals = problemsIn(survey);
@@ -489,11 +491,13 @@ public final class FailoverService implements Service {
     }
 
     @Override
-    public Optional<Member> lastAs(String host) throws IOException {
-      return store.offers().stream()
-          .filter(offer -> offer.machine().equals(host))
-          .map(GuestStore.Offer::member)
-          .findAny();
+    public Map<String, Policy> policies() throws IOException {
+      return store.policies();
+    }
+
+    @Override
+    public List<GuestStore.Offer> offers() throws IOException {
+      return store.offers();
     }
 
     @Override

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSighting;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.failover.FailoverCheck;
+import dev.leasehold.guests.failover.FailoverFacts;
+import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.lease.Member;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** Reads what a command needs to know about the failover of the cluster's guests. */
+final class FailoverInquiry {
+  /** How long {@code check} waits for hosts that have yet to check a new guest. */
+  private static final Duration PATIENCE = Duration.ofSeconds(15);
+
+  private static final Duration POLL = Duration.ofMillis(500);
+
+  private FailoverInquiry() {}
+
+  /**
+   * Reads the records, offers and policies. Blocks on storage.
+   *
+   * @param daemon the report of this host's daemon, which has joined
+   */
+  static FailoverFacts facts(GuestStore store, LeaseholdConfig config, DaemonReport daemon)
+      throws IOException {
+    return new FailoverFacts(
+        store.records(),
+        store.offers(),
+        store.policies(),
+        host -> isAlive(host, daemon, config),
+        config.restarts()::rank,
+        HostPorts.clock().wallTime());
+  }
+
+  /** A generation that the daemon has not seen yet has only just joined. */
+  private static boolean isAlive(Member host, DaemonReport daemon, LeaseholdConfig config) {
+    Member me = daemon.here().orElseThrow().member();
+    if (host.hostId() == me.hostId()) {
+      return host.equals(me);
+    }
+    DaemonSighting seen = daemon.hosts().get(host.hostId());
+    if (seen == null || seen.generation() != host.generation()) {
+      return seen == null || seen.generation() < host.generation();
+    }
+    Duration silence = seen.changedAgo().minus(seen.lookedAgo());
+    return seen.timestamp() != 0 && silence.compareTo(Timing.longestPause(config.ioTimeout())) <= 0;
+  }
+
+  /** Runs the failover check. There are no findings on a host without HA. */
+  static List<Finding> check(LeaseDirectory leases, LeaseholdConfig config, Terminal terminal) {
+    if (!config.restarts().isOn()) {
+      return List.of();
+    }
+    GuestStore store =
+        GuestStore.of(HostPorts.system(), StateDirectory.path(), config.diskLeaseDir());
+    try {
+      List<Finding> findings = new ArrayList<>();
+      List<String> foreignKeys = store.survey().foreignKeys();
+      if (!foreignKeys.isEmpty()) {
+        findings.add(Finding.warning(Topic.RESTARTS, store.mismatch(foreignKeys), ""));
+      }
+      Optional<DaemonReport> daemon = DaemonInquiry.ask(leases, System.getenv()).joined();
+      if (daemon.isEmpty()) {
+        findings.add(unknown("the daemon of this host has not joined", "see \"leasehold status\""));
+        return findings;
+      }
+      FailoverFacts facts = facts(store, config, daemon.get());
+      FailoverCheck check = new FailoverCheck(facts);
+      for (long poll = 0; check.isPending() && poll < PATIENCE.dividedBy(POLL); poll++) {
+        terminal.progress("waiting until the other hosts have checked all guests");
+        HostPorts.pause().sleep(POLL);
+        facts = facts(store, config, daemon.get());
+        check = new FailoverCheck(facts);
+      }
+      findings.addAll(check.findings());
+      findings.addAll(withoutRecord(facts, config));
+      return findings;
+    } catch (ClusterKeyException e) {
+      return List.of(
+          Finding.warning(Topic.RESTARTS, "failover does not work: " + Reason.of(e), ""));
+    } catch (IOException e) {
+      return List.of(unknown(Reason.of(e), "run this as root, with the lease directory mounted"));
+    }
+  }
+
+  private static Finding unknown(String cause, String remedy) {
+    return Finding.warning(
+        Topic.RESTARTS, "it is not known which guests would fail over: " + cause, remedy);
+  }
+
+  /** Names the guests of this host that should have HA, and of which no other host knows. */
+  private static List<Finding> withoutRecord(FailoverFacts facts, LeaseholdConfig config) {
+    List<Finding> findings = new ArrayList<>();
+    List<GuestRecord> known = facts.running();
+    for (String name : LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS)) {
+      GuestFiles.of(name)
+          .filter(guest -> wantsHa(guest, facts, config))
+          .filter(guest -> known.stream().noneMatch(it -> it.uuid().equals(guest.uuid())))
+          .map(FailoverInquiry::withoutRecord)
+          .ifPresent(findings::add);
+    }
+    return findings;
+  }
+
+  private static boolean wantsHa(GuestFiles guest, FailoverFacts facts, LeaseholdConfig config) {
+    return facts
+        .policyOf(guest.uuid().toString())
+        .ha()
+        .orElseGet(() -> config.restarts().wants(guest.autostart()));
+  }
+
+  private static Finding withoutRecord(GuestFiles guest) {
+    String words = "guest " + guest.name() + " on this host would not fail over: ";
+    return guest.disks().isEmpty()
+        ? Finding.warning(Topic.RESTARTS, words + "it has no disk with an exclusive lease", "")
+        : Finding.warning(
+            Topic.RESTARTS, words + "its definition is not kept", "\"leasehold status\" says why");
+  }
+}
