@@ -4,6 +4,7 @@ package dev.leasehold.cluster;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.store.DaemonsClaim;
 import dev.leasehold.engine.EngineConfig;
@@ -45,14 +46,16 @@ record ClusterServices(
     return manager.config().get(EngineConfig.Setting.WATCHDOG_FIRE_TIMEOUT);
   }
 
-  /** The values with which this daemon was started, for all keys that a cluster can set. */
+  /** The values that this daemon obeys, for all keys that a cluster can set. */
   ClusterSettings settingsInEffect() {
+    RestartPolicy restarts =
+        config.restarts().following(host.memory(ClusterSettings.MEMORY), config.primary().path());
     return new ClusterSettings(
         Map.of(
             Key.IO_TIMEOUT, Integer.toString(config.ioTimeout()),
             Key.WATCHDOG_FIRE_TIMEOUT, Integer.toString(fireTimeout()),
             Key.LEASE_IDENTITY, config.leaseIdentity().name().toLowerCase(Locale.ROOT),
-            Key.RESTART_GUESTS, config.restarts().guests().name().toLowerCase(Locale.ROOT),
+            Key.RESTART_GUESTS, restarts.guests().name().toLowerCase(Locale.ROOT),
             Key.REBOOT_WAIT, Long.toString(config.maintenance().rebootWait().toSeconds()),
             Key.OUTAGE_TOLERANCE, Long.toString(config.outages().tolerance().toSeconds()),
             Key.FAST_FAILOVER, config.outages().failsOverFast() ? "1" : "0"));

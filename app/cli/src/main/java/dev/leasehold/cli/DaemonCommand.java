@@ -183,7 +183,12 @@ final class DaemonCommand implements Command {
           });
     }
     if (leases.virtlockdSocket().isPresent()) {
-      services.add(context -> new OutageRecovery(context, leases));
+      services.add(
+          context ->
+              new OutageRecovery(
+                  context,
+                  leases,
+                  (guest, name) -> restarts.stream().anyMatch(it -> it.failsOver(guest, name))));
     }
     if (leases.fenceCommand().isPresent()) {
       services.add(

@@ -7,6 +7,7 @@ import dev.leasehold.cli.dump.DumpCommand;
 import dev.leasehold.cli.libvirt.CheckCommand;
 import dev.leasehold.cli.libvirt.CleanupCommand;
 import dev.leasehold.cli.libvirt.GuestsCommand;
+import dev.leasehold.cli.libvirt.HaCommand;
 import dev.leasehold.cli.libvirt.KeyCommand;
 import dev.leasehold.cli.libvirt.MaintenanceCommand;
 import dev.leasehold.cli.libvirt.SettingsCommand;
@@ -64,6 +65,7 @@ public final class Main {
         new EventsCommand(),
         new HostsCommand(),
         new GuestsCommand(),
+        new HaCommand(),
         new FencedCommand(),
         new DumpCommand(),
         new TopCommand(),

@@ -35,7 +35,7 @@ public enum Key {
   LIBVIRT_URI(false, KeyType.TEXT),
   FENCE_COMMAND(false, KeyType.TEXT),
   FENCE_HOSTS(false, KeyType.TEXT),
-  RESTART_GUESTS(false, KeyType.choice("none", "autostart", "all")),
+  RESTART_GUESTS(false, KeyType.choice("none", "chosen", "autostart", "all")),
   RESTART_FIRST(false, KeyType.TEXT),
   RESTART_RESERVE(false, KeyType.whole(0, 100_000_000)),
   REBOOT_WAIT(false, KeyType.whole(0, 86_400)),

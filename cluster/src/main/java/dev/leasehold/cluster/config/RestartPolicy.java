@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.config;
 
+import dev.leasehold.cluster.state.Records;
 import java.util.List;
+import java.util.Locale;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
@@ -17,9 +19,35 @@ public record RestartPolicy(Which guests, List<String> first, int reserve) {
 
   /** The values of {@code restart_guests}. */
   public enum Which {
+    /** This host keeps no records of guests, and takes no part in failover. */
     NONE,
+    /** Only the guests for which {@code leasehold ha GUEST on} was run. */
+    CHOSEN,
+    /** Also the guests that have autostart enabled. */
     AUTOSTART,
-    ALL
+    /** All guests. */
+    ALL;
+
+    /** Returns the constant for a valid value of {@code restart_guests}. */
+    public static Which of(String value) {
+      return valueOf(value.toUpperCase(Locale.ROOT));
+    }
+  }
+
+  /**
+   * Returns this policy with the cluster's present default. A running daemon follows that default,
+   * but needs a restart to begin or to cease taking part in failover.
+   *
+   * @param memory the records that have this host's copy of the cluster's settings
+   * @param primary the path of the primary store
+   */
+  public RestartPolicy following(Records memory, String primary) {
+    return isOn() ? following(ClusterSettings.remembered(memory, primary)) : this;
+  }
+
+  private RestartPolicy following(ClusterSettings settings) {
+    Which set = Which.of(settings.values().getOrDefault(Key.RESTART_GUESTS, "none"));
+    return set == Which.NONE ? this : new RestartPolicy(set, first, reserve);
   }
 
   /** Whether failover is enabled on this host. */
@@ -27,7 +55,7 @@ public record RestartPolicy(Which guests, List<String> first, int reserve) {
     return guests != Which.NONE;
   }
 
-  /** Whether failover is to restart a guest of this host. */
+  /** Whether a guest has high availability, unless its own policy says otherwise. */
   public boolean wants(boolean autostart) {
     return guests == Which.ALL || (guests == Which.AUTOSTART && autostart);
   }

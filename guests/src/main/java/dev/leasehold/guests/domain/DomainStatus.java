@@ -216,6 +216,11 @@ public record DomainStatus(
     return state.equals("running");
   }
 
+  /** Whether the guest is paused, and not only for a moment of a start or a migration. */
+  public boolean isPaused() {
+    return state.equals("paused") && !isStarting() && !migrates();
+  }
+
   /** Whether QEMU has paused the guest because a read or a write has failed. */
   public boolean isPausedByIoError() {
     return state.equals("paused") && reason.equals("ioerror");

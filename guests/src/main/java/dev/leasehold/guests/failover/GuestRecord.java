@@ -45,8 +45,8 @@ public record GuestRecord(
   /**
    * What the definition of the guest says.
    *
-   * @param wanted whether the guest is to be restarted: {@code restart_guests} of its host says so,
-   *     and no person has suspended it
+   * @param wanted whether the guest is to be restarted: it has high availability, and no person has
+   *     suspended it
    * @param memory the MiB that the guest takes of a host's free memory
    * @param disks the disks that only this guest writes to
    * @param network the writable network disks, which have no leases
@@ -62,7 +62,7 @@ public record GuestRecord(
       UUID uuid,
       String name,
       boolean wanted,
-      boolean autostart,
+      Definition definition,
       long memory,
       List<String> disks,
       List<String> network,
@@ -72,7 +72,12 @@ public record GuestRecord(
       List<PathLinks> paths,
       String bound,
       String unfit,
-      long digest) {}
+      long digest) {
+    /** Whether the guest has autostart enabled. */
+    public boolean autostart() {
+      return definition.autostart();
+    }
+  }
 
   /**
    * Where the guest ran.
@@ -83,6 +88,7 @@ public record GuestRecord(
    * @param fireTimeout the {@code watchdog_fire_timeout} of that host, in seconds
    * @param since when the guest came to that host
    * @param noted since when the guest has had these disks in this run
+   * @param paused whether the CPUs of the guest are stopped
    * @param end how the process has ended, as far as its host has recorded that
    */
   public record Run(
@@ -94,6 +100,7 @@ public record GuestRecord(
       int pid,
       Instant since,
       Instant noted,
+      boolean paused,
       End end) {}
 
   /** How the process of a run has ended. */
@@ -167,6 +174,7 @@ public record GuestRecord(
             run.pid(),
             run.since(),
             run.noted(),
+            run.paused(),
             end);
     return new GuestRecord(guest, over, leases, restarts, tried, starter);
   }
@@ -178,7 +186,7 @@ public record GuestRecord(
             guest.uuid(),
             guest.name(),
             guest.wanted(),
-            guest.autostart(),
+            guest.definition(),
             guest.memory(),
             guest.disks(),
             guest.network(),
@@ -200,7 +208,7 @@ public record GuestRecord(
             uuid(),
             guest.name(),
             false,
-            false,
+            Definition.UNKNOWN,
             0,
             none,
             none,
@@ -211,7 +219,7 @@ public record GuestRecord(
             "",
             "",
             0),
-        new Run("", "", run.member(), false, 0, 0, run.since(), run.noted(), End.ON_PURPOSE),
+        new Run("", "", run.member(), false, 0, 0, run.since(), run.noted(), false, End.ON_PURPOSE),
         List.of(),
         List.of(),
         false,
@@ -286,6 +294,26 @@ public record GuestRecord(
                  + " %s, with %s; take that definition: leasehold guests %4$s --xml | virsh define"
                  + " /dev/stdin; or, if this one is meant: leasehold guests %4$s --forget")
                 .formatted(name, run.host(), String.join(", ", newer), ShellWord.of(guest.name())));
+  }
+
+  /**
+   * Says why this host's definition of the guest must not be started, if it lacks a change of the
+   * hardware that was made on another host.
+   *
+   * @param name the guest's name on this host
+   */
+  public Optional<String> olderHardware(String name) {
+    Definition newest = guest.definition();
+    return Definition.Local.of(name)
+        .filter(newest::isOlder)
+        .flatMap(local -> newest.hardware().differenceFrom(local.hardware()))
+        .map(
+            difference ->
+                ("the definition of guest %s on this host is OLDER than the cluster's: the guest"
+                        + " ran last on host %s, and now %s; take that definition: leasehold guests"
+                        + " %4$s --xml | virsh define /dev/stdin; or, if this one is meant:"
+                        + " leasehold guests %4$s --forget")
+                    .formatted(name, run.host(), difference, ShellWord.of(guest.name())));
   }
 
   /**

@@ -333,7 +333,6 @@ public final class GuestStore {
             .put("uuid", guest.uuid())
             .put("name", guest.name())
             .put("wanted", guest.wanted())
-            .put("autostart", guest.autostart())
             .put("memory", guest.memory())
             .putAll("disks", guest.disks())
             .putAll("network", guest.network())
@@ -353,10 +352,12 @@ public final class GuestStore {
             .put("since", run.since())
             .put("noted", run.noted())
             .put("ended", run.end() != End.NONE) // for hosts with an older version
+            .put("paused", run.paused())
             .put("end", run.end())
             .putItems("lease", record.leases().stream().map(GuestStore::fields).toList())
             .putAll("restarts", record.restarts())
             .put("tried", record.tried());
+    guest.definition().putInto(head);
     record.starter().ifPresent(starter -> head.put("starter", text(starter)));
     return head;
   }
@@ -442,7 +443,7 @@ public final class GuestStore {
             head.get("uuid", UUID::fromString),
             head.text("name"),
             head.get("wanted", Boolean::parseBoolean),
-            head.get("autostart", Boolean::parseBoolean),
+            Definition.of(head),
             head.get("memory", Long::parseLong),
             head.all("disks"),
             head.all("network"),
@@ -462,6 +463,7 @@ public final class GuestStore {
             head.get("pid", Integer::parseInt),
             head.get("since", StoredTime::parse),
             head.get("noted", StoredTime::parse),
+            head.find("paused", Boolean::parseBoolean).orElse(false),
             endOf(head)),
         held,
         head.all("restarts", StoredTime::parse),

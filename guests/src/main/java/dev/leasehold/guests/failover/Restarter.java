@@ -346,11 +346,6 @@ public final class Restarter {
     }
   }
 
-  /** Has the next {@link #look} read the records again, because this host has changed one. */
-  public void recordsChanged() {
-    isOutdated = true;
-  }
-
   /** Whether the guest would be restarted if its unresponsive host were fenced. */
   private boolean isWaitedFor(GuestRecord record) throws IOException {
     Veto.Loss ifFenced = new Veto.Loss(pausedUntil(record).isPresent(), false, true, true);

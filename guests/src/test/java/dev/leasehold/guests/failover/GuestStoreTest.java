@@ -405,7 +405,7 @@ class GuestStoreTest {
                 WEB.uuid(),
                 "web",
                 true,
-                false,
+                Definition.UNKNOWN,
                 1,
                 none,
                 network,

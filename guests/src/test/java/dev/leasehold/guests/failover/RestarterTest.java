@@ -386,7 +386,7 @@ class RestarterTest implements Restarter.Site {
             web.uuid(),
             "web",
             true,
-            false,
+            Definition.UNKNOWN,
             1,
             List.of("/web", "/plugged"),
             List.of(),

@@ -27,7 +27,7 @@ final class SampleRecords {
             uuid(name),
             name,
             true,
-            false,
+            Definition.UNKNOWN,
             memory,
             disks,
             List.of(),
@@ -38,7 +38,8 @@ final class SampleRecords {
             bound,
             "",
             digest),
-        new GuestRecord.Run("m1", "kvm1", KVM1, true, 60, 42, THEN, THEN, GuestRecord.End.NONE),
+        new GuestRecord.Run(
+            "m1", "kvm1", KVM1, true, 60, 42, THEN, THEN, false, GuestRecord.End.NONE),
         (leases.length == 0 ? disks : List.of(leases))
             .stream().map(disk -> new GuestRecord.RecordedLease(disk, disk, 5)).toList(),
         List.of(),
@@ -58,6 +59,7 @@ final class SampleRecords {
             42,
             THEN,
             THEN,
+            false,
             GuestRecord.End.NONE);
     return new GuestRecord(guest.guest(), run, guest.leases(), List.of(), false, Optional.empty());
   }

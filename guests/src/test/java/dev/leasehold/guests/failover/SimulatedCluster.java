@@ -283,7 +283,7 @@ final class SimulatedCluster {
                   guest.uuid,
                   "g" + guest.number,
                   true,
-                  false,
+                  Definition.UNKNOWN,
                   1,
                   guest.disks,
                   List.of(),
@@ -295,7 +295,16 @@ final class SimulatedCluster {
                   "",
                   0),
               new GuestRecord.Run(
-                  "m" + id, "h" + id, member(), watchdog, 60, 1, now, now, GuestRecord.End.NONE),
+                  "m" + id,
+                  "h" + id,
+                  member(),
+                  watchdog,
+                  60,
+                  1,
+                  now,
+                  now,
+                  false,
+                  GuestRecord.End.NONE),
               got,
               Optional.ofNullable(records.get(guest.uuid))
                   .map(GuestRecord::restarts)

@@ -18,6 +18,8 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.guests.domain.Hardware;
+import dev.leasehold.guests.failover.Definition;
 import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
@@ -58,7 +60,7 @@ public final class GuestsCommand implements Command {
                 "forget",
                 "Remove what is kept of GUEST, until it runs again: it is not started by itself,"
                     + " and no definition of it is refused as older."),
-            Option.flag("xml", "Print the definition that GUEST ran with last, for virsh define."),
+            Option.flag("xml", "Print the newest definition of GUEST, for virsh define."),
             Option.flag(
                 "lease",
                 "Print a <lease> element for GUEST, which protects its network disks (RBD, iSCSI,"
@@ -135,10 +137,8 @@ public final class GuestsCommand implements Command {
       terminal.say("guests may be missing here: " + store.mismatch(survey.foreignKeys()));
     }
     List<GuestRecord> guests =
-        survey.records().stream()
-            .filter(guest -> !guest.isForgotten())
+        byName(survey.records()).stream()
             .filter(guest -> name.isEmpty() || guest.isCalled(name.get()))
-            .sorted(Comparator.comparing(guest -> guest.guest().name()))
             .toList();
     if (name.isPresent() && guests.isEmpty()) {
       throw new Failure(
@@ -163,20 +163,44 @@ public final class GuestsCommand implements Command {
       store.keep(one(name, guests).forgotten(), GuestArchive.EMPTY);
       terminal.print("guest " + Printable.line(name.orElseThrow()) + " is forgotten\n");
     } else if (arguments.flag("xml")) {
-      Optional<byte[]> xml =
-          store
-              .kept(one(name, guests).uuid())
-              .orElseThrow(() -> new IOException("its definition is damaged"))
-              .archive()
-              .xml(GuestArchive.RUNNING);
-      terminal.print(new String(xml.orElse(new byte[0]), StandardCharsets.UTF_8));
+      terminal.print(
+          newestXml(
+              store
+                  .kept(one(name, guests).uuid())
+                  .orElseThrow(() -> new IOException("its definition is damaged"))));
     } else {
       list(guests, store, config, arguments.flag("json"), terminal);
     }
   }
 
-  private static GuestRecord one(Optional<String> name, List<GuestRecord> guests)
-      throws UsageException {
+  /** Returns the records of the guests that are not forgotten, sorted by name. */
+  static List<GuestRecord> byName(List<GuestRecord> records) {
+    return records.stream()
+        .filter(guest -> !guest.isForgotten())
+        .sorted(Comparator.comparing(guest -> guest.guest().name()))
+        .toList();
+  }
+
+  /**
+   * Returns the definition that a guest ran with, or its persistent definition if only that has the
+   * newest hardware, as after {@code virsh setmaxmem --config}.
+   */
+  private static String newestXml(GuestStore.Kept kept) throws IOException {
+    Definition definition = kept.record().guest().definition();
+    String running = text(kept.archive().xml(GuestArchive.RUNNING));
+    String defined = text(kept.archive().xml(GuestArchive.DEFINED));
+    boolean isEditPending =
+        definition.edited().isAfter(Instant.EPOCH)
+            && Hardware.of(defined).equals(definition.hardware())
+            && !Hardware.of(running).equals(definition.hardware());
+    return isEditPending ? defined : running;
+  }
+
+  private static String text(Optional<byte[]> xml) {
+    return new String(xml.orElse(new byte[0]), StandardCharsets.UTF_8);
+  }
+
+  static GuestRecord one(Optional<String> name, List<GuestRecord> guests) throws UsageException {
     if (name.isEmpty()) {
       throw new UsageException(MISSING);
     }

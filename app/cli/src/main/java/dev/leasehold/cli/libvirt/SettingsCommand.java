@@ -9,6 +9,7 @@ import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.OutageSettings;
+import dev.leasehold.cluster.config.RestartPolicy.Which;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Records;
@@ -37,6 +38,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /** {@code leasehold settings}. */
 public final class SettingsCommand implements Command {
@@ -73,19 +75,56 @@ public final class SettingsCommand implements Command {
       throw new UsageException("give a key and its value, or nothing: " + spec().usage());
     }
     LeaseholdConfig config = Configuration.read(arguments).config();
+    if (!operands.isEmpty()) {
+      set(config, key(operands.getFirst()), operands.getLast(), terminal);
+      return ExitCode.OK.number();
+    }
+    return inCluster(
+        config,
+        (primary, lockspace) -> {
+          show(
+              ClusterSettings.read(primary.records()),
+              hosts(primary, lockspace),
+              arguments,
+              terminal);
+          return ExitCode.OK.number();
+        });
+  }
+
+  /** Changes one setting of the cluster, and says when the hosts take it. */
+  static void set(LeaseholdConfig config, Key key, String value, Terminal terminal) throws Failure {
+    boolean _ =
+        inCluster(
+            config,
+            (primary, _) -> {
+              change(primary, key, value, terminal);
+              return true;
+            });
+  }
+
+  /** Reads the cluster's {@code restart_guests}, or takes this host's if the cluster sets none. */
+  static Which restartGuests(LeaseholdConfig config) throws Failure {
+    return inCluster(
+        config,
+        (primary, _) ->
+            restartGuestsIn(ClusterSettings.read(primary.records()))
+                .orElse(config.restarts().guests()));
+  }
+
+  private static Optional<Which> restartGuestsIn(ClusterSettings settings) {
+    return Optional.ofNullable(settings.values().get(Key.RESTART_GUESTS)).map(Which::of);
+  }
+
+  @FunctionalInterface
+  private interface Work<T> {
+    T in(LeaseStore primary, LockspaceSnapshot lockspace) throws Failure, IOException;
+  }
+
+  /** Does some work in the primary store, and words its faults. */
+  private static <T> T inCluster(LeaseholdConfig config, Work<T> work) throws Failure {
     LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
     try {
-      LockspaceSnapshot lockspace = requireCluster(primary);
-      if (operands.isEmpty()) {
-        show(
-            ClusterSettings.read(primary.records()),
-            hosts(primary, lockspace),
-            arguments,
-            terminal);
-      } else {
-        change(primary, key(operands.getFirst()), operands.getLast(), terminal);
-      }
-      return ExitCode.OK.number();
+      return work.in(primary, requireCluster(primary));
     } catch (DamagedRecordException e) {
       Records records = primary.records();
       throw new Failure(
@@ -152,6 +191,14 @@ public final class SettingsCommand implements Command {
       after.write(primary.records());
     } catch (ConfException e) {
       throw new UsageException(Printable.line(e.words()));
+    }
+    if (key == Key.RESTART_GUESTS
+        && Stream.of(before, after)
+            .allMatch(it -> restartGuestsIn(it).orElse(Which.NONE) != Which.NONE)) {
+      terminal.print(
+          "The cluster's restart_guests is %s now. The hosts follow within seconds.\n"
+              .formatted(value));
+      return;
     }
     terminal.print(
         "The cluster's %s is %s now.\nEach host takes that at the next restart of its daemon, during which guests keep running: systemctl restart leasehold\n"

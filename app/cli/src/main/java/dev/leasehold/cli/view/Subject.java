@@ -240,7 +240,11 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   /** A verdict if the guest's definition on this host is older than its last run or its data. */
   Optional<StatusVerdict> outdated(List<LeaseLine> leases, Instant now) {
     return lastRun()
-        .flatMap(last -> GuestFiles.definitionOf(operand).flatMap(it -> last.refusal(operand, it)))
+        .flatMap(
+            last ->
+                GuestFiles.definitionOf(operand)
+                    .flatMap(it -> last.refusal(operand, it))
+                    .or(() -> last.olderHardware(operand)))
         .map(words -> StatusVerdict.critical(Printable.line(words), ""))
         .or(() -> NewerImage.of(operand, leases, now));
   }

@@ -62,6 +62,8 @@ public enum EventName {
   SPLIT_BRAIN(System.Logger.Level.ERROR, false),
   /** A guest that ran without a lease has got it, or has ended. */
   GUEST_PROTECTED(System.Logger.Level.WARNING, true),
+  /** The QEMU of a guest has crashed on this host, or was killed. */
+  GUEST_CRASHED(System.Logger.Level.WARNING, false),
   /** A guest that was lost with its host was restarted on this host. */
   GUEST_RESTARTED(System.Logger.Level.WARNING, true),
   /** A guest that an I/O error had paused during a storage outage was resumed. */

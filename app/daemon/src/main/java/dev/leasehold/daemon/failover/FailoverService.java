@@ -34,6 +34,7 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -43,6 +44,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -67,6 +69,7 @@ public final class FailoverService implements Service {
   private static final Duration LAST_RECORDS = Duration.ofSeconds(20);
 
   private static final Duration KEY_CHECK = Duration.ofSeconds(3);
+  private static final Duration CHOICE = Duration.ofSeconds(2);
   private static final Duration OFFER = Duration.ofMinutes(1);
 
   private final DaemonContext context;
@@ -135,6 +138,11 @@ public final class FailoverService implements Service {
   /** The listener for starts of guests and for their new disks. Call {@link #start} first. */
   public DiskLeases.Witness witness() {
     return work.<DiskLeases.Witness>map(it -> it.keeper).orElse(DiskLeases.Witness.NONE);
+  }
+
+  /** Whether failover takes care of a guest of this host. Does not touch the storage. */
+  public boolean failsOver(UUID guest, String name) {
+    return work.filter(it -> it.keeper.failsOver(guest, name)).isPresent();
   }
 
   /**
@@ -208,12 +216,16 @@ public final class FailoverService implements Service {
   private final class AtWork implements Restarter.Site {
     private final ThisMachine machine;
     private final LocalGuests local;
+    private final HaChoice ha;
     private final GuestKeeper keeper;
     private final VirshStarts virsh;
     private final Restarter restarter;
 
     /** When each machine made its last offer before this daemon was started. */
     private final Map<String, Instant> lastOffer = new ConcurrentHashMap<>();
+
+    /** The runs for which libvirt was asked to set the autostart mark. */
+    private final Set<GuestRecord.Run> marking = new HashSet<>();
 
     /** What was wrong with the records when this host made its last offer. */
     private volatile List<Problem> refusals = List.of();
@@ -222,6 +234,7 @@ public final class FailoverService implements Service {
     private List<String> keys = List.of();
 
     private Optional<ClusterKeyException> keyFault = Optional.empty();
+    private Optional<Long> choiceReadAt = Optional.empty();
     private Optional<Long> keysReadAt = Optional.empty();
     private volatile List<String> offeredKeys = List.of();
     private volatile Optional<Long> offered = Optional.empty();
@@ -229,7 +242,8 @@ public final class FailoverService implements Service {
     AtWork(ThisMachine machine, Path own) {
       this.machine = machine;
       this.local = new LocalGuests(context, own.resolve("ended"));
-      this.keeper = new GuestKeeper(context, config, store, machine, local, lives);
+      this.ha = new HaChoice(config, store, context.environment().stateDirectory());
+      this.keeper = new GuestKeeper(context, config, store, machine, local, lives, ha);
       this.virsh = new VirshStarts(context, config, own, () -> closed);
       this.restarter = new Restarter(this, machine.id(), config.restarts()::rank);
     }
@@ -273,9 +287,7 @@ public final class FailoverService implements Service {
           readKeys();
         }
         keeper.follow(keys); // without a key, this withdraws the records that become stale
-        if (keeper.hasRecordedCrash()) {
-          restarter.recordsChanged();
-        }
+        markForAutostart();
         if (keyFault.isPresent()) {
           throw keyFault.get();
         }
@@ -284,6 +296,36 @@ public final class FailoverService implements Service {
         }
       }
       return true;
+    }
+
+    /** Has libvirt set the autostart mark of the guests that have had one on their last host. */
+    private void markForAutostart() {
+      List<GuestRecord> unmarked = keeper.unmarked();
+      marking.retainAll(unmarked.stream().map(GuestRecord::run).toList());
+      for (GuestRecord guest : unmarked) {
+        if (!retired && marking.add(guest.run())) {
+          Threads.start("leasehold-autostart-mark", () -> mark(guest));
+        }
+      }
+    }
+
+    private void mark(GuestRecord guest) {
+      String fault;
+      try {
+        ConfiguredCommand.Result result = virsh.virsh("autostart", guest.uuid());
+        if (result.succeeded()) {
+          return;
+        }
+        fault = result.said();
+      } catch (IOException e) {
+        fault = Reason.of(e);
+      }
+      context
+          .log()
+          .warn(
+              ("guest %s keeps its HA, but libvirt has not enabled its autostart on this host: %s;"
+                      + " run: virsh autostart %s")
+                  .formatted(guest.guest().name(), fault, ShellWord.of(guest.guest().name())));
     }
 
     private boolean isDue(Optional<Long> last, Duration interval) {
@@ -342,6 +384,10 @@ public final class FailoverService implements Service {
     private boolean restart() throws IOException {
       Optional<Cluster> hosts = lives.cluster();
       if (hosts.isPresent() && !retired) {
+        if (isDue(choiceReadAt, CHOICE)) {
+          choiceReadAt = Optional.of(nanos());
+          ha.refresh();
+        }
         for (GuestRecord guest : restarter.look(hosts.get())) {
           Threads.start("leasehold-restart", () -> restarter.attempt(guest));
         }
@@ -583,7 +629,9 @@ public final class FailoverService implements Service {
         } catch (IOException e) {
           return Optional.of(String.valueOf(e.getMessage()));
         } finally {
-          if (!mayGoOn) {
+          if (mayGoOn) {
+            keeper.expectForAWhile(guest);
+          } else {
             keeper.expectNoMore(guest);
           }
         }

@@ -10,11 +10,14 @@ import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.Hardware;
+import dev.leasehold.guests.failover.Definition;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.End;
@@ -31,8 +34,10 @@ import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -42,10 +47,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -61,16 +66,26 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** How often a record is checked, because another host may have replaced it late. */
   private static final Duration CHECK = Duration.ofSeconds(20);
 
+  /** For this long after virsh has given up, libvirt may still carry out its start. */
+  private static final Duration LATE_START = Duration.ofMinutes(10);
+
   private final DaemonContext context;
   private final LeaseholdConfig config;
   private final GuestStore store;
   private final ThisMachine machine;
   private final LocalGuests local;
+  private final HaChoice ha;
   private final HostLives lives;
   private final Map<UUID, Object> locks = new ConcurrentHashMap<>();
 
   /** The records by which this host is starting lost guests. */
   private final Map<UUID, GuestRecord> begun = new ConcurrentHashMap<>();
+
+  /** When virsh gave up on each of those starts, by the boot-time clock. */
+  private final Map<GuestRecord, Long> givenUp = new ConcurrentHashMap<>();
+
+  /** Whether each guest was to fail over when this daemon last wrote its record. */
+  private final Map<UUID, Boolean> wasWanted = new ConcurrentHashMap<>();
 
   /** The links with which each process was started, for as long as that process lives. */
   private final Map<Guest, List<PathLinks>> startedWith = new ConcurrentHashMap<>();
@@ -84,7 +99,6 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** The result of the last packing of the files of each guest. */
   private final Map<UUID, Packing> packings = new ConcurrentHashMap<>();
 
-  private final AtomicBoolean recordedCrash = new AtomicBoolean();
   private final PackingPauses pauses = new PackingPauses();
 
   /**
@@ -127,12 +141,14 @@ final class GuestKeeper implements DiskLeases.Witness {
       GuestStore store,
       ThisMachine machine,
       LocalGuests local,
-      HostLives lives) {
+      HostLives lives,
+      HaChoice ha) {
     this.context = context;
     this.config = config;
     this.store = store;
     this.machine = machine;
     this.local = local;
+    this.ha = ha;
     this.lives = lives;
   }
 
@@ -156,10 +172,22 @@ final class GuestKeeper implements DiskLeases.Witness {
           "what guest %s ran with last cannot be read in %s: %s; look at the storage"
               .formatted(guest.name(), config.diskLeaseDir(), Reason.of(e)));
     }
-    Optional<String> older = last.flatMap(it -> it.refusal(guest.name(), status.domain()));
+    Optional<String> older =
+        last.flatMap(it -> it.refusal(guest.name(), status.domain()))
+            .or(() -> last.flatMap(it -> olderHardware(it, guest, status)));
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
     }
+  }
+
+  /**
+   * A failover starts a guest as it ran, and {@code virsh create} may bring the newest hardware.
+   */
+  private Optional<String> olderHardware(GuestRecord last, Guest guest, DomainStatus status) {
+    return begun.containsKey(guest.uuid())
+            || Hardware.of(status.domainXml()).equals(last.guest().definition().hardware())
+        ? Optional.empty()
+        : last.olderHardware(guest.name());
   }
 
   /**
@@ -198,7 +226,9 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   @Override
   public void got(Guest guest, String disk) throws LeaseFailure {
-    Optional<GuestRecord> restart = Optional.ofNullable(begun.get(guest.uuid()));
+    Optional<GuestRecord> restart =
+        Optional.ofNullable(begun.get(guest.uuid()))
+            .filter(_ -> files(guest).filter(it -> it.status().migrates()).isEmpty());
     if (restart.isPresent() && !Restarter.follows(restart.get(), held(leases(), guest.pid()))) {
       begun.remove(guest.uuid());
       throw LeaseFailure.unavailable(
@@ -273,6 +303,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     List<GuestRecord> gone =
         written.values().stream().filter(record -> !all.contains(record.uuid())).toList();
     startedWith.keySet().removeIf(guest -> ProcessHandle.of(guest.pid()).isEmpty());
+    forgetLateStarts();
     followed.keySet().retainAll(all);
     faults.keySet().retainAll(all);
     // The cause of an end is known only when libvirt has cleaned up after the process.
@@ -312,8 +343,8 @@ final class GuestKeeper implements DiskLeases.Witness {
             && hasEnded(record.uuid(), record.run())
             && !isEnding(record)) {
           End end = endOf(record);
-          if (replace(record, record.ended(end)) && end.isUnintended()) {
-            recordedCrash.set(true);
+          if (replace(record, record.ended(end)) && end == End.CRASHED) {
+            tellOfCrash(record);
           }
         }
       } catch (IOException | RuntimeException e) {
@@ -325,9 +356,21 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
   }
 
-  /** Whether {@link #recordEnds} has recorded a crash since the last call of this method. */
-  boolean hasRecordedCrash() {
-    return recordedCrash.getAndSet(false);
+  private void tellOfCrash(GuestRecord record) {
+    String name = record.guest().name();
+    String outcome =
+        record.guest().wanted()
+            ? "it has HA, and is restarted"
+            : "it is not restarted, because it has no HA or was suspended; start it: virsh start "
+                + ShellWord.of(name);
+    context
+        .events()
+        .add(
+            EventName.GUEST_CRASHED,
+            FailoverService.LOCKSPACE,
+            new TreeMap<>(Map.of("guest", name, "uuid", record.uuid().toString())),
+            "the QEMU of guest %s has crashed or was killed on host %s; %s"
+                .formatted(name, machine.name(), outcome));
   }
 
   /**
@@ -373,8 +416,10 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   private void follow(Guest guest, GuestFiles files, List<RecordedLease> held, List<String> keys) {
+    List<Boolean> haByAutostart =
+        List.of(ha.isOn(guest.uuid(), false), ha.isOn(guest.uuid(), true));
     List<Object> outline = List.of(files.outline(), held, context.watchdog().protects());
-    List<Object> version = List.of(files.version(), keys);
+    List<Object> version = List.of(files.version(), keys, haByAutostart);
     long now = context.clock().bootNanos();
     Optional<Followed> alike =
         Optional.ofNullable(followed.get(guest.uuid())).filter(it -> it.outline().equals(outline));
@@ -420,7 +465,7 @@ final class GuestKeeper implements DiskLeases.Witness {
               .filter(record -> loss.get().member().equals(Optional.of(record.run().member())))
               .filter(record -> record.guest().unfit().isEmpty())
               .isPresent();
-      if (config.restarts().wants(guest.autostart())
+      if (failsOver(guest.uuid(), guest.name())
           && runsOn
           && !wasTold
           && !guest.status().isSuspended()
@@ -453,6 +498,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       if (!hasAll && (own.isEmpty() || sameDisks.isPresent() || files.status().migrates())) {
         return stored;
       }
+      ha.requireRead();
       Instant now = context.clock().wallTime();
       List<PathLinks> paths = pathsOf(guest, files.domain(), before);
       Function<Packing, GuestRecord> recordOf =
@@ -472,6 +518,7 @@ final class GuestKeeper implements DiskLeases.Witness {
                           .map(Run::since)
                           .orElse(now),
                       sameDisks.map(it -> it.run().noted()).orElse(now),
+                      files.status().isPaused(),
                       End.NONE),
                   hasAll ? leases : own.orElseThrow().leases(),
                   before.map(GuestRecord::restarts).orElse(List.of()),
@@ -484,6 +531,7 @@ final class GuestKeeper implements DiskLeases.Witness {
               fault -> fault(guest, "it has " + fault), () -> faults.remove(guest.uuid()));
       GuestRecord record = recordOf.apply(packing);
       written.put(guest.uuid(), record);
+      wasWanted.put(guest.uuid(), record.guest().wanted());
       return Optional.of(record);
     }
   }
@@ -545,11 +593,20 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   private Traits traits(
       GuestFiles files, Optional<GuestRecord> before, List<PathLinks> paths, Packing packing) {
+    Definition definition =
+        before
+            .map(record -> record.guest().definition())
+            .orElse(Definition.UNKNOWN)
+            .next(
+                Definition.Local.of(files.name()),
+                files.autostart(),
+                before.filter(it -> it.run().machine().equals(machine.id())).isPresent(),
+                before.map(it -> it.run().since()).orElse(Instant.EPOCH));
     return new Traits(
         files.uuid(),
         files.name(),
-        config.restarts().wants(files.autostart()) && !local.isSuspended(files),
-        files.autostart(),
+        ha.isOn(files.uuid(), definition.autostart()) && !local.isSuspended(files),
+        definition,
         files.memory(),
         files.disks(),
         files.domain().networkDisks(),
@@ -596,6 +653,34 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** Announces that the next start of a guest is its failover by this record. */
   void expect(GuestRecord record) {
     begun.put(record.uuid(), record);
+  }
+
+  /** Keeps expecting a start only for a while, because virsh has given up on it. */
+  void expectForAWhile(GuestRecord record) {
+    givenUp.put(record, context.clock().bootNanos());
+  }
+
+  private void forgetLateStarts() {
+    for (Map.Entry<GuestRecord, Long> start : givenUp.entrySet()) {
+      if (context.clock().bootNanos() - start.getValue() > LATE_START.toNanos()) {
+        expectNoMore(start.getKey());
+        givenUp.remove(start.getKey());
+      }
+    }
+  }
+
+  /** Whether failover takes care of a guest of this host. Does not touch the storage. */
+  boolean failsOver(UUID guest, String name) {
+    return Optional.ofNullable(wasWanted.get(guest))
+        .orElseGet(() -> ha.isOn(guest, GuestFiles.isMarked(name)));
+  }
+
+  /** The guests that have come here with autostart enabled, and lack libvirt's mark for it. */
+  List<GuestRecord> unmarked() {
+    return written.values().stream()
+        .filter(it -> it.guest().autostart() && !it.guest().definition().isMarkedThere())
+        .filter(it -> Files.exists(GuestFiles.defined(it.guest().name())))
+        .toList();
   }
 
   /** Cancels {@link #expect}, because libvirt has answered. */

@@ -46,6 +46,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
+import java.util.function.BiPredicate;
 
 /**
  * Brings the guests of this host back after an outage of a store that has Leasehold's format
@@ -118,6 +119,7 @@ public final class OutageRecovery implements Service, LeaseListener {
   private final LeaseholdConfig config;
   private final Records memory;
   private final VirshStarts virsh;
+  private final BiPredicate<UUID, String> failsOver;
 
   /** The guests that have just lost their leases, until their records are saved. */
   private final Map<UUID, Stopped> unsaved = new ConcurrentHashMap<>();
@@ -129,8 +131,14 @@ public final class OutageRecovery implements Service, LeaseListener {
   private volatile long resumesUntil = Long.MIN_VALUE;
   private volatile boolean retired;
 
-  /** Creates the service of a daemon that serves libvirt. */
-  public OutageRecovery(DaemonContext context, LeaseholdConfig config) {
+  /**
+   * Creates the service of a daemon that serves libvirt.
+   *
+   * @param failsOver whether failover takes care of the guest with a UUID and a name
+   */
+  public OutageRecovery(
+      DaemonContext context, LeaseholdConfig config, BiPredicate<UUID, String> failsOver) {
+    this.failsOver = failsOver;
     Path state = context.environment().stateDirectory();
     this.context = context;
     this.manager = context.manager();
@@ -228,7 +236,7 @@ public final class OutageRecovery implements Service, LeaseListener {
             .filter(DomainStatus::isSuspended)
             .isPresent();
     try {
-      if (!isSuspended && !config.restarts().wants(GuestFiles.isMarked(stopped.name()))) {
+      if (!isSuspended && !failsOver.test(guest, stopped.name())) {
         memory.replace(guest.toString(), KIND.encode(stopped.encode()));
       }
     } catch (IOException e) {

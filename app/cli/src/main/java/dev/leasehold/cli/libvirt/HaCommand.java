@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cli.view.Table;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.RestartPolicy.Which;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.Policy;
+import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+
+/** {@code leasehold ha}. */
+public final class HaCommand implements Command {
+  private static final String GROUP = "[A-Za-z0-9._-]{1,64}";
+  private static final String NO_GROUP = "none";
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("ha", "switch high availability on or off, for one guest or for all")
+        .described(
+            "A guest with high availability (HA) is restarted when its QEMU crashes, and fails"
+                + " over to another host when its host dies. With GUEST, which is a name or a UUID,"
+                + " the choice belongs to that guest and follows it from host to host. \"default\""
+                + " leaves it to the cluster again.",
+            "Without GUEST the command sets the cluster's default, which is the setting"
+                + " restart_guests: \"on\" for all guests, \"autostart\" for those that have"
+                + " autostart enabled, and \"off\" for none but those for which it was switched on."
+                + " Without operands it shows the default and the exceptions. Needs root.")
+        .with(
+            Option.value(
+                "apart",
+                "GROUP",
+                "Keep GUEST apart from the other guests of this group in a failover or a drain, as"
+                    + " far as there is room. The group \"none\" ends that."))
+        .taking("[GUEST]", "[on|off|default]")
+        .example("leasehold ha on", "Gives all guests high availability.")
+        .example("leasehold ha test1 off", "Exempts the guest test1.")
+        .example(
+            "leasehold ha db1 --apart db",
+            "Keeps db1 off the hosts that run another guest of the group db.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    List<String> operands = arguments.operands();
+    Optional<String> group = arguments.value("apart");
+    if (group.isPresent() && (operands.isEmpty() || !group.get().matches(GROUP))) {
+      throw new UsageException(
+          "--apart needs a GUEST, and a group whose name has only letters, digits and ._-");
+    }
+    GuestStore store =
+        GuestStore.of(HostPorts.system(), StateDirectory.path(), config.diskLeaseDir());
+    try {
+      if (operands.isEmpty()) {
+        show(config, store, terminal);
+      } else if (operands.size() == 1 && group.isEmpty()) {
+        SettingsCommand.set(config, Key.RESTART_GUESTS, defaultOf(operands.getFirst()), terminal);
+      } else {
+        change(config, store, arguments, terminal);
+      }
+      return ExitCode.OK.number();
+    } catch (ClusterKeyException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the guests in %s: %s%nRun this as root, with the lease directory mounted."
+              .formatted(config.diskLeaseDir(), Reason.of(e)),
+          e);
+    }
+  }
+
+  /** Returns the value of {@code restart_guests} for a word of this command. */
+  private static String defaultOf(String word) throws UsageException {
+    return switch (word) {
+      case "on" -> "all";
+      case "autostart" -> "autostart";
+      case "off" -> "chosen";
+      default ->
+          throw new UsageException(
+              "give on, off or autostart for the cluster, or for one guest: leasehold ha %s on"
+                  .formatted(ShellWord.of(Printable.line(word))));
+    };
+  }
+
+  private static Optional<Boolean> choiceOf(String word) throws UsageException {
+    return switch (word) {
+      case "on" -> Optional.of(true);
+      case "off" -> Optional.of(false);
+      case "default" -> Optional.empty();
+      default ->
+          throw new UsageException(
+              "HA of a guest is on, off or default, and not \"" + Printable.line(word) + "\"");
+    };
+  }
+
+  private static void change(
+      LeaseholdConfig config, GuestStore store, Arguments arguments, Terminal terminal)
+      throws Failure, IOException {
+    List<String> operands = arguments.operands();
+    String name = Printable.line(operands.getFirst());
+    boolean switches = operands.size() == 2;
+    Optional<Boolean> choice = switches ? choiceOf(operands.getLast()) : Optional.empty();
+    String guest = find(operands.getFirst(), store).toString();
+    if (switches) {
+      store.change(guest, policy -> policy.withHa(choice));
+      String state =
+          choice.map(isOn -> isOn ? "on" : "off").orElse("left to the cluster's default");
+      terminal.print("HA of guest %s is %s.\n".formatted(name, state));
+    }
+    Optional<String> group = arguments.value("apart");
+    if (group.isPresent()) {
+      boolean ends = group.get().equals(NO_GROUP);
+      store.change(guest, policy -> policy.withApart(ends ? "" : group.get()));
+      terminal.print(
+          ends
+              ? "Guest %s may share a host with any other guest.\n".formatted(name)
+              : "Guest %s is kept apart from the other guests of the group %s.\n"
+                  .formatted(name, group.get()));
+    }
+    if (choice.orElse(false) && SettingsCommand.restartGuests(config) == Which.NONE) {
+      SettingsCommand.set(config, Key.RESTART_GUESTS, "chosen", terminal);
+    }
+  }
+
+  /** Finds a guest on this host, or else among those that have run anywhere in the cluster. */
+  private static UUID find(String name, GuestStore store) throws Failure, IOException {
+    Optional<UUID> here =
+        name.contains("/")
+            ? Optional.empty()
+            : GuestFiles.of(name).map(GuestFiles::uuid).or(() -> GuestFiles.uuidOf(name));
+    if (here.isPresent()) {
+      return here.get();
+    }
+    List<GuestRecord> known =
+        store.records().stream().filter(it -> !it.isForgotten() && it.isCalled(name)).toList();
+    if (known.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          ("there is no guest %s on this host, and none of that name has run with HA in the"
+                  + " cluster%nRun this on a host where \"virsh list --all\" shows it.")
+              .formatted(Printable.line(name)));
+    }
+    return GuestsCommand.one(Optional.of(name), known).uuid();
+  }
+
+  private static void show(LeaseholdConfig config, GuestStore store, Terminal terminal)
+      throws Failure, IOException {
+    Which usual = SettingsCommand.restartGuests(config);
+    terminal.print(
+        switch (usual) {
+          case NONE -> "HA is not set up. To give it to all guests: leasehold ha on\n";
+          case CHOSEN -> "By default, guests have no HA.\n";
+          case AUTOSTART -> "By default, the guests that have autostart enabled have HA.\n";
+          case ALL -> "By default, all guests have HA.\n";
+        });
+    Map<String, Policy> policies = store.policies();
+    Table table = new Table("GUEST", "HA", "KEPT APART IN GROUP");
+    for (GuestRecord guest : GuestsCommand.byName(store.records())) {
+      Policy policy = policies.getOrDefault(guest.uuid().toString(), Policy.USUAL);
+      if (policy.ha().isPresent() || !policy.apart().isEmpty()) {
+        table.row(
+            guest.guest().name(),
+            policy.ha().map(isOn -> isOn ? "on" : "off").orElse("default"),
+            policy.apart().isEmpty() ? "-" : policy.apart());
+      }
+    }
+    table.text().ifPresent(text -> terminal.tell("\n" + text));
+  }
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.StoredTime;
+import dev.leasehold.guests.domain.Hardware;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import java.time.Instant;
+import java.util.Optional;
+
+/**
+ * What the cluster knows of the persistent definition of a guest. libvirt keeps a definition and
+ * its autostart mark on each host by itself, so neither follows a guest without this.
+ *
+ * @param autostart whether the guest has autostart enabled, on whichever host that was done
+ * @param isMarkedThere whether libvirt had the autostart mark on the host of the recorded run
+ * @param hardware the newest hardware that the guest was given
+ * @param edited when an administrator last changed that hardware; the epoch if no host has seen a
+ *     change
+ */
+public record Definition(
+    boolean autostart, boolean isMarkedThere, Hardware hardware, Instant edited) {
+  /** What is known of a guest that has no record. */
+  public static final Definition UNKNOWN =
+      new Definition(false, false, Hardware.UNKNOWN, Instant.EPOCH);
+
+  /**
+   * The persistent definition of a guest on this host.
+   *
+   * @param written when libvirt last wrote its file
+   */
+  public record Local(Hardware hardware, Instant written) {
+    /** Reads the definition of the named guest; empty if the guest has none on this host. */
+    public static Optional<Local> of(String name) {
+      return LibvirtFiles.written(GuestFiles.DEFINITIONS, name)
+          .flatMap(
+              written ->
+                  LibvirtFiles.read(GuestFiles.DEFINITIONS, name)
+                      .map(xml -> new Local(Hardware.of(xml), written)));
+    }
+  }
+
+  /**
+   * Returns what is known once the guest runs on this host.
+   *
+   * <p>Hosts may have differed from the beginning, as when a standby host gives the guest less
+   * memory. That is no edit. Only a definition that was written after the recorded run began is.
+   *
+   * @param isMarked whether libvirt has the autostart mark on this host
+   * @param stays whether the recorded run was on this host, too
+   * @param arrived when the guest came to the host of the recorded run
+   */
+  public Definition next(Optional<Local> local, boolean isMarked, boolean stays, Instant arrived) {
+    boolean wasUnmarked = stays && isMarkedThere && local.isPresent();
+    boolean enabled = isMarked || (autostart && !wasUnmarked);
+    if (local.isEmpty() || isOlder(local.get()) || local.get().hardware().equals(hardware)) {
+      return new Definition(enabled, isMarked, hardware, edited);
+    }
+    Local here = local.get();
+    boolean isEdit = !hardware.equals(Hardware.UNKNOWN) && here.written().isAfter(arrived);
+    return new Definition(enabled, isMarked, here.hardware(), isEdit ? here.written() : edited);
+  }
+
+  /** Whether a definition lacks a change of the hardware that was made on another host. */
+  public boolean isOlder(Local local) {
+    return local.written().isBefore(edited) && !local.hardware().equals(hardware);
+  }
+
+  void putInto(Fields fields) {
+    fields
+        .put("autostart", autostart)
+        .put("marked", isMarkedThere)
+        .putAll("hardware", hardware.parts())
+        .put("edited", edited);
+  }
+
+  static Definition of(Fields fields) throws DamagedRecordException {
+    boolean autostart = fields.get("autostart", Boolean::parseBoolean);
+    return new Definition(
+        autostart,
+        fields.find("marked", Boolean::parseBoolean).orElse(autostart),
+        new Hardware(fields.all("hardware")),
+        fields.find("edited", StoredTime::parse).orElse(Instant.EPOCH));
+  }
+}
