@@ -45,7 +45,7 @@ import java.util.stream.Stream;
  * @param sleep waits for the given time
  */
 public record StoreChange(
-    HostSystem host, LeaseholdConfig config, Claims claims, Consumer<Duration> sleep) {
+    HostSystem host, LeaseholdConfig config, Claim.Source claims, Consumer<Duration> sleep) {
   private static final String LOCK = "stores";
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final Duration POLL = Duration.ofSeconds(1);
@@ -54,13 +54,6 @@ public record StoreChange(
    * How often the lock is tried. A daemon holds it briefly to check whether a command has ended.
    */
   private static final int LOCK_TRIES = 8;
-
-  /** Gives claims by which leases in the primary store can be taken. */
-  @FunctionalInterface
-  public interface Claims {
-    /** A new claim that holds nothing. May have to join the primary store. */
-    Claim open() throws LeaseException, LeaseFailure;
-  }
 
   /** One step of a change. */
   private enum Step {

@@ -4,11 +4,9 @@ package dev.leasehold.cli;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
@@ -160,10 +158,6 @@ final class DaemonCommand implements Command {
     AtomicReference<Optional<LibvirtService>> libvirt = new AtomicReference<>(Optional.empty());
     if (leases.virtlockdSocket().isPresent()) {
       if (leases.restarts().isOn()) {
-        LeaseStore primary = LeaseStore.at(HostPorts.system(), leases.primary());
-        if (!primary.supports(LeaseStore.Use.FAILOVER)) {
-          throw new BadOption(primary.noFailover());
-        }
         services.add(
             context -> {
               restarts.add(new FailoverService(context, leases));

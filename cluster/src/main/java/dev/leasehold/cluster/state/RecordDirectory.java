@@ -40,13 +40,6 @@ public final class RecordDirectory implements Records {
     SHARED
   }
 
-  /** Reads as much of a record as it needs. */
-  @FunctionalInterface
-  public interface PartReader<T> {
-    /** Returns what the bytes mean, and leaves the stream open. */
-    T read(InputStream in) throws IOException;
-  }
-
   /** A link or a file has the name of the directory, so no host can read a record there. */
   public static final class NoDirectoryException extends IOException {
     @Serial private static final long serialVersionUID = 1L;
@@ -103,11 +96,7 @@ public final class RecordDirectory implements Records {
         });
   }
 
-  /**
-   * Lets a reader read a record; empty if there is no such record.
-   *
-   * @param reader must limit how much it reads
-   */
+  @Override
   public <T> Optional<T> readPart(String name, PartReader<T> reader) throws IOException {
     try (OpenDirectory records = open(false);
         InputStream in = Channels.newInputStream(records.read(name))) {
@@ -130,11 +119,7 @@ public final class RecordDirectory implements Records {
     }
   }
 
-  /**
-   * Renames a record, and so replaces the record that has the new name.
-   *
-   * @return false if there is no record {@code from}
-   */
+  @Override
   public boolean rename(String from, String to) throws IOException {
     try (OpenDirectory records = open(false)) {
       records.rename(from, to);
@@ -157,23 +142,27 @@ public final class RecordDirectory implements Records {
   @Override
   public List<String> names(String prefix) throws IOException {
     try (OpenDirectory records = open(false)) {
-      return records.names(
-          name -> name.startsWith(prefix) && NAME.matcher(name).matches(), MOST_FILES);
+      return names(records, prefix);
     } catch (NoSuchFileException e) {
       return List.of();
     }
   }
 
-  /**
-   * The records whose names begin with a prefix, each with a version stamp that changes when the
-   * record is replaced. Opens none of them.
-   */
-  public SortedMap<String, Object> stamps(String prefix) throws IOException {
-    SortedMap<String, Object> stamps = new TreeMap<>();
+  private static List<String> names(OpenDirectory records, String prefix) throws IOException {
+    return records.names(
+        name -> name.startsWith(prefix) && NAME.matcher(name).matches(), MOST_FILES);
+  }
+
+  /** Each write makes a new file, so the attributes of the file serve as its stamp. */
+  @Override
+  public SortedMap<String, String> stamps(String prefix) throws IOException {
+    SortedMap<String, String> stamps = new TreeMap<>();
     try (OpenDirectory records = open(false)) {
-      for (String name :
-          records.names(it -> it.startsWith(prefix) && NAME.matcher(it).matches(), MOST_FILES)) {
-        records.find(name).ifPresent(entry -> stamps.put(name, entry));
+      for (String name : names(records, prefix)) {
+        records
+            .find(name)
+            .ifPresent(
+                file -> stamps.put(name, file.inode() + " " + file.size() + " " + file.modified()));
       }
     } catch (NoSuchFileException e) {
       // No record was written yet.

@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.state;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.util.List;
 import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.UUID;
 import java.util.regex.Pattern;
 
 /**
- * Small records by name, each replaced as a whole: a reader sees the old content or the new one,
- * also after a crash. If several writers replace one record at the same time, one of them wins.
+ * Records by name, each replaced as a whole: a reader sees the old content or the new one, also
+ * after a crash. If several writers replace one record at the same time, one of them wins.
  *
  * <p>A name has letters, digits, hyphens and underscores. Implementations are thread-safe, and
  * block for as long as their storage does.
@@ -16,6 +21,13 @@ import java.util.regex.Pattern;
 public interface Records {
   /** The shape of a name. */
   Pattern NAME = Pattern.compile("[A-Za-z0-9_-]{1,128}");
+
+  /** Reads as much of a record as it needs. */
+  @FunctionalInterface
+  interface PartReader<T> {
+    /** Returns what the bytes mean, and leaves the stream open. */
+    T read(InputStream in) throws IOException;
+  }
 
   /**
    * The bytes of a record; empty if there is no such record.
@@ -36,11 +48,30 @@ public interface Records {
   }
 
   /**
+   * Lets a reader read a record, however long it is; empty if there is no such record.
+   *
+   * @param reader must limit how much it reads
+   */
+  default <T> Optional<T> readPart(String name, PartReader<T> reader) throws IOException {
+    Optional<byte[]> bytes = read(name);
+    return bytes.isEmpty()
+        ? Optional.empty()
+        : Optional.of(reader.read(new ByteArrayInputStream(bytes.get())));
+  }
+
+  /**
    * Creates or replaces a record, and returns when it is on stable storage.
    *
    * @throws IOException if that has failed; the record may be replaced all the same
    */
   void replace(String name, byte[] content) throws IOException;
+
+  /**
+   * Renames a record in one step, and so replaces the record that has the new name.
+   *
+   * @return false if there is no record {@code from}
+   */
+  boolean rename(String from, String to) throws IOException;
 
   /** Removes a record, if there is one. */
   void remove(String name) throws IOException;
@@ -48,7 +79,25 @@ public interface Records {
   /** The names of the records that begin with a prefix, sorted. */
   List<String> names(String prefix) throws IOException;
 
-  /** Where a record is, for messages, such as the path of its file. */
+  /**
+   * The version stamps of the records that begin with a prefix, by name. A record that was replaced
+   * has another stamp than before; a new stamp does not prove a new content. To cache a record,
+   * take its stamp first and read it afterwards.
+   *
+   * <p>This default reads each record. Implementations for many records read none.
+   */
+  default SortedMap<String, String> stamps(String prefix) throws IOException {
+    SortedMap<String, String> stamps = new TreeMap<>();
+    for (String name : names(prefix)) {
+      read(name).ifPresent(bytes -> stamps.put(name, UUID.nameUUIDFromBytes(bytes).toString()));
+    }
+    return stamps;
+  }
+
+  /**
+   * Where a record is, for messages, such as the path of its file. The empty name stands for all
+   * records.
+   */
   String describe(String name);
 
   /** The shell command with which a person removes a record, for messages. */

@@ -1,13 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.store;
 
+import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.ondisk.LeaseException;
 
-/** Takes leases exclusively for their removal: one after the other, by one thread. */
+/**
+ * Takes leases exclusively for a change to a store, such as their removal: one after the other, by
+ * one thread.
+ */
 public interface Claim extends AutoCloseable {
   /** The holder name with which a cleanup takes a lease that it is about to remove. */
   String HOLDER = "leasehold cleanup";
+
+  /** Gives claims by which leases in the primary store can be taken. */
+  @FunctionalInterface
+  interface Source {
+    /** The source for a user of a store that only reads. */
+    Source NONE =
+        () -> {
+          throw new IllegalStateException("the store was opened only for reading");
+        };
+
+    /** A new claim that holds nothing. May have to join the primary store. */
+    Claim open() throws LeaseException, LeaseFailure;
+  }
 
   /**
    * Takes a lease, without waiting for a holder that may be dead.

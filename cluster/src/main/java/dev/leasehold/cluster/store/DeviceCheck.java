@@ -49,6 +49,15 @@ record DeviceCheck(DeviceStore device) {
           "the lease device %s is there, with room for %s leases"
               .formatted(device.path(), layout.get().slots()));
       device.full().ifPresent(found::add);
+      if (config.restarts().isOn()
+          && device.address().equals(config.primary())
+          && device.size() < needed + RecordCatalog.RECORD_STRIPE * RecordCopies.STRIPE) {
+        found.warning(
+            Topic.DIRECTORY,
+            "the lease device %s has no room for the records of guests, so no guest can fail over"
+                .formatted(device.path()),
+            CatalogedRecords.enlargement(device.path()));
+      }
       if (config.hostId().orElse(0) > DeviceLayout.HOSTS) {
         found.warning(
             Topic.HOST_ID,

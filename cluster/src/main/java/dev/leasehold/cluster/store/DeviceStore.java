@@ -59,7 +59,7 @@ final class DeviceStore extends LeaseStore {
 
   /**
    * A device supports no {@link Use}: its index can be changed only by a daemon with a watchdog, it
-   * has no forwarding records, and the plugin and failover need files.
+   * has no forwarding records, and the plugin needs files.
    */
   @Override
   public boolean supports(Use use) {
@@ -211,7 +211,9 @@ final class DeviceStore extends LeaseStore {
         device -> {
           DeviceLayout layout =
               DeviceLayout.of(
-                  Name.of(address.lockspace()), device.ioUnit(), size() - DeviceRecords.BYTES);
+                  Name.of(address.lockspace()),
+                  device.ioUnit(),
+                  size() - DeviceRecords.BYTES - RecordCatalog.shareOf(size()));
           if (layout.slots() == 0) {
             throw LeaseFailure.unavailable(
                 path() + " is too small for leases; it needs 6 MiB, and 1 MiB for each disk");
@@ -328,6 +330,11 @@ final class DeviceStore extends LeaseStore {
   @Override
   public Records records() {
     return new DeviceRecords(storage, path());
+  }
+
+  @Override
+  public Records guestRecords(Claim.Source claims) {
+    return new CatalogedRecords(host, path(), claims);
   }
 
   @Override

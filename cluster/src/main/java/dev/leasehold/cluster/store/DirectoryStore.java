@@ -37,6 +37,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.SortedMap;
 import java.util.UUID;
 import java.util.function.LongConsumer;
 
@@ -358,11 +359,25 @@ final class DirectoryStore extends LeaseStore {
 
   @Override
   public Records records() {
-    Records files = host.records(address.leasePath(RECORDS));
+    return recordsIn(RECORDS);
+  }
+
+  @Override
+  public Records guestRecords(Claim.Source claims) {
+    return recordsIn("guests");
+  }
+
+  private Records recordsIn(String directory) {
+    Records files = host.records(address.leasePath(directory));
     return new Records() {
       @Override
       public Optional<byte[]> read(String name) throws IOException {
         return files.read(name);
+      }
+
+      @Override
+      public <T> Optional<T> readPart(String name, PartReader<T> reader) throws IOException {
+        return files.readPart(name, reader);
       }
 
       // Below a mount point whose mount is gone, no other host would see the record.
@@ -375,6 +390,11 @@ final class DirectoryStore extends LeaseStore {
       }
 
       @Override
+      public boolean rename(String from, String to) throws IOException {
+        return files.rename(from, to);
+      }
+
+      @Override
       public void remove(String name) throws IOException {
         files.remove(name);
       }
@@ -382,6 +402,11 @@ final class DirectoryStore extends LeaseStore {
       @Override
       public List<String> names(String prefix) throws IOException {
         return files.names(prefix);
+      }
+
+      @Override
+      public SortedMap<String, String> stamps(String prefix) throws IOException {
+        return files.stamps(prefix);
       }
 
       @Override

@@ -57,8 +57,6 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   public enum Use {
     /** To be the primary store of a cluster that has additional ones. */
     FORWARDING,
-    /** To keep the records of guests for their failover. */
-    FAILOVER,
     /** To serve libvirt's sanlock plugin. */
     SANLOCK_PLUGIN,
     /** To have leases made and removed by a command that has no daemon and no watchdog. */
@@ -105,12 +103,6 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
 
   /** {@code directory} or {@code device}, for messages. Does not block. */
   public abstract String noun();
-
-  /** Why {@code restart_guests} is refused with a store that does not support failover. */
-  public final String noFailover() {
-    return "restart_guests keeps its records in a directory, and %s is a %s; set restart_guests to \"none\""
-        .formatted(path(), noun());
-  }
 
   // ---- the storage ----
 
@@ -352,6 +344,13 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
 
   /** The small records that hosts keep in the store. Does not block. */
   public abstract Records records();
+
+  /**
+   * The records for the failover of guests, which may be many and large. Does not block.
+   *
+   * @param claims is used to add or remove a record, if this kind of store needs a lease for that
+   */
+  public abstract Records guestRecords(Claim.Source claims);
 
   /** A warning if there is no room for another lease. */
   public abstract Optional<Finding> full();

@@ -17,6 +17,9 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.engine.Engine;
 import dev.leasehold.engine.EngineConfig;
@@ -65,6 +68,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -247,6 +251,201 @@ class LeaseDeviceTest {
       poke(torn.getFirst(), new byte[] {9});
       assertThat(records.read("host-1").orElseThrow()).containsExactly(2);
     }
+  }
+
+  // ---- the records of guests ----
+
+  @Test
+  void recordsOfGuestsGrowAreRenamedAndRemoved() throws Exception {
+    hostsWithRoom(2, 5);
+    Records one = hosts.getFirst().guestRecords();
+    Records two = hosts.getLast().guestRecords();
+    for (int length : List.of(0, 4080, 4081, 100_000, 5 * MIB / 2, 7)) {
+      one.replace("guest-a", bytes(length));
+      assertThat(two.read("guest-a").orElseThrow()).isEqualTo(bytes(length));
+    }
+    two.replace("staged", bytes(9));
+    assertThat(one.names("guest-")).containsExactly("guest-a");
+    assertThat(one.rename("staged", "guest-a")).isTrue();
+    assertThat(two.rename("staged", "guest-a")).isFalse();
+    assertThat(two.read("guest-a").orElseThrow()).isEqualTo(bytes(9));
+    two.remove("guest-a");
+    assertThat(one.names("")).isEmpty();
+    assertThat(one.read("guest-a")).isEmpty();
+    assertThat(store(storage).records().names("")).as("the small records are untouched").isEmpty();
+  }
+
+  @Test
+  void hostsThatWriteDifferentRecordsAtOnceLoseNone() throws Exception {
+    hostsWithRoom(3, 2);
+    List<CompletableFuture<String>> writers = new ArrayList<>();
+    for (Host host : hosts) {
+      Records records = host.guestRecords();
+      writers.add(
+          inBackground(
+              () -> {
+                for (int i = 0; i < 8; i++) {
+                  records.replace("r" + host.id + i % 4, bytes(3000 * i + host.id));
+                }
+              }));
+    }
+    assertThat(writers).extracting(CompletableFuture::join).containsOnly(GRANTED);
+    Records reader = store(storage).guestRecords(Claim.Source.NONE);
+    for (Host host : hosts) {
+      for (int i = 4; i < 8; i++) {
+        assertThat(reader.read("r" + host.id + i % 4).orElseThrow())
+            .isEqualTo(bytes(3000 * i + host.id));
+      }
+    }
+  }
+
+  /** The writer dies at each of its writes in turn, and that write leaves garbage. */
+  @Test
+  void aRecordOfAGuestIsOldOrNewWhereverItsWriterDies() throws Exception {
+    hostsWithRoom(1, 3);
+    Host host = hosts.getFirst();
+    Records records = host.guestRecords();
+    long start = DeviceRecords.start(store(storage).layout().orElseThrow());
+    records.replace("other", bytes(5));
+    for (int length : List.of(20_001, MIB + 9)) { // the second one outgrows its extent
+      boolean died = true;
+      for (int writes = 0; died; writes++) {
+        records.remove("guest");
+        records.replace("guest", bytes(20_000));
+        Map<String, String> stamps = records.stamps("guest");
+        AtomicInteger left = new AtomicInteger(writes);
+        List<Long> torn = new ArrayList<>();
+        host.gate.writes =
+            offset -> offset < start || left.getAndDecrement() > 0 || !torn.add(offset);
+        died = !inBackground(() -> records.replace("guest", bytes(length))).join().equals(GRANTED);
+        host.gate.writes = _ -> true;
+        for (long offset : torn) {
+          poke(offset + 100, bytes(300));
+        }
+
+        Records reader = store(storage).guestRecords(Claim.Source.NONE);
+        byte[] found = reader.read("guest").orElseThrow();
+        if (!died || !Arrays.equals(found, bytes(20_000))) {
+          assertThat(found).isEqualTo(bytes(length));
+          assertThat(reader.stamps("guest")).isNotEqualTo(stamps);
+        }
+        assertThat(reader.read("other").orElseThrow()).isEqualTo(bytes(5));
+      }
+    }
+  }
+
+  @Test
+  void aLateWriteUndoesNoLaterRecord() throws Exception {
+    hostsWithRoom(2, 1);
+    Records quick = hosts.getLast().guestRecords();
+    quick.replace("guest", new byte[] {1});
+    long first = recordStripe();
+    byte[] before = Arrays.copyOfRange(content(), (int) first, (int) first + 4096);
+    hosts.getFirst().gate.writes = offset -> offset <= first;
+    assertThatThrownBy(() -> hosts.getFirst().guestRecords().replace("guest", new byte[] {9}))
+        .isInstanceOf(IOException.class);
+    byte[] late = Arrays.copyOfRange(content(), (int) first, (int) first + 4096);
+    assertThat(late).isNotEqualTo(before);
+    poke(first, before);
+
+    quick.replace("guest", new byte[] {2});
+    poke(first, late);
+
+    assertThat(quick.read("guest").orElseThrow()).containsExactly(2);
+  }
+
+  @Test
+  void aSlowWriterDoesNotDestroyTheRecordThatHasGotItsPages() throws Exception {
+    hostsWithRoom(2, 1);
+    Records quick = hosts.getLast().guestRecords();
+    quick.replace("old", bytes(50_000));
+    Stall slow = hosts.getFirst().gate.stallAt(recordStripe());
+    CompletableFuture<String> late =
+        inBackground(() -> hosts.getFirst().guestRecords().replace("old", bytes(50_001)));
+    slow.reached.join();
+    quick.remove("old");
+    quick.replace("new", bytes(3));
+
+    slow.goOn.complete(true);
+
+    assertThat(late.join()).isEqualTo(GRANTED);
+    assertThat(quick.read("new").orElseThrow()).isEqualTo(bytes(3));
+    assertThat(quick.read("old").orElseThrow()).isEqualTo(bytes(50_001));
+  }
+
+  @Test
+  void aStampChangesOnlyWithItsRecordAndAReplacementNeedsNoLease() throws Exception {
+    hostsWithRoom(1, 1);
+    hosts.getFirst().guestRecords().replace("a", bytes(1));
+    hosts.getFirst().guestRecords().replace("b", bytes(1));
+    Records records = store(storage).guestRecords(Claim.Source.NONE);
+    Map<String, String> before = records.stamps("");
+
+    records.replace("b", bytes(2));
+
+    assertThat(records.stamps("").get("a")).isEqualTo(before.get("a"));
+    assertThat(records.stamps("b")).containsOnlyKeys("b").doesNotContainValue(before.get("b"));
+  }
+
+  /** A small device is laid out as all devices were before they had records of guests. */
+  @Test
+  void aDeviceWithoutRoomForRecordsSaysSoAndHasRoomOnceItIsEnlarged() throws Exception {
+    hosts(1, 2);
+    Records records = hosts.getFirst().guestRecords();
+    assertThat(records.stamps("")).isEmpty();
+    assertThatThrownBy(() -> records.replace("a", bytes(1)))
+        .hasMessageContaining("has no room for the record a; enlarge the device");
+
+    long size = enlargeBy(3);
+    records.replace("a", bytes(900_000));
+    assertThatThrownBy(() -> records.replace("b", bytes(900_000))).hasMessageContaining("no room");
+    long _ = enlargeBy(1);
+    records.replace("b", bytes(900_000));
+    assertThat(hosts.getFirst().take("/a")).isEqualTo(GRANTED);
+
+    resize(size);
+    assertThat(records.read("a").orElseThrow()).isEqualTo(bytes(900_000));
+    assertThatThrownBy(() -> records.read("b")).hasMessageContaining("lvchange --refresh");
+  }
+
+  @Test
+  void aNewDeviceKeepsAQuarterForRecords() throws Exception {
+    resize(48L * MIB);
+    format(storage);
+    assertThat(store(storage).room()).isEqualTo(48 - 12 - 6);
+  }
+
+  @Test
+  void aForgedCatalogLeadsNoWriteToTheLeases() {
+    for (String entry :
+        List.of("a 1 0 -768 1", "a 1 0 0 1", "a 1 -1 768 1", "a 1 0 768 99999", "a")) {
+      byte[] catalog = new RecordKind("catalog", 1).encode(new Fields().put("record", entry));
+      assertThatThrownBy(() -> RecordCatalog.decode(catalog))
+          .isInstanceOf(DamagedRecordException.class);
+    }
+  }
+
+  private static byte[] bytes(int length) {
+    byte[] bytes = new byte[length];
+    new Random(length).nextBytes(bytes);
+    return bytes;
+  }
+
+  private long recordStripe() throws LeaseFailure {
+    return DeviceRecords.start(store(storage).layout().orElseThrow())
+        + RecordCatalog.RECORD_STRIPE * RecordCopies.STRIPE;
+  }
+
+  /** Joins hosts to a device that has this many MiB for the records of guests. */
+  private void hostsWithRoom(int count, int mebibytes) throws Exception {
+    hosts(count, 1);
+    long _ = enlargeBy(2 + mebibytes);
+  }
+
+  private long enlargeBy(int stripes) throws IOException {
+    long size = Files.size(Path.of(device())) + stripes * RecordCopies.STRIPE;
+    resize(size);
+    return size;
   }
 
   private Records recordsOfANewDevice() throws Exception {
@@ -550,6 +749,10 @@ class LeaseDeviceTest {
           .addLockspace(
               LockspaceSpec.of(LeaseholdConfig.LOCKSPACE, id, path),
               JoinOptions.DEFAULT.withIoTimeout(IO_TIMEOUT));
+    }
+
+    Records guestRecords() {
+      return store(own).guestRecords(() -> new EngineClaim(manager));
     }
 
     /** Where it writes its ballots for the first slot. */

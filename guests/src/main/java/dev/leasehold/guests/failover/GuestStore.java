@@ -2,7 +2,6 @@
 package dev.leasehold.guests.failover;
 
 import dev.leasehold.cluster.KnownStore;
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.key.ClusterKey;
@@ -11,7 +10,10 @@ import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.state.StoredTime;
+import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.guests.failover.GuestRecord.End;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
@@ -19,7 +21,6 @@ import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.guests.failover.RecordCache.Contents;
 import dev.leasehold.guests.failover.RecordListing.Listed;
 import dev.leasehold.lease.Member;
-import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -43,9 +44,9 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
- * The records in the directory {@code guests} beside the leases (docs/restarts.md, "What is kept").
- * libvirt runs as root what they say, so each is one of the {@link SealedFiles}. The file of a
- * guest has its record as the head and its {@link GuestArchive} as the body.
+ * The records for failover in the primary store (docs/restarts.md, "What is kept"). libvirt runs as
+ * root what they say, so each is one of the {@link SealedFiles}. The file of a guest has its record
+ * as the head and its {@link GuestArchive} as the body.
  *
  * <p>A file is refused if its seal is wrong, or if this host has seen a newer record of the guest.
  * A refused file counts as missing. A host that cannot update the record of a running guest, for
@@ -79,8 +80,7 @@ public final class GuestStore {
 
   private static final Duration CENTURY = Duration.ofDays(36_500);
 
-  private final Path leases;
-  private final RecordDirectory directory;
+  private final Records directory;
   private final Path keyFile;
   private final SerialMemory serials;
   private final Supplier<Optional<UUID>> cluster;
@@ -141,16 +141,16 @@ public final class GuestStore {
       List<String> foreignKeys) {}
 
   /**
-   * Creates the store of a lease directory. Reads nothing yet.
+   * Creates the store. Reads nothing yet.
    *
+   * @param directory see {@link LeaseStore#guestRecords}
    * @param keyFile is read for each operation, so that a new key needs no restart
    * @param state the state directory of this host
-   * @param cluster gives the identity of the lockspace that this host has joined in the directory
+   * @param cluster gives the identity of the lockspace that this host has joined in the primary
+   *     store
    */
-  public GuestStore(
-      String leaseDirectory, Path keyFile, Path state, Supplier<Optional<UUID>> cluster) {
-    this.leases = Path.of(leaseDirectory);
-    this.directory = RecordDirectory.onStorage(directory(), SealedFiles.MOST_BYTES);
+  public GuestStore(Records directory, Path keyFile, Path state, Supplier<Optional<UUID>> cluster) {
+    this.directory = directory;
     this.keyFile = keyFile;
     this.serials = new SerialMemory(state.resolve("failover").resolve("serials"));
     this.cluster = cluster;
@@ -167,15 +167,22 @@ public final class GuestStore {
     listing.reuse(nanos);
   }
 
-  /** Creates the store for a command, with the cluster identity that this host remembers. */
-  public static GuestStore of(HostSystem host, Path state, String leaseDirectory) {
-    KnownStore known = KnownStore.at(host, StoreAddress.primary(leaseDirectory));
-    return new GuestStore(leaseDirectory, ClusterKey.FILE, state, known::clusterId);
+  /** Creates the store for a command that only reads. */
+  public static GuestStore of(HostSystem host, Path state, String primaryStore) {
+    return of(host, state, primaryStore, Claim.Source.NONE);
   }
 
-  /** The directory that has the records. */
-  public Path directory() {
-    return leases.resolve("guests");
+  /** Creates the store for a command, with the cluster identity that this host remembers. */
+  public static GuestStore of(
+      HostSystem host, Path state, String primaryStore, Claim.Source claims) {
+    LeaseStore primary = LeaseStore.at(host, StoreAddress.primary(primaryStore));
+    KnownStore known = new KnownStore(host, primary);
+    return new GuestStore(primary.guestRecords(claims), ClusterKey.FILE, state, known::clusterId);
+  }
+
+  /** The directory or the device that has the records, for messages. */
+  public String directory() {
+    return directory.describe("");
   }
 
   // ---- guests ----
@@ -279,7 +286,7 @@ public final class GuestStore {
     requireReplaceable(name, record.run().machine(), files.key().ids());
     // The clock makes the number higher than that of a record which this host has never seen.
     long serial = Math.max(serials.highest(files.cluster(), name) + 1, serialOf(Instant.now()));
-    write(files, name, GUEST_KIND.encode(fields(record).put("serial", serial)), archive.bytes());
+    files.write(name, GUEST_KIND.encode(fields(record).put("serial", serial)), archive.bytes());
     serials.remember(files.cluster(), name, serial);
     directory.remove(WITHDRAWN + record.uuid());
     listing.announceChange();
@@ -544,7 +551,7 @@ public final class GuestStore {
             .put("fences", offer.fences())
             .putAll("keys", offer.keys());
     offer.verdicts().putInto(fields);
-    write(files(), HOST + offer.machine(), OFFER_KIND.encode(fields), new byte[0]);
+    files().write(HOST + offer.machine(), OFFER_KIND.encode(fields), new byte[0]);
   }
 
   /**
@@ -563,7 +570,7 @@ public final class GuestStore {
    */
   public void change(String what, UnaryOperator<Policy> change) throws IOException {
     byte[] head = POLICY_KIND.encode(change.apply(policy(what)).fields());
-    write(files(), POLICY + what, head, new byte[0]);
+    files().write(POLICY + what, head, new byte[0]);
     listing.announceChange();
   }
 
@@ -666,7 +673,7 @@ public final class GuestStore {
     if (id.isEmpty()) {
       throw new ClusterKeyException(
           "this host has not joined the cluster in %s yet; \"leasehold status\" says why"
-              .formatted(leases));
+              .formatted(directory()));
     }
     return new SealedFiles(directory, key, id.get());
   }
@@ -706,15 +713,5 @@ public final class GuestStore {
     }
     List<Object> keys = List.of(files.key().ids(), files.cluster());
     return cache.update(listed, stamps, keys, name -> decoder.read(files, name));
-  }
-
-  private void write(SealedFiles files, String name, byte[] head, byte[] body) throws IOException {
-    // Without the lockspace this may be a mount point whose mount is gone.
-    try (OpenDirectory store = OpenDirectory.onStorage(leases).asOwner()) {
-      if (store.find(LeaseholdConfig.LOCKSPACE).isEmpty()) {
-        throw new IOException("there is no lockspace in " + leases);
-      }
-    }
-    files.write(name, head, body);
   }
 }

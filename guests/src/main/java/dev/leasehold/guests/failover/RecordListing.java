@@ -2,7 +2,7 @@
 package dev.leasehold.guests.failover;
 
 import dev.leasehold.cluster.state.DamagedRecordException;
-import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.Records;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
@@ -40,14 +40,14 @@ final class RecordListing {
    */
   record Listed(long number, SortedMap<String, ?> stamps) {}
 
-  private final RecordDirectory directory;
+  private final Records directory;
   private volatile Optional<LongSupplier> clock = Optional.empty();
   private volatile boolean isOutdated;
   private Listed last = new Listed(0, new TreeMap<>());
   private String lastMark = "";
   private long listedAt;
 
-  RecordListing(RecordDirectory directory) {
+  RecordListing(Records directory) {
     this.directory = directory;
   }
 

@@ -3,7 +3,7 @@ package dev.leasehold.guests.failover;
 
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.state.DamagedRecordException;
-import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.Records;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -14,8 +14,8 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * The files of the directory {@code guests}, sealed with the cluster key. Whoever can write to the
- * shared storage can remove such a file, but can neither read nor forge it (docs/key.md).
+ * The records of the {@link GuestStore} as files, sealed with the cluster key. Whoever can write to
+ * the shared storage can remove such a file, but can neither read nor forge it (docs/key.md).
  *
  * <p>A file has a line with its format, the length of its sealed head (four bytes, big-endian), the
  * sealed head, and the sealed body. So a poll can check and read the head alone. The head is bound
@@ -29,7 +29,7 @@ import java.util.UUID;
  *
  * @param cluster the identity of the lockspace of the primary store
  */
-record SealedFiles(RecordDirectory directory, ClusterKey key, UUID cluster) {
+record SealedFiles(Records directory, ClusterKey key, UUID cluster) {
   private static final byte[] FORMAT = "leasehold sealed 1\n".getBytes(StandardCharsets.UTF_8);
   private static final int MOST_HEAD = 512 << 10;
   private static final String STAGED = "resealed-";
@@ -76,7 +76,7 @@ record SealedFiles(RecordDirectory directory, ClusterKey key, UUID cluster) {
   /**
    * The ids of the keys with which a file claims to be sealed; none if it is missing or damaged.
    */
-  static List<String> keyIds(RecordDirectory directory, String name) throws IOException {
+  static List<String> keyIds(Records directory, String name) throws IOException {
     try {
       return directory.readPart(name, in -> ClusterKey.idsIn(sealedHead(in))).orElse(List.of());
     } catch (DamagedRecordException e) {

@@ -7,10 +7,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.linux.LinuxClock;
+import dev.leasehold.linux.io.LinuxStorage;
 import dev.leasehold.testkit.Fuzzer;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -57,7 +62,14 @@ class GuestStoreTest {
   private GuestStore host(String name, ClusterKey itsKey, UUID cluster) throws IOException {
     Path keyFile = hosts.resolve(name + ".key");
     itsKey.write(keyFile);
-    return new GuestStore("" + leases, keyFile, hosts.resolve(name), () -> Optional.of(cluster));
+    return new GuestStore(
+        LeaseStore.at(
+                new LinuxHost(new LinuxStorage(), new LinuxClock(), hosts),
+                StoreAddress.primary("" + leases))
+            .guestRecords(Claim.Source.NONE),
+        keyFile,
+        hosts.resolve(name),
+        () -> Optional.of(cluster));
   }
 
   @Test
@@ -122,7 +134,9 @@ class GuestStoreTest {
     // This kind of directory is not flushed, which makes the rounds fast.
     SealedFiles files =
         new SealedFiles(
-            RecordDirectory.runtime(store.directory(), SealedFiles.MOST_BYTES), key, CLUSTER);
+            RecordDirectory.runtime(Path.of(store.directory()), SealedFiles.MOST_BYTES),
+            key,
+            CLUSTER);
     Fuzzer.record(
         kind,
         rounds,
@@ -353,7 +367,7 @@ class GuestStoreTest {
   @Test
   void aResealingUndoesNoWriteOfADaemon() throws IOException {
     RecordDirectory directory =
-        RecordDirectory.onStorage(store.directory(), SealedFiles.MOST_BYTES);
+        RecordDirectory.onStorage(Path.of(store.directory()), SealedFiles.MOST_BYTES);
     SealedFiles command = new SealedFiles(directory, key, CLUSTER);
     ClusterKey both = key.withNewKey();
     String name = "guest-" + WEB.uuid();
@@ -378,7 +392,8 @@ class GuestStoreTest {
     assertThat(store.record(WEB.uuid())).isEmpty();
     store.withdraw(WEB.uuid());
 
-    Files.createSymbolicLink(store.directory(), Files.move(store.directory(), hosts.resolve("x")));
+    Files.createSymbolicLink(
+        Path.of(store.directory()), Files.move(Path.of(store.directory()), hosts.resolve("x")));
     assertThat(store.record(WEB.uuid())).isEmpty();
     store.withdraw(WEB.uuid());
     assertThatThrownBy(() -> store.keep(WEB, archive)).hasMessageContaining("is a link");

@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.linux.Account;
 import dev.leasehold.testkit.OurJvm;
 import java.io.IOException;
@@ -157,10 +157,14 @@ class UefiVariablesTest {
 
     static void main(String[] paths) throws IOException {
       Path top = Path.of(paths[0]);
-      Files.createFile(top.resolve(LeaseholdConfig.LOCKSPACE));
+
       ClusterKey.generate().withNewKey().write(top.resolve("key"));
       GuestStore store =
-          new GuestStore(paths[0], top.resolve("key"), top, () -> Optional.of(new UUID(1, 1)));
+          new GuestStore(
+              RecordDirectory.onStorage(top.resolve("guests"), SealedFiles.MOST_BYTES),
+              top.resolve("key"),
+              top,
+              () -> Optional.of(new UUID(1, 1)));
       GuestRecord web = SampleRecords.of("web");
       store.keep(web, pack(Path.of(paths[1])));
       GuestArchive archive = store.kept(web.uuid()).orElseThrow().archive();

@@ -128,8 +128,7 @@ public final class GuestsCommand implements Command {
 
   private static void carryOut(Arguments arguments, LeaseholdConfig config, Terminal terminal)
       throws IOException, Failure {
-    GuestStore store =
-        GuestStore.of(HostPorts.system(), StateDirectory.path(), config.diskLeaseDir());
+    GuestStore store = WritableGuests.of(config);
     Instant now = HostPorts.clock().wallTime();
     Optional<String> name = arguments.operands().stream().findFirst();
     GuestStore.Survey survey = store.survey();

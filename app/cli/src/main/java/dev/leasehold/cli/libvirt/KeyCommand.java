@@ -15,7 +15,6 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.GuestStore.Offer;
@@ -106,8 +105,7 @@ public final class KeyCommand implements Command {
   }
 
   private static GuestStore store(Arguments arguments) throws Failure {
-    String directory = Configuration.read(arguments).config().diskLeaseDir();
-    return GuestStore.of(HostPorts.system(), StateDirectory.path(), directory);
+    return WritableGuests.of(Configuration.read(arguments).config());
   }
 
   private static void show(GuestStore store, boolean json, Terminal terminal) throws IOException {

@@ -245,9 +245,6 @@ public final class SettingsCommand implements Command {
   }
 
   private static void requireFailoverPossible(LeaseStore primary) throws Failure, IOException {
-    if (!primary.supports(LeaseStore.Use.FAILOVER)) {
-      throw new Failure(ExitCode.BAD_CONFIGURATION, primary.noFailover());
-    }
     if (!StoreList.read(primary).used().isEmpty()) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, LeaseholdConfig.NO_RESTARTS);
     }

@@ -142,7 +142,7 @@ public final class SetupCommand implements Command {
       Surroundings host = Configuration.host();
       requireDriver(host, config, directory);
       LeaseStore store = leases.store();
-      requireSupported(store, config);
+      requireSupported(store);
       List<Step> making =
           plan(store, config, CheckCommand.accepted(arguments), terminal).stream()
               .map(work -> new Step(work, () -> prepare(store, config, terminal)))
@@ -254,10 +254,7 @@ public final class SetupCommand implements Command {
     return plan.work();
   }
 
-  private static void requireSupported(LeaseStore store, LeaseholdConfig config) throws Failure {
-    if (config.restarts().isOn() && !store.supports(LeaseStore.Use.FAILOVER)) {
-      throw wrong(store.noFailover());
-    }
+  private static void requireSupported(LeaseStore store) throws Failure {
     if (MANAGER.is(SANLOCK) && !store.supports(LeaseStore.Use.SANLOCK_PLUGIN)) {
       throw wrong(
           ("libvirt's sanlock plugin needs a directory, and %s is a %s; end all guests, set"

@@ -2,9 +2,14 @@
 package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.DaemonsClaim;
+import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
@@ -93,12 +98,11 @@ public final class FailoverService implements Service {
     this.manager = context.manager();
     this.config = config;
     this.lives = new HostLives(manager, context.clock(), config.primary(), config.ioTimeout());
-    this.store =
-        new GuestStore(
-            config.diskLeaseDir(),
-            ClusterKey.FILE,
-            context.environment().stateDirectory(),
-            this::clusterId);
+    Path state = context.environment().stateDirectory();
+    HostSystem host = new LinuxHost(context.ports().storage(), context.clock(), state);
+    Records records =
+        LeaseStore.at(host, config.primary()).guestRecords(() -> new DaemonsClaim(manager, host));
+    this.store = new GuestStore(records, ClusterKey.FILE, state, this::clusterId);
     store.preparePolling(context.clock()::bootNanos);
   }
 

@@ -18,6 +18,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.DaemonsClaim;
 import dev.leasehold.cluster.store.EngineClaim;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -122,7 +123,7 @@ class SeveralStoresTest {
 
   private StoreChange changeThatWaits(Consumer<Duration> wait) throws ConfException {
     TestHost a = hosts.getFirst();
-    StoreChange.Claims claims =
+    Claim.Source claims =
         () -> {
           a.cluster.awaitPrimary();
           return new DaemonsClaim(a.manager, a.system);

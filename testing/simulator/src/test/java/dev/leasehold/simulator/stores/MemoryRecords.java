@@ -35,6 +35,17 @@ record MemoryRecords(String directory, SortedMap<String, byte[]> files, Access a
   }
 
   @Override
+  public boolean rename(String from, String to) throws IOException {
+    List<byte[]> found = new ArrayList<>();
+    access.call(
+        () -> {
+          Optional.ofNullable(files.remove(from)).ifPresent(found::add);
+          found.forEach(content -> files.put(to, content));
+        });
+    return !found.isEmpty();
+  }
+
+  @Override
   public void remove(String name) throws IOException {
     access.call(() -> files.remove(name));
   }

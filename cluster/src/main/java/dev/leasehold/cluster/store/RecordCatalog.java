@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.store;
+
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.Collectors;
+
+/**
+ * Says which pages of a lease device belong to which of the {@link CatalogedRecords}. The stripes
+ * behind the last slot are used in this order: one for the {@link DeviceRecords}, one for this
+ * catalog, one for the {@link RecordStamps}, and all others, up to the end of the device, for the
+ * records in this catalog. So a device that is enlarged has more room at once. Immutable.
+ *
+ * @param extents by the names of the records
+ */
+record RecordCatalog(SortedMap<String, RecordCatalog.Extent> extents) {
+  static final RecordCatalog EMPTY = new RecordCatalog(new TreeMap<>());
+  static final int CATALOG_STRIPE = 1;
+  static final int STAMP_STRIPE = 2;
+
+  /** The first stripe for records. A device that ends before it has no catalog. */
+  static final int RECORD_STRIPE = 3;
+
+  /** The most pages of one record: 16 MiB. */
+  static final int MOST_PAGES = 4096;
+
+  private static final long FIRST_PAGE = (long) RECORD_STRIPE * RecordCopies.PAGES_PER_STRIPE;
+  private static final RecordKind KIND = new RecordKind("catalog", 1);
+
+  /**
+   * The room of one record.
+   *
+   * @param id is random, and so differs from that of every earlier user of these pages
+   * @param stamp the number of the record's version stamp
+   */
+  record Extent(long id, int stamp, int firstPage, int pages) {
+    long endPage() {
+      return (long) firstPage + pages;
+    }
+  }
+
+  /**
+   * How many bytes the formatting of a device leaves for the catalog, the stamps and the records: a
+   * quarter, or nothing if no record would fit into that.
+   */
+  static long shareOf(long deviceBytes) {
+    long stripes = deviceBytes / 4 / RecordCopies.STRIPE;
+    return stripes < RECORD_STRIPE ? 0 : stripes * RecordCopies.STRIPE;
+  }
+
+  static RecordCatalog decode(byte[] bytes) throws DamagedRecordException {
+    SortedMap<String, Extent> extents = new TreeMap<>();
+    for (Map.Entry<String, Extent> entry : KIND.decode(bytes).all("record", RecordCatalog::entry)) {
+      extents.put(entry.getKey(), entry.getValue());
+    }
+    return new RecordCatalog(extents);
+  }
+
+  /** Refuses an entry that would make a host write outside the stripes for records. */
+  private static Map.Entry<String, Extent> entry(String line) {
+    String[] words = line.split(" ", -1);
+    if (words.length != 5 || !Records.NAME.matcher(words[0]).matches()) {
+      throw new IllegalArgumentException("an entry is malformed");
+    }
+    Extent extent =
+        new Extent(
+            Long.parseUnsignedLong(words[1], 16),
+            Integer.parseInt(words[2]),
+            Integer.parseInt(words[3]),
+            Integer.parseInt(words[4]));
+    if (extent.stamp() < 0
+        || extent.firstPage() < FIRST_PAGE
+        || extent.pages() < 1
+        || extent.pages() > MOST_PAGES) {
+      throw new IllegalArgumentException("an entry has impossible numbers");
+    }
+    return Map.entry(words[0], extent);
+  }
+
+  byte[] encode() {
+    Fields fields = new Fields();
+    extents.forEach(
+        (name, it) ->
+            fields.put(
+                "record",
+                String.join(
+                    " ",
+                    name,
+                    Long.toHexString(it.id()),
+                    "" + it.stamp(),
+                    "" + it.firstPage(),
+                    "" + it.pages())));
+    return KIND.encode(fields);
+  }
+
+  Optional<Extent> find(String name) {
+    return Optional.ofNullable(extents.get(name));
+  }
+
+  /** The extents of the records whose names begin with a prefix. */
+  SortedMap<String, Extent> startingWith(String prefix) {
+    return extents.subMap(prefix, prefix + Character.MAX_VALUE);
+  }
+
+  RecordCatalog with(String name, Extent extent) {
+    SortedMap<String, Extent> next = new TreeMap<>(extents);
+    next.put(name, extent);
+    return new RecordCatalog(next);
+  }
+
+  RecordCatalog without(String name) {
+    SortedMap<String, Extent> next = new TreeMap<>(extents);
+    next.remove(name);
+    return new RecordCatalog(next);
+  }
+
+  /**
+   * Finds the first free pages; empty if no gap is large enough.
+   *
+   * @param stripes how many stripes the device has
+   */
+  Optional<Extent> allocate(int pages, long stripes) {
+    long first = FIRST_PAGE;
+    for (Extent used :
+        extents.values().stream().sorted(Comparator.comparingInt(Extent::firstPage)).toList()) {
+      if (first + pages <= used.firstPage()) {
+        break;
+      }
+      first = Math.max(first, used.endPage());
+    }
+    if (first + pages > Math.min(stripes * RecordCopies.PAGES_PER_STRIPE, Integer.MAX_VALUE)) {
+      return Optional.empty();
+    }
+    Set<Integer> stamps = extents.values().stream().map(Extent::stamp).collect(Collectors.toSet());
+    int stamp = 0;
+    while (stamps.contains(stamp)) {
+      stamp++;
+    }
+    return Optional.of(
+        new Extent(ThreadLocalRandom.current().nextLong() | 1, stamp, (int) first, pages));
+  }
+}
