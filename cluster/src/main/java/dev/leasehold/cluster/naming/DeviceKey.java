@@ -104,7 +104,8 @@ record DeviceKey(DiskFacts facts) {
     return "file:" + id.get() + ":" + Long.toUnsignedString(file.inode());
   }
 
-  private Optional<String> fileSystem(String type, Device device) {
+  /** The identifier that all hosts have for a mounted file system, if its type has one. */
+  Optional<String> fileSystem(String type, Device device) {
     if (type.equals("nfs") || type.equals("nfs4")) {
       // The server makes this id. Its address is left out, because a server may have several. The
       // id may differ between NFS versions (docs/configuration.md).

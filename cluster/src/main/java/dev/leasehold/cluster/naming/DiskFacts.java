@@ -56,6 +56,11 @@ public record DiskFacts(Path root) {
     }
   }
 
+  /** The identifier that all hosts have for a mounted file system, if its type has one. */
+  public Optional<String> fileSystemKey(String type, Device device) {
+    return new DeviceKey(this).fileSystem(type, device);
+  }
+
   /**
    * The storage that a path leads to: its file system, or the volume group of a logical volume. For
    * comparing on this host only. Blocks while that storage hangs.

@@ -76,6 +76,11 @@ record DiskSources(Path pools) {
         .map(source -> source.attribute("pool") + "/" + source.attribute("volume"));
   }
 
+  /** Whether a disk is a volume of a pool that this host has. */
+  boolean hasPool(XmlElement disk) {
+    return disk.first("source").flatMap(this::pool).isPresent();
+  }
+
   /**
    * The definition of a source's pool. The file of an active pool wraps it in {@code <poolstate>}.
    */

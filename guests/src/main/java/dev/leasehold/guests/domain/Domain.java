@@ -21,6 +21,11 @@ import java.util.stream.Stream;
  * @param leases the {@code <lease>} elements
  * @param networks what the interfaces need, such as {@code network default} or {@code bridge br0}
  * @param nvram the file with the UEFI variables
+ * @param loader the path of the firmware; empty for the default BIOS
+ * @param tpmState the file with the state of an emulated TPM, if libvirt chooses its path
+ * @param media the paths of the {@code disks} that are read-only CDs or floppy disks
+ * @param directories what the guest uses of a host's file systems beside its disks: the sources of
+ *     virtiofs and 9p, and a TPM's state for which the definition names a path
  * @param paths every path that the definition names, such as those of images, kernels and logs
  * @param ownUser the user of a static DAC {@code <seclabel>}, such as {@code web} or {@code +1001}
  */
@@ -35,6 +40,10 @@ public record Domain(
     long memoryKiB,
     List<String> networks,
     Optional<Path> nvram,
+    String loader,
+    Optional<Path> tpmState,
+    List<String> media,
+    List<String> directories,
     List<String> paths,
     Optional<String> ownUser,
     Set<Feature> features) {
@@ -48,14 +57,21 @@ public record Domain(
   /** The elements of a definition whose content libvirt does not interpret. */
   private static final Set<String> FREE_TEXT = Set.of("title", "description", "metadata");
 
+  /** The directory in which libvirt keeps the states of emulated TPMs. */
+  private static final Path TPM_STATES = Path.of("/var/lib/libvirt/swtpm");
+
   /** Things that matter when a guest is to be started on another host. */
   public enum Feature {
     /** The guest's memory consists of huge pages. */
     HUGE_PAGES,
     /** A device of the host is passed through to the guest. */
     HOST_DEVICE,
-    /** The guest has a TPM. */
-    TPM,
+    /** The guest uses the TPM of the host, or an emulator that libvirt does not run. */
+    HOST_TPM,
+    /** The guest has a shared directory from a virtiofsd that libvirt does not run. */
+    EXTERNAL_VIRTIOFS,
+    /** The guest boots a kernel of the host and ends at its first reboot, as an appliance does. */
+    ONE_SHOT,
     /** One of the guest's disks is {@code <transient/>}. */
     TRANSIENT_DISK,
     /** A block copy or an active commit is under way. */
@@ -107,6 +123,13 @@ public record Domain(
               domain.first("memory").map(it -> Long.parseLong(it.text().strip())).orElse(0L),
               domain.all("devices", "interface").flatMap(it -> network(it).stream()).toList(),
               domain.first("os", "nvram").flatMap(nvram -> nvram(nvram, sources)),
+              domain.textOf("os", "loader").strip(),
+              tpmState(domain),
+              disks.stream()
+                  .filter(Domain::isMedium)
+                  .flatMap(it -> sources.path(it).stream())
+                  .toList(),
+              directories(domain, sources),
               paths(domain, sources),
               ownUser(domain),
               features(domain)));
@@ -158,6 +181,39 @@ public record Domain(
         .map(path -> Path.of(path).normalize());
   }
 
+  private static Optional<Path> tpmState(XmlElement domain) {
+    return emulatedTpms(domain)
+        .filter(backend -> !backend.has("source"))
+        .map(
+            it ->
+                it.attribute("version").equals("1.2")
+                    ? "tpm1.2/tpm-00.permall"
+                    : "tpm2/tpm2-00.permall")
+        .map(TPM_STATES.resolve(UUID.fromString(domain.textOf("uuid").strip()).toString())::resolve)
+        .findFirst();
+  }
+
+  private static Stream<XmlElement> emulatedTpms(XmlElement domain) {
+    return domain
+        .all("devices", "tpm", "backend")
+        .filter(it -> it.attribute("type").equals("emulator"));
+  }
+
+  private static List<String> directories(XmlElement domain, DiskSources sources) {
+    return Stream.concat(
+            domain.all("devices", "filesystem").flatMap(it -> sources.path(it).stream()),
+            emulatedTpms(domain).flatMap(it -> it.all("source")).map(it -> it.attribute("path")))
+        .toList();
+  }
+
+  static boolean isMedium(XmlElement disk) {
+    return Set.of("cdrom", "floppy").contains(disk.attribute("device")) && disk.has("readonly");
+  }
+
+  static boolean endsAtReboot(XmlElement domain) {
+    return domain.textOf("on_reboot").strip().equals("destroy");
+  }
+
   /** libvirt keeps adding elements with paths, so every value that looks like a path counts. */
   private static List<String> paths(XmlElement domain, DiskSources sources) {
     return domain.children().stream()
@@ -197,7 +253,12 @@ public record Domain(
                   .all("devices", "interface")
                   .flatMap(XmlElement::withDescendants)
                   .anyMatch(part -> part.attribute("type").equals("hostdev"));
-      case TPM -> domain.has("devices", "tpm");
+      case HOST_TPM -> domain.all("devices", "tpm").count() > emulatedTpms(domain).count();
+      case EXTERNAL_VIRTIOFS ->
+          domain
+              .all("devices", "filesystem", "source")
+              .anyMatch(it -> !it.attribute("socket").isEmpty());
+      case ONE_SHOT -> endsAtReboot(domain) && domain.has("os", "kernel");
       case TRANSIENT_DISK -> domain.has("devices", "disk", "transient");
       case MIRROR -> domain.has("devices", "disk", "mirror");
     };

@@ -23,6 +23,7 @@ import java.util.stream.Stream;
  * @param job what libvirt is doing with the guest
  * @param blockJobImages the images that block jobs write to, apart from the domain's mirrors: the
  *     lower images of a commit, the files of a backup, and disks that were unplugged during a job
+ * @param backupFiles the targets and scratch files of a backup that is under way
  * @param domainXml the text of the {@code <domain>}, which libvirt accepts as a definition
  */
 public record DomainStatus(
@@ -32,6 +33,7 @@ public record DomainStatus(
     Job job,
     Domain domain,
     List<DomainDisk> blockJobImages,
+    List<String> backupFiles,
     String domainXml) {
 
   /** VIR_MIGRATE_NON_SHARED_DISK and VIR_MIGRATE_NON_SHARED_INC of libvirt's public API. */
@@ -115,6 +117,7 @@ public record DomainStatus(
                         .orElse(new Job(Operation.NONE, "", "", false)),
                     domain,
                     blockJobImages(root, sources),
+                    backupFiles(root, sources),
                     domainXml(xml)));
   }
 
@@ -166,6 +169,17 @@ public record DomainStatus(
     return Stream.concat(committed, others)
         .flatMap(image -> sources.disk(image, DomainDisk.Access.EXCLUSIVE).stream())
         .toList();
+  }
+
+  private static List<String> backupFiles(XmlElement root, DiskSources sources) {
+    Stream<String> ofJobs =
+        root.all("blockjobs", "blockjob", "store").flatMap(it -> sources.path(it).stream());
+    // The backup itself still lists the file of a disk whose job has finished.
+    Stream<String> ofBackup =
+        root.all("backups", "domainbackup", "disks", "disk")
+            .flatMap(disk -> Stream.concat(disk.all("target"), disk.all("scratch")))
+            .flatMap(file -> Stream.of(file.attribute("file"), file.attribute("dev")));
+    return Stream.concat(ofJobs, ofBackup).filter(path -> !path.isEmpty()).distinct().toList();
   }
 
   /** Cuts the definition out of the text, so that it keeps every detail for another libvirt. */

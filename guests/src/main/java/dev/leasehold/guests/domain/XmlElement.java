@@ -3,10 +3,14 @@ package dev.leasehold.guests.domain;
 
 import java.io.StringReader;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import javax.xml.stream.XMLInputFactory;
 import javax.xml.stream.XMLStreamConstants;
@@ -17,7 +21,7 @@ import javax.xml.stream.XMLStreamReader;
  * An element of an XML document, with all that it contains. Immutable.
  *
  * @param name with its prefix, if it has one
- * @param text the characters directly inside the element, if it has no child elements
+ * @param text the characters directly inside the element, but not the indentation of its children
  */
 record XmlElement(
     String name, Map<String, String> attributes, String text, List<XmlElement> children) {
@@ -47,9 +51,11 @@ record XmlElement(
 
   private static XmlElement read(XMLStreamReader reader) throws XMLStreamException {
     String name = reader.getLocalName();
-    Map<String, String> attributes = new HashMap<>();
+    Map<String, String> attributes = new LinkedHashMap<>();
     for (int i = 0; i < reader.getAttributeCount(); i++) {
-      attributes.put(reader.getAttributeLocalName(i), reader.getAttributeValue(i));
+      String prefix = Objects.requireNonNullElse(reader.getAttributePrefix(i), "");
+      String key = (prefix.isEmpty() ? "" : prefix + ":") + reader.getAttributeLocalName(i);
+      attributes.put(key, reader.getAttributeValue(i));
     }
     StringBuilder text = new StringBuilder();
     List<XmlElement> children = new ArrayList<>();
@@ -60,7 +66,8 @@ record XmlElement(
         text.append(reader.getText());
       }
     }
-    return new XmlElement(name, attributes, children.isEmpty() ? text.toString() : "", children);
+    boolean isIndentation = !children.isEmpty() && text.toString().isBlank();
+    return new XmlElement(name, attributes, isIndentation ? "" : text.toString(), children);
   }
 
   /** The value of an attribute; the empty string if the element does not have it. */
@@ -99,5 +106,60 @@ record XmlElement(
       found.addAll(found.get(i).children);
     }
     return found.stream();
+  }
+
+  /** This element with other children. */
+  XmlElement withChildren(Stream<XmlElement> others) {
+    return new XmlElement(name, attributes, text, others.toList());
+  }
+
+  /** This element without the children for which a test holds. */
+  XmlElement without(Predicate<XmlElement> isDropped) {
+    return withChildren(children.stream().filter(isDropped.negate()));
+  }
+
+  /** This element with a change to each child that has a name. */
+  XmlElement changing(String child, UnaryOperator<XmlElement> change) {
+    return withChildren(children.stream().map(it -> it.name.equals(child) ? change.apply(it) : it));
+  }
+
+  /** This element with the children of another element in place of its own, for these names. */
+  XmlElement takingFrom(XmlElement other, Set<String> names) {
+    return withChildren(
+        Stream.concat(
+            children.stream().filter(it -> !names.contains(it.name)),
+            other.children.stream().filter(it -> names.contains(it.name))));
+  }
+
+  /** This element without some attributes. */
+  XmlElement withoutAttributes(String... keys) {
+    Map<String, String> rest = new LinkedHashMap<>(attributes);
+    Stream.of(keys).forEach(rest::remove);
+    return new XmlElement(name, rest, text, children);
+  }
+
+  /** The element as XML, without indentation. */
+  String toXml() {
+    StringBuilder xml = new StringBuilder();
+    appendTo(xml);
+    return xml.toString();
+  }
+
+  private void appendTo(StringBuilder xml) {
+    xml.append('<').append(name);
+    attributes.forEach((key, value) -> xml.append(" " + key + "='" + escaped(value) + "'"));
+    xml.append('>').append(escaped(text));
+    children.forEach(child -> child.appendTo(xml));
+    xml.append("</").append(name).append('>');
+  }
+
+  private static String escaped(String text) {
+    StringBuilder escaped = new StringBuilder();
+    for (int i = 0; i < text.length(); i++) {
+      char next = text.charAt(i);
+      escaped.append(
+          "&<>'\t\n\r".indexOf(next) < 0 ? String.valueOf(next) : "&#" + (int) next + ";");
+    }
+    return escaped.toString();
   }
 }

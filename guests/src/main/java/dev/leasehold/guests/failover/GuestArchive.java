@@ -18,7 +18,7 @@ import java.util.zip.ZipInputStream;
 import java.util.zip.ZipOutputStream;
 
 /**
- * What another host needs to start a guest: its definitions and its UEFI variables, as a zip
+ * What another host needs to start a guest: its definitions and its {@link FirmwareState}, as a zip
  * archive. Only the compressed form is held in memory. The variables have 64 MiB on ARM, but less
  * than one MiB of that is not padding. Immutable.
  */
@@ -31,9 +31,6 @@ public final class GuestArchive {
 
   /** An archive without parts. */
   public static final GuestArchive EMPTY = new GuestArchive(new byte[0]);
-
-  /** The name of the zip entry with the UEFI variables. A BIOS guest has no such entry. */
-  static final String VARIABLES = "nvram";
 
   /** The maximum size of the compressed archive, in bytes. */
   static final int MOST_BYTES = 2 << 20;

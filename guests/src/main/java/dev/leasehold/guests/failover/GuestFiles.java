@@ -13,8 +13,6 @@ import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.linux.ProcFile;
-import dev.leasehold.storage.Reason;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -172,16 +170,24 @@ public record GuestFiles(String name, DomainStatus status) {
     if (domain().has(Feature.HOST_DEVICE)) {
       return "a device of the host";
     }
-    if (domain().has(Feature.TPM)) {
-      return "a TPM";
+    if (domain().has(Feature.HOST_TPM)) {
+      return "a TPM of the host";
+    }
+    if (domain().has(Feature.EXTERNAL_VIRTIOFS)) {
+      return "a directory from a virtiofsd that libvirt does not run";
     }
     boolean isCluster = Sharing.ofFile(config.diskLeaseDir()) != Sharing.LOCAL;
-    for (String disk : Stream.concat(disks().stream(), below().stream()).toList()) {
+    Optional<String> variables = domain().nvram().map(Path::toString);
+    for (String disk : DiskIdentities.dataOf(domain())) {
+      if (variables.equals(Optional.of(disk))) {
+        continue;
+      }
       if (isDevice(disk)
           ? FACTS.key(disk).isEmpty()
           : (isCluster && Sharing.ofFile(disk) == Sharing.LOCAL)
               || !config.localDisks().leaseName(disk).equals(LeaseName.ofPath(disk))) {
-        return "the local disk " + disk;
+        return (domain().directories().contains(disk) ? "the local directory " : "the local disk ")
+            + disk;
       }
     }
     return domain()
@@ -203,14 +209,11 @@ public record GuestFiles(String name, DomainStatus status) {
   }
 
   /**
-   * Returns the identities that the block devices among these disks have on all hosts. A path is
-   * not enough, because each host may have a different volume with that name.
+   * Whether the guest is the transient helper of a program, such as the appliance of libguestfs.
+   * Such a guest is of no use without that program, so it gets no record and no failover.
    */
-  public static List<String> devices(List<String> disks) {
-    return disks.stream()
-        .filter(GuestFiles::isDevice)
-        .map(disk -> FACTS.key(disk).orElse("?"))
-        .toList();
+  public boolean isHelper() {
+    return domain().has(Feature.ONE_SHOT) && !Files.exists(defined(name));
   }
 
   private static boolean isDevice(String disk) {
@@ -228,7 +231,7 @@ public record GuestFiles(String name, DomainStatus status) {
 
   /** A value that changes whenever {@link #pack} may give another archive. Reads no file. */
   public List<Object> version() {
-    return List.of(this, outline(), variables(domain()).flatMap(GuestFiles::changed));
+    return List.of(this, outline(), FirmwareState.version(domain()));
   }
 
   /**
@@ -240,6 +243,8 @@ public record GuestFiles(String name, DomainStatus status) {
         pid(),
         domain().disks(),
         domain().networkDisks(),
+        domain().directories(),
+        status.backupFiles(),
         domain().features(),
         status.isSuspended(),
         autostart(),
@@ -249,41 +254,25 @@ public record GuestFiles(String name, DomainStatus status) {
   /**
    * What another host needs to start a guest.
    *
-   * @param fault why the archive lacks the UEFI variables that the guest has, if it does
+   * @param fault why the archive lacks the UEFI variables or the TPM state that the guest has, if
+   *     it does
    */
   public record Packed(GuestArchive archive, Optional<String> fault) {}
 
-  /** Compresses this guest's domain XML and UEFI variables into an archive for failover. */
+  /** Compresses this guest's domain XML and its {@link FirmwareState} into an archive. */
   public Packed pack() throws IOException {
-    Optional<Path> file = variables(domain());
-    Optional<String> fault = Optional.empty();
-    if (file.isPresent()) {
-      try (InputStream variables = UefiVariables.of(file.get(), domain()).open()) {
-        Map<String, InputStream> parts = definitions();
-        parts.put(GuestArchive.VARIABLES, variables);
-        return new Packed(GuestArchive.of(parts), fault);
-      } catch (NoSuchFileException e) {
-        // libvirt has not created the file yet.
-      } catch (IOException e) {
-        fault =
-            Optional.of(
-                "UEFI variables that cannot be copied (%s: %s)"
-                    .formatted(file.get(), Reason.of(e)));
-      }
-    }
-    return new Packed(GuestArchive.of(definitions()), fault);
-  }
-
-  private Map<String, InputStream> definitions() throws IOException {
-    Map<String, InputStream> parts = new HashMap<>();
-    byte[] running = status.domainXml().getBytes(StandardCharsets.UTF_8);
-    parts.put(GuestArchive.RUNNING, new ByteArrayInputStream(running));
+    Map<String, byte[]> definitions = new HashMap<>();
+    definitions.put(GuestArchive.RUNNING, status.domainXml().getBytes(StandardCharsets.UTF_8));
     try (InputStream in = Files.newInputStream(defined(name))) {
-      byte[] xml = in.readNBytes(GuestArchive.MOST_XML_BYTES + 1);
-      parts.put(GuestArchive.DEFINED, new ByteArrayInputStream(xml));
+      definitions.put(GuestArchive.DEFINED, in.readNBytes(GuestArchive.MOST_XML_BYTES + 1));
     } catch (NoSuchFileException e) {
       // The guest is transient.
     }
-    return parts;
+    try {
+      return new Packed(FirmwareState.pack(domain(), definitions), Optional.empty());
+    } catch (IOException e) {
+      return new Packed(
+          FirmwareState.pack(List.of(), definitions), Optional.of(String.valueOf(e.getMessage())));
+    }
   }
 }

@@ -52,11 +52,11 @@ public record GuestRecord(
    * @param network the writable network disks, which have no leases
    * @param below the images that its disks are based on
    * @param former disks that it had before these, the latest first
-   * @param devices see {@link GuestFiles#devices}
+   * @param identities what its disks, directories and media were on its host
    * @param paths where each path of the definition led when libvirt opened it
    * @param bound what binds the guest to its host, such as a local disk; empty if nothing does
    * @param unfit why no host can know which disks to restart the guest with; empty if they can
-   * @param digest the digest of the archive that is kept with this record
+   * @param digest the digest of the archive that was last packed while the guest ran
    */
   public record Traits(
       UUID uuid,
@@ -68,7 +68,7 @@ public record GuestRecord(
       List<String> network,
       List<String> below,
       List<String> former,
-      List<String> devices,
+      List<DiskIdentity> identities,
       List<PathLinks> paths,
       String bound,
       String unfit,
@@ -192,7 +192,7 @@ public record GuestRecord(
             guest.network(),
             guest.below(),
             guest.former(),
-            guest.devices(),
+            guest.identities(),
             guest.paths(),
             guest.bound(),
             "it has run on a host that could not update its record",
@@ -214,7 +214,7 @@ public record GuestRecord(
             none,
             none,
             none,
-            none,
+            List.of(),
             List.of(),
             "",
             "",

@@ -345,7 +345,7 @@ public final class GuestStore {
             .putAll("network", guest.network())
             .putAll("below", guest.below())
             .putAll("former", guest.former())
-            .putAll("devices", guest.devices())
+            .putItems("identity", guest.identities().stream().map(DiskIdentity::fields).toList())
             .putItems("path", guest.paths().stream().map(GuestStore::fields).toList())
             .put("bound", guest.bound())
             .put("unfit", guest.unfit())
@@ -456,7 +456,7 @@ public final class GuestStore {
             head.all("network"),
             head.all("below"),
             head.all("former"),
-            head.all("devices"),
+            DiskIdentity.allIn(head),
             paths,
             head.text("bound"),
             head.text("unfit"),

@@ -73,6 +73,12 @@ public final class DiskLeases implements AutoCloseable {
     default void starts(Guest guest, DomainStatus status) throws LeaseFailure {}
 
     /**
+     * The guest of {@link #starts} has its leases, and QEMU has not been executed yet. A failure
+     * refuses the start.
+     */
+    default void beforeExec(Guest guest, DomainStatus status) throws LeaseFailure {}
+
+    /**
      * A guest has got an exclusive disk, and is about to run with it. A failure refuses the disk.
      */
     default void got(Guest guest, String disk) throws LeaseFailure {}
@@ -161,10 +167,15 @@ public final class DiskLeases implements AutoCloseable {
     }
     List<GrantedLease> inherited = holders.claimInheritance(guest);
     try {
-      if (keepsRecords() && status.get().is(Operation.START) && inherited.isEmpty()) {
+      boolean isWitnessed =
+          keepsRecords() && status.get().is(Operation.START) && inherited.isEmpty();
+      if (isWitnessed) {
         files.run("the record of " + guest, () -> witness.starts(guest, status.get()));
       }
       holder.start(status.get(), inherited);
+      if (isWitnessed) {
+        files.run("the record of " + guest, () -> witness.beforeExec(guest, status.get()));
+      }
     } finally {
       holders.releaseUnclaimed(inherited);
     }

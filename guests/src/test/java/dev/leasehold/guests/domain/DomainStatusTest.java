@@ -67,6 +67,7 @@ class DomainStatusTest {
     DomainStatus backup = recorded("11-backup");
     assertThat(paths(backup.domain().disks())).containsExactly("d.qcow2", "e.x4");
     assertThat(paths(backup.blockJobImages())).hasSize(2).allMatch(it -> it.contains(".1798"));
+    assertThat(backup.backupFiles()).hasSize(2).allMatch(it -> it.contains(".1798"));
   }
 
   @Test

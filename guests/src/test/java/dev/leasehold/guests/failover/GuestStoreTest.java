@@ -426,7 +426,7 @@ class GuestStoreTest {
                 network,
                 none,
                 List.of("/web"),
-                none,
+                List.of(),
                 List.of(),
                 "",
                 "",

@@ -64,6 +64,33 @@ final class SampleRecords {
     return new GuestRecord(guest.guest(), run, guest.leases(), List.of(), false, Optional.empty());
   }
 
+  /** Guest web, with these disks. */
+  static GuestRecord withDisks(List<String> disks, List<DiskIdentity> identities) {
+    GuestRecord web = of("web");
+    List<String> none = List.of();
+    return new GuestRecord(
+        new GuestRecord.Traits(
+            web.uuid(),
+            "web",
+            true,
+            Definition.UNKNOWN,
+            1,
+            disks,
+            none,
+            none,
+            none,
+            identities,
+            List.of(),
+            "",
+            "",
+            0),
+        web.run(),
+        List.of(),
+        List.of(),
+        false,
+        Optional.empty());
+  }
+
   static GuestRecord of(String name) {
     return of(name, 1, "", 0);
   }

@@ -166,7 +166,7 @@ final class Walls {
           "LostJournal", // sets an unreadable journal aside
           "Reaper", // claims the file of a dead run
           "RunDirectory", // sets the files of other users aside
-          "UefiVariables"); // sets the variables aside that a failover replaces
+          "FirmwareFile"); // sets the file aside that a failover replaces
 
   /** Write-then-rename is easy to get wrong, so it is written once (docs/state.md). */
   static final ArchRule ONLY_STATE_RENAMES_FILES =
@@ -191,7 +191,7 @@ final class Walls {
 
   /** The classes outside the packages below that work in directories of other users. */
   private static final Set<String> IN_FOREIGN_DIRECTORIES =
-      Set.of("GuestStore", "SealedFiles", "UefiVariables", "OpensByPath");
+      Set.of("GuestStore", "SealedFiles", "FirmwareFile", "OpensByPath");
 
   /** A path can lead somewhere else at any moment, if another user can write a part of it. */
   static final ArchRule FOREIGN_DIRECTORIES_ARE_HELD_OPEN =

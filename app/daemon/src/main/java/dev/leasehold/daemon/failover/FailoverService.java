@@ -52,6 +52,7 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -230,6 +231,9 @@ public final class FailoverService implements Service {
 
     /** The runs for which libvirt was asked to set the autostart mark. */
     private final Set<GuestRecord.Run> marking = new HashSet<>();
+
+    /** What the guests that were just started did not get, until their events have said so. */
+    private final Map<UUID, List<String>> leftOut = new ConcurrentHashMap<>();
 
     /** What was wrong with the records when this host made its last offer. */
     private volatile List<Problem> refusals = List.of();
@@ -621,8 +625,12 @@ public final class FailoverService implements Service {
         keeper.expect(guest);
         boolean mayGoOn = false; // libvirt continues a start if virsh is ended
         try {
-          ConfiguredCommand.Result result =
-              virsh.run(process, kept, guest.isAtHome(machine.id(), guest.starter().orElseThrow()));
+          boolean isHome = guest.isAtHome(machine.id(), guest.starter().orElseThrow());
+          VirshStarts.Started started = virsh.run(process, kept, isHome, lostAt(guest));
+          ConfiguredCommand.Result result = started.result();
+          if (result.succeeded()) {
+            leftOut.put(guest.uuid(), started.leftOut());
+          }
           mayGoOn = result.code().isEmpty();
           if (!mayGoOn && !result.succeeded()) {
             keeper.putBack(kept);
@@ -647,12 +655,16 @@ public final class FailoverService implements Service {
       }
     }
 
+    /** When the host of a lost guest was last known to live. */
+    private Optional<Instant> lostAt(GuestRecord guest) {
+      return lives
+          .lastHeartbeat(guest.run().member())
+          .or(() -> Optional.ofNullable(lastOffer.get(guest.run().machine())));
+    }
+
     @Override
     public void restarted(GuestRecord guest) {
-      Optional<Instant> since =
-          lives
-              .lastHeartbeat(guest.run().member())
-              .or(() -> Optional.ofNullable(lastOffer.get(guest.run().machine())));
+      Optional<Instant> since = lostAt(guest);
       Optional<Long> down = since.map(at -> Math.max(0, Duration.between(at, now()).toSeconds()));
       String words =
           "guest %s runs again, on host %s; it was lost with host %s"
@@ -661,7 +673,12 @@ public final class FailoverService implements Service {
         words +=
             ", and down for about %d s, since %s".formatted(down.get(), shown(since.orElseThrow()));
       }
-      tell(EventName.GUEST_RESTARTED, guest, down, words);
+      List<String> without = Objects.requireNonNullElse(leftOut.remove(guest.uuid()), List.of());
+      tell(
+          EventName.GUEST_RESTARTED,
+          guest,
+          down,
+          without.isEmpty() ? words : words + "; " + String.join("; ", without));
     }
 
     @Override

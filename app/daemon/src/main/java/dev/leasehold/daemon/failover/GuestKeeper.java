@@ -18,6 +18,10 @@ import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.Hardware;
 import dev.leasehold.guests.failover.Definition;
+import dev.leasehold.guests.failover.DiskIdentities;
+import dev.leasehold.guests.failover.DiskIdentity;
+import dev.leasehold.guests.failover.FirmwareState;
+import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.End;
@@ -52,6 +56,7 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -224,6 +229,41 @@ final class GuestKeeper implements DiskLeases.Witness {
                 .formatted(guest.name(), why));
   }
 
+  /**
+   * Gives a guest that is started by hand the UEFI variables and the TPM state from its last host.
+   * swtpm runs already, but reads its state only when QEMU tells it to.
+   */
+  @Override
+  public void beforeExec(Guest guest, DomainStatus status) throws LeaseFailure {
+    Domain domain = status.domain();
+    if (begun.containsKey(guest.uuid()) || !FirmwareState.isUsedBy(domain)) {
+      return; // A failover has restored them before it called libvirt.
+    }
+    try {
+      // The guest of a withdrawn record has run since, perhaps on this host.
+      Optional<GuestStore.Kept> last =
+          store
+              .kept(guest.uuid())
+              .filter(it -> !it.record().run().machine().equals(machine.id()))
+              .filter(it -> !it.record().equals(it.record().withdrawn()));
+      if (last.isPresent()) {
+        Optional<String> conflict = FirmwareState.conflict(domain);
+        if (conflict.isPresent()) {
+          throw LeaseFailure.unavailable(conflict.get());
+        }
+        FirmwareState.restore(
+                last.get(), domain, false, leaseDirectory(), context.clock().wallTime())
+            .forEach(replaced -> context.log().info(replaced.words()));
+      }
+    } catch (ClusterKeyException e) {
+      // The start has warned that the record cannot be read.
+    } catch (IOException e) {
+      throw LeaseFailure.unavailable(
+          "guest %s does not get the state from its last host: %s; mend that, or start it with the state that this host has: leasehold guests %s --forget"
+              .formatted(guest.name(), Reason.of(e), ShellWord.of(guest.name())));
+    }
+  }
+
   @Override
   public void got(Guest guest, String disk) throws LeaseFailure {
     Optional<GuestRecord> restart =
@@ -236,7 +276,7 @@ final class GuestKeeper implements DiskLeases.Witness {
               .formatted(disk, guest.name()));
     }
     try {
-      if (keep(guest).filter(record -> isOf(record, guest.pid())).isPresent()) {
+      if (keep(guest, true).filter(record -> isOf(record, guest.pid())).isPresent()) {
         begun.remove(guest.uuid());
       }
     } catch (IOException e) {
@@ -343,7 +383,7 @@ final class GuestKeeper implements DiskLeases.Witness {
             && hasEnded(record.uuid(), record.run())
             && !isEnding(record)) {
           End end = endOf(record);
-          if (replace(record, record.ended(end)) && end == End.CRASHED) {
+          if (replace(record, record.ended(end), FirmwareState::afterEnd) && end == End.CRASHED) {
             tellOfCrash(record);
           }
         }
@@ -432,7 +472,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     boolean isStale = alike.map(Followed::isStale).orElse(true);
     try {
       Optional<GuestRecord> unchanged = same.flatMap(Followed::record).filter(store::isListed);
-      record = unchanged.isPresent() ? unchanged : keep(guest);
+      record = unchanged.isPresent() ? unchanged : keep(guest, false);
       isStale = false;
     } catch (ClusterKeyException e) {
       // The status names the fault of the key. A guest without leases may run on another host.
@@ -475,8 +515,13 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
   }
 
-  /** Brings the record of a guest up to date, and returns the record that it has afterwards. */
-  private Optional<GuestRecord> keep(Guest guest) throws IOException {
+  /**
+   * Brings the record of a guest up to date, and returns the record that it has afterwards.
+   *
+   * @param hasNewLease whether libvirt is giving the guest a disk, which may be a new file at a
+   *     path that the record knows
+   */
+  private Optional<GuestRecord> keep(Guest guest, boolean hasNewLease) throws IOException {
     synchronized (lock(guest.uuid())) {
       Optional<GuestRecord> stored = store.record(guest.uuid());
       // If somebody has removed or replaced the record, the history of the guest is still known.
@@ -488,7 +533,14 @@ final class GuestKeeper implements DiskLeases.Witness {
         return stored;
       }
       GuestFiles files = found.get();
-      List<RecordedLease> leases = held(leases(), guest.pid());
+      if (before.isEmpty() && files.isHelper()) {
+        return stored;
+      }
+      // A backup changes no disk, so a failover does not need the leases of its files.
+      List<RecordedLease> leases =
+          held(leases(), guest.pid()).stream()
+              .filter(lease -> !files.status().backupFiles().contains(lease.disk()))
+              .toList();
       boolean hasAll =
           !leases.isEmpty()
               && leases.stream().map(RecordedLease::disk).toList().containsAll(files.disks());
@@ -501,10 +553,17 @@ final class GuestKeeper implements DiskLeases.Witness {
       ha.requireRead();
       Instant now = context.clock().wallTime();
       List<PathLinks> paths = pathsOf(guest, files.domain(), before);
+      List<DiskIdentity> identities =
+          new DiskIdentities(leaseDirectory())
+              .of(
+                  files.domain(),
+                  own.filter(_ -> !hasNewLease)
+                      .map(it -> it.guest().identities())
+                      .orElse(List.of()));
       Function<Packing, GuestRecord> recordOf =
           packing ->
               new GuestRecord(
-                  traits(files, before, paths, packing),
+                  traits(files, before, paths, identities, packing),
                   new Run(
                       machine.id(),
                       machine.name(),
@@ -592,7 +651,11 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   private Traits traits(
-      GuestFiles files, Optional<GuestRecord> before, List<PathLinks> paths, Packing packing) {
+      GuestFiles files,
+      Optional<GuestRecord> before,
+      List<PathLinks> paths,
+      List<DiskIdentity> identities,
+      Packing packing) {
     Definition definition =
         before
             .map(record -> record.guest().definition())
@@ -612,7 +675,7 @@ final class GuestKeeper implements DiskLeases.Witness {
         files.domain().networkDisks(),
         files.below(),
         before.map(record -> record.leftFor(files.disks())).orElse(List.of()),
-        GuestFiles.devices(files.disks()),
+        identities,
         paths,
         packing.fault().orElseGet(() -> files.bound(config)),
         files.unfit(),
@@ -621,6 +684,11 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   /** See {@link Restarter.Site#replace}. */
   boolean replace(GuestRecord before, GuestRecord after) throws IOException {
+    return replace(before, after, UnaryOperator.identity());
+  }
+
+  private boolean replace(GuestRecord before, GuestRecord after, UnaryOperator<GuestArchive> change)
+      throws IOException {
     synchronized (lock(before.uuid())) {
       Optional<GuestStore.Kept> kept = store.kept(before.uuid());
       if (kept.isEmpty() && store.record(before.uuid()).isPresent()) {
@@ -629,7 +697,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       if (kept.filter(it -> it.record().equals(before)).isEmpty()) {
         return false;
       }
-      store.keep(after, kept.get().archive());
+      store.keep(after, change.apply(kept.get().archive()));
       return true;
     }
   }

@@ -3,27 +3,29 @@ package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.command.ConfiguredCommand;
-import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.failover.FirmwareState;
 import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
-import dev.leasehold.guests.failover.PathLinks;
+import dev.leasehold.guests.failover.ReplacedFile;
+import dev.leasehold.guests.failover.StartPlan;
 import dev.leasehold.guests.failover.ThisMachine;
-import dev.leasehold.guests.failover.UefiVariables;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +35,7 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Starts guests with {@code virsh}, as an administrator does. It first saves a copy of any
- * definition or UEFI variables of this host that it replaces.
+ * definition, UEFI variables or TPM state of this host that it replaces.
  *
  * @param directory a directory for root alone, on this host's own disk
  * @param calledOff whether the daemon is ending
@@ -60,6 +62,17 @@ record VirshStarts(
       if [ -e defined.xml ]; then v define defined.xml || exit; fi
       if [ -e autostart ]; then v autostart "$LEASEHOLD_GUEST" || exit; fi
       v create running.xml
+      """;
+
+  /**
+   * Refreshes the pools in which libvirt does not know a volume yet, because another host has made
+   * it. If that fails, the start says what is wrong.
+   */
+  private static final String REFRESH =
+      """
+      while IFS=/ read -r pool volume; do
+        v vol-path --pool "$pool" --vol "$volume" || v pool-refresh --pool "$pool"
+      done <"$LEASEHOLD_FILES/volumes"
       """;
 
   /**
@@ -92,25 +105,49 @@ record VirshStarts(
   }
 
   /**
+   * What became of a start.
+   *
+   * @param leftOut see {@link StartPlan#leftOut}
+   */
+  record Started(ConfiguredCommand.Result result, List<String> leftOut) {}
+
+  /**
    * Prepares the guest's files, and lets the process start the guest.
    *
    * @param isHome whether the guest was lost on this host, whose own files are then the newest
+   * @param lostAt when the guest's host was last known to live
    */
-  ConfiguredCommand.Result run(ConfiguredCommand restart, GuestStore.Kept kept, boolean isHome)
+  Started run(
+      ConfiguredCommand restart, GuestStore.Kept kept, boolean isHome, Optional<Instant> lostAt)
       throws IOException {
     Path files = Files.createDirectories(directory.resolve(kept.record().uuid().toString()));
     try {
       clear(files);
-      prepare(files, kept.record(), kept.archive(), isHome);
-      return restart.run(MOST_SECONDS, calledOff);
+      refreshPools(files, kept);
+      List<String> leftOut = prepare(files, kept, isHome, lostAt);
+      return new Started(restart.run(MOST_SECONDS, calledOff), leftOut);
     } finally {
       clear(files);
       Files.delete(files);
     }
   }
 
-  private void prepare(Path files, GuestRecord record, GuestArchive archive, boolean isHome)
+  private void refreshPools(Path files, GuestStore.Kept kept) throws IOException {
+    List<String> volumes = StartPlan.volumesIn(kept.archive());
+    if (!volumes.isEmpty()) {
+      Files.write(files.resolve("volumes"), volumes);
+      String guest = kept.record().uuid().toString();
+      try (ConfiguredCommand process = command("leasehold-refresh-" + guest, REFRESH, guest)) {
+        var _ = process.run(MOST_SECONDS, calledOff);
+      }
+    }
+  }
+
+  /** Writes the files for the script and for libvirt, and returns what the guest does not get. */
+  private List<String> prepare(
+      Path files, GuestStore.Kept kept, boolean isHome, Optional<Instant> lostAt)
       throws IOException {
+    GuestRecord record = kept.record();
     String name = record.guest().name();
     if (GuestFiles.of(name).isPresent()) {
       throw new IOException(
@@ -118,26 +155,45 @@ record VirshStarts(
               + " destroy "
               + ShellWord.of(name));
     }
-    if (!GuestFiles.devices(record.guest().disks()).equals(record.guest().devices())) {
-      throw new IOException(
-          "a block device among %s is missing here, or is another one than on host %s"
-              .formatted(String.join(", ", record.guest().disks()), record.run().host()));
+    Path leases = Path.of(config.diskLeaseDir());
+    Optional<DomainXml> edited = newerDefinition(record, isHome, lostAt);
+    StartPlan plan = StartPlan.of(kept, isHome, leases, edited);
+    if (plan.refusal().isPresent()) {
+      throw new IOException(plan.refusal().get());
     }
-    byte[] running = archive.xml(GuestArchive.RUNNING).orElse(new byte[0]);
-    Domain domain =
-        GuestFiles.parse(running)
-            .orElseThrow(() -> new IOException("its kept definition is damaged; start it by hand"));
-    Optional<String> link =
-        PathLinks.refusal(domain, record.guest().paths(), Path.of(config.diskLeaseDir()));
-    if (link.isPresent()) {
-      throw new IOException(link.get());
+    Files.writeString(files.resolve(GuestArchive.RUNNING), plan.xml());
+    if (!isHome) {
+      define(files, record, plan, edited.isPresent());
     }
-    Files.write(files.resolve(GuestArchive.RUNNING), running);
-    if (isHome) {
-      return;
-    }
+    FirmwareState.restore(kept, plan.domain(), isHome, leases, context.clock().wallTime())
+        .forEach(replaced -> context.log().info(replaced.words()));
+    return plan.leftOut();
+  }
+
+  /**
+   * This host's definition of a guest, if it is at least as new as the kept one. That is so on the
+   * guest's own host, and if an administrator or an earlier try has written it since the loss.
+   */
+  private static Optional<DomainXml> newerDefinition(
+      GuestRecord record, boolean isHome, Optional<Instant> lostAt) {
+    String name = record.guest().name();
+    Optional<Instant> changed = GuestFiles.changed(GuestFiles.defined(name));
+    boolean isNewer = isHome || lostAt.flatMap(lost -> changed.filter(lost::isBefore)).isPresent();
+    return LibvirtFiles.read(GuestFiles.DEFINITIONS, name)
+        .filter(_ -> isNewer)
+        .flatMap(xml -> DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8)));
+  }
+
+  /**
+   * Writes the persistent definition for the script, unless this host's own one is to stay.
+   *
+   * @param isEdited whether this host's definition was written since the guest was lost
+   */
+  private void define(Path files, GuestRecord record, StartPlan plan, boolean isEdited)
+      throws IOException {
+    String name = record.guest().name();
     // An administrator who has changed its disks here since its last run began has taken charge.
-    Optional<byte[]> defined = archive.xml(GuestArchive.DEFINED);
+    Optional<byte[]> defined = plan.persistent().map(xml -> xml.getBytes(StandardCharsets.UTF_8));
     List<String> kept =
         defined.flatMap(GuestFiles::parse).map(GuestFiles::disksIn).orElse(List.of());
     List<String> here = GuestFiles.definedDisks(name);
@@ -151,22 +207,14 @@ record VirshStarts(
     if (defined.isPresent()) {
       // After a migration the definition that a host keeps may be older than the one here.
       List<String> disks = record.guest().disks();
-      if (!here.containsAll(disks) || kept.containsAll(disks)) {
+      boolean staysAsEdited = isEdited && here.equals(kept);
+      if (!staysAsEdited && (!here.containsAll(disks) || kept.containsAll(disks))) {
         putAside(GuestFiles.defined(name), defined.get());
         Files.write(files.resolve(GuestArchive.DEFINED), defined.get());
       }
       if (record.guest().autostart()) {
         Files.createFile(files.resolve("autostart"));
       }
-    }
-    Optional<Path> file = GuestFiles.variables(domain);
-    if (file.isPresent()
-        && UefiVariables.areIn(archive)
-        && Sharing.ofFile(file.get().toString()) != Sharing.SHARED) {
-      requireUnused(file.get(), name);
-      UefiVariables.of(file.get(), domain)
-          .restoreFrom(archive, context.clock().wallTime())
-          .ifPresent(copy -> logReplaced(file.get(), copy));
     }
   }
 
@@ -178,24 +226,6 @@ record VirshStarts(
             .isPresent();
   }
 
-  /**
-   * Fails if another guest uses this file of variables. A renamed guest keeps its old name's file.
-   */
-  private static void requireUnused(Path variables, String guest) throws IOException {
-    for (Path directory : List.of(GuestFiles.DEFINITIONS, ConfigFiles.RUNNING_GUESTS)) {
-      for (String other : LibvirtFiles.names(directory)) {
-        if (!other.equals(guest)
-            && Domain.read(directory, other)
-                .flatMap(GuestFiles::variables)
-                .equals(Optional.of(variables))) {
-          throw new IOException(
-              "guest %s here has its UEFI variables in %s, too; give it a file of its own"
-                  .formatted(other, variables));
-        }
-      }
-    }
-  }
-
   private void putAside(Path file, byte[] next) throws IOException {
     byte[] old = Files.exists(file) ? Files.readAllBytes(file) : next;
     if (!Arrays.equals(old, next)) {
@@ -203,16 +233,13 @@ record VirshStarts(
           Files.createDirectories(directory.resolve("replaced"))
               .resolve("%s.%08x".formatted(file.getFileName(), Arrays.hashCode(old)));
       AtomicFile.replace(copy, old, 0600);
-      logReplaced(file, copy);
+      context.log().info(new ReplacedFile(file, copy).words());
     }
   }
 
-  private void logReplaced(Path file, Path copy) {
-    context.log().info(file + " is replaced by that of the guest's last host, and kept as " + copy);
-  }
-
   private static void clear(Path files) throws IOException {
-    for (String name : List.of(GuestArchive.RUNNING, GuestArchive.DEFINED, "autostart")) {
+    for (String name :
+        List.of(GuestArchive.RUNNING, GuestArchive.DEFINED, "autostart", "volumes")) {
       Files.deleteIfExists(files.resolve(name));
     }
   }

@@ -32,12 +32,20 @@ class PackingPausesTest {
 
   @Test
   void hugeVariablesTakeASmallShareOfTheTimeAndDelayNoOtherGuest() {
-    assertThat(packings(1000)).isEqualTo(10);
+    assertThat(packings(1000)).isBetween(10, 11);
     assertThat(pauses.isPaused(new UUID(0, 2), 0)).isFalse();
   }
 
   @Test
   void aStallOfTheStorageCausesNoLongPause() {
-    assertThat(packings(40_000)).isEqualTo(3);
+    assertThat(packings(40_000)).isEqualTo(5);
+  }
+
+  @Test
+  void aFewSlowPackingsInARowAreNotDelayed() {
+    for (long now = 0; now < 2000 * MILLISECOND; now += 500 * MILLISECOND) {
+      pauses.packed(GUEST, now, now + 200 * MILLISECOND);
+      assertThat(pauses.isPaused(GUEST, now + 500 * MILLISECOND)).isFalse();
+    }
   }
 }

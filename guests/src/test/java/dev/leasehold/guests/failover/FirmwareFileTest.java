@@ -10,6 +10,7 @@ import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.linux.Account;
 import dev.leasehold.testkit.OurJvm;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
@@ -19,6 +20,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Random;
 import java.util.UUID;
 import org.junit.jupiter.api.BeforeEach;
@@ -26,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What the user of QEMU can do to the file with a guest's UEFI variables. */
-class UefiVariablesTest {
+class FirmwareFileTest {
   private static final int QEMU = 54321;
 
   @TempDir private Path top;
@@ -38,21 +40,21 @@ class UefiVariablesTest {
   }
 
   /** The variables of a guest that runs as a user of its own, unless that name is empty. */
-  private static UefiVariables variables(Path file, String user) {
+  private static FirmwareFile variables(Path file, String user) {
     String label = "<seclabel type='static' model='dac'><label>%s:+1</label></seclabel>";
     String xml =
         "<domain><uuid>%s</uuid>%s</domain>"
             .formatted(new UUID(1, 1), user.isEmpty() ? "" : label.formatted(user));
-    return UefiVariables.of(file, GuestFiles.parse(xml.getBytes(UTF_8)).orElseThrow());
+    return FirmwareFile.variables(file, GuestFiles.parse(xml.getBytes(UTF_8)).orElseThrow());
   }
 
   private static GuestArchive pack(Path file) throws IOException {
     return pack(variables(file, ""));
   }
 
-  private static GuestArchive pack(UefiVariables variables) throws IOException {
+  private static GuestArchive pack(FirmwareFile variables) throws IOException {
     try (InputStream in = variables.open()) {
-      return GuestArchive.of(Map.of(GuestArchive.VARIABLES, in));
+      return GuestArchive.of(Map.of(variables.kind().part(), in));
     }
   }
 
@@ -120,6 +122,40 @@ class UefiVariablesTest {
 
     assertThat(file).hasContent("boot order");
     assertThat(Files.getAttribute(file, "unix:uid")).isEqualTo(user);
+  }
+
+  private FirmwareFile tpm(String host) throws IOException {
+    Path state = Files.createDirectories(top.resolve(host)).resolve("swtpm/1/tpm2/tpm2-00.permall");
+    return new FirmwareFile(FirmwareFile.Content.TPM_STATE, state, OptionalInt.empty());
+  }
+
+  @Test
+  void aTpmStateReachesAHostThatNeverHadOneAndKeepsTheOneThatItReplaces() throws IOException {
+    FirmwareFile there = tpm("kvm2");
+    assertThat(there.describe()).isEmpty();
+    assertThat(top.resolve("kvm2")).isEmptyDirectory();
+    assertThat(there.restoreFrom(stateOf("first"), SampleRecords.THEN)).isEmpty();
+    assertThat(there.restoreFrom(stateOf("second"), SampleRecords.THEN).orElseThrow())
+        .hasContent("first");
+    assertThat(there.file()).hasContent("second");
+    assertThat(there.describe().orElseThrow().permissions()).isEqualTo(0600);
+  }
+
+  @Test
+  void theUserOfSwtpmCannotHaveRootsFilesReadAsItsState() throws IOException {
+    assumeTrue(Account.current().uid() == 0, "needs root, to act as another user");
+    FirmwareFile state = tpm("kvm1");
+    Files.setAttribute(Files.createDirectories(state.place()), "unix:uid", QEMU);
+    Path victim = Files.writeString(top.resolve("shadow"), "root's own");
+    Files.createLink(state.file(), Files.setAttribute(victim, "unix:mode", 0600));
+    assertThatThrownBy(() -> FirmwareState.pack(List.of(state), Map.of()))
+        .hasMessageContainingAll("TPM state that cannot be copied", "permission denied");
+  }
+
+  private static GuestArchive stateOf(String text) throws IOException {
+    return GuestArchive.of(
+        Map.of(
+            FirmwareFile.Content.TPM_STATE.part(), new ByteArrayInputStream(text.getBytes(UTF_8))));
   }
 
   @Test
