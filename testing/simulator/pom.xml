@@ -33,6 +33,11 @@
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-guests</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
       <artifactId>leasehold-testkit</artifactId>
       <scope>test</scope>
     </dependency>

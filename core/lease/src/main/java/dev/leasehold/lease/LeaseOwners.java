@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.lease;
 
+import dev.leasehold.ondisk.Dblock;
 import dev.leasehold.ondisk.BallotArea;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
@@ -23,13 +24,16 @@ import java.util.stream.Stream;
  * @param givenBack whether that owner has released the lease although it is still named ({@link
  *     BallotArea#isGivenBack})
  * @param sharers the hosts whose mode block says SHARED, except that owner, by ascending host id
+ * @param proposed the owner that an unfinished ballot has proposed for the next version. It does
+ *     not hold the lease, but the next ballot gives that version to it
  */
 public record LeaseOwners(
     LeaderRecord leader,
     Geometry geometry,
     Optional<Owner> exclusive,
     boolean givenBack,
-    List<Owner> sharers) {
+    List<Owner> sharers,
+ Optional<Owner> proposed) {
   private static final int LEADER_READ = 4096;
 
   /**
@@ -101,7 +105,16 @@ public record LeaseOwners(
             sharers.add(new Owner(hostId, sector.mode().generation(), 0));
           }
         });
-    return new LeaseOwners(leader, geometry, exclusive, area.isGivenBack(), sharers);
+    return new LeaseOwners(leader, geometry, exclusive, area.isGivenBack(), sharers, proposed(leader, area));
+  }
+
+  private static Optional<Owner> proposed(LeaderRecord leader, BallotArea area) {
+    List<Dblock> dblocks = new ArrayList<>();
+    area.forEachUsed((_, sector) -> dblocks.add(sector.dblock()));
+    return dblocks.stream()
+        .filter(dblock -> dblock.isValid() && dblock.lver() == leader.lver() + 1 && dblock.inp() != 0)
+        .max((a, b) -> Long.compareUnsigned(a.bal(), b.bal()))
+        .map(dblock -> new Owner(dblock.inp(), dblock.inp2(), dblock.inp3()));
   }
 
   /**

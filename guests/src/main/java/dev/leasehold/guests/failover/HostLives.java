@@ -142,8 +142,22 @@ public final class HostLives {
 
   /** Reads the leader record of a lease of this store; empty if the lease was removed. */
   public Optional<Restarter.Leader> leader(String lease) throws IOException {
+    return read(() -> Restarter.Leader.of(manager.leases().readResource(store.lease(lease))));
+  }
+
+  /** See {@link Restarter.Site#leaderAfterBallot}. */
+  public Optional<Restarter.Leader> leaderAfterBallot(String lease) throws IOException {
+    return read(() -> Restarter.Leader.afterBallot(manager.leases().readOwners(store.lease(lease))));
+  }
+
+  @FunctionalInterface
+  private interface LeaderRead {
+    Optional<Restarter.Leader> get() throws LeaseException;
+  }
+
+  private static Optional<Restarter.Leader> read(LeaderRead read) throws IOException {
     try {
-      return Restarter.Leader.of(manager.leases().readResource(store.lease(lease)));
+      return read.get();
     } catch (LeaseException e) {
       if (e.code() == ErrorCode.ENOENT) {
         return Optional.empty();

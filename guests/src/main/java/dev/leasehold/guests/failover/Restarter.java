@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
+import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.cluster.config.MaintenanceSettings;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.lease.Member;
@@ -104,6 +105,16 @@ public final class Restarter {
       Member owner = new Member(record.ownerId(), record.ownerGeneration());
       return Optional.of(new Leader(owner, record.lver(), record.isFree()));
     }
+
+    /** The leader of a lease as it will be once an unfinished ballot is completed. */
+    static Optional<Leader> afterBallot(LeaseOwners lease) {
+      long next = lease.leader().lver() + 1;
+      return lease
+          .proposed()
+          .filter(owner -> owner.hostId() >= 1)
+          .map(owner -> new Leader(new Member(owner.hostId(), owner.generation()), next, true))
+          .or(() -> of(lease.leader()));
+    }
   }
 
   /**
@@ -138,6 +149,12 @@ public final class Restarter {
 
     /** Reads the leader record of a lease; empty if the lease was removed. */
     Optional<Leader> leader(String lease) throws IOException;
+
+    /**
+     * Like {@link #leader}, but reads the whole lease, and counts the version for which a host has
+     * begun a ballot. If that host has failed or died in it, the next start skips that version.
+     */
+    Optional<Leader> leaderAfterBallot(String lease) throws IOException;
 
     /** Reads the policy of a guest, by its UUID, or of a host, by its machine id. */
     Policy policy(String guestOrMachine) throws IOException;
@@ -487,7 +504,7 @@ public final class Restarter {
     List<RecordedLease> untouched = new ArrayList<>();
     boolean inUse = false;
     for (RecordedLease lease : record.leases()) {
-      Optional<Leader> read = site.leader(lease.name());
+      Optional<Leader> read = record.tried() ? site.leaderAfterBallot(lease.name()) : site.leader(lease.name());
       if (read.isPresent()) {
         Leader leader = read.get();
         inUse |= !leader.free() && !hosts.life(leader.owner()).isOver();

@@ -540,6 +540,11 @@ public final class FailoverService implements Service {
     }
 
     @Override
+    public Optional<Restarter.Leader> leaderAfterBallot(String lease) throws IOException {
+      return lives.leaderAfterBallot(lease);
+    }
+
+    @Override
     public Policy policy(String guestOrMachine) throws IOException {
       return store.policy(guestOrMachine);
     }

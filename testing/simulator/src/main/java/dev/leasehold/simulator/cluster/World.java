@@ -88,7 +88,7 @@ final class World implements AutoCloseable {
     }
     long hosts = plan.numHosts() == 0 ? geometry.maxHosts() : plan.numHosts();
     for (String resource : resources.subList(0, plan.preformatted())) {
-      fill(
+      disk.make(
           Node.DIRECTORY + "/" + resource,
           AreaImages.resource(
               geometry,
@@ -105,7 +105,7 @@ final class World implements AutoCloseable {
     LeaderRecord slot = LeaderRecord.freshDelta(Name.of(Node.SPACE), geometry, ioTimeout);
     LeaderRecord plain = plan.format().of(slot);
     LeaderRecord first = plan.statesTerms() ? plain.inLeaseholdFormat(Optional.empty()) : plain;
-    fill(Node.AREA, AreaImages.lockspace(geometry, first));
+    disk.make(Node.AREA, AreaImages.lockspace(geometry, first));
   }
 
   /** Somebody puts a new, empty file in the place of the lockspace's: members have the old one. */
@@ -118,20 +118,6 @@ final class World implements AutoCloseable {
   /** When that was, -1 for never. */
   long replacedAt() {
     return replacedAt;
-  }
-
-  private void fill(String path, AreaImage image) {
-    SimFile file = disk.make(path, 1 << 20);
-    int size = image.geometry().sectorSize();
-    image
-        .pieces()
-        .forEach(
-            (at, piece) -> {
-              for (int from = 0; from < piece.length; from += size) {
-                byte[] sector = Arrays.copyOfRange(piece, from, from + size);
-                disk.overwrite(file, (int) ((at + from) / size), sector);
-              }
-            });
   }
 
   ClusterPlan plan() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.disk;
 
+import dev.leasehold.ondisk.AreaImage;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.SimTask;
 import dev.leasehold.simulator.node.Node;
@@ -80,6 +81,21 @@ public final class SimDisk {
     SimFile file = newFile(path, size);
     names.put(path, file);
     return file;
+  }
+
+  /** Makes a file of 1 MiB with a lockspace or a lease in it, by the world itself. */
+  public void make(String path, AreaImage image) {
+    SimFile file = make(path, 1 << 20);
+    int size = image.geometry().sectorSize();
+    image
+        .pieces()
+        .forEach(
+            (at, piece) -> {
+              for (int from = 0; from < piece.length; from += size) {
+                byte[] sector = Arrays.copyOfRange(piece, from, from + size);
+                overwrite(file, (int) ((at + from) / size), sector);
+              }
+            });
   }
 
   /** Takes a name away, by the world itself; who has the file open still has it. */

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.guests.failover.GuestRecord.End;
+import java.util.SplittableRandom;
+import dev.leasehold.engine.EnginePorts;
+import java.time.Duration;
+import dev.leasehold.engine.JoinOptions;
+import dev.leasehold.simulator.host.SimWatchdog;
+import dev.leasehold.simulator.host.SimWdmd;
+import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.simulator.kernel.Scheduler;
+import dev.leasehold.engine.LeaseJournal;
+import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.simulator.kernel.TaskGroup;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.guests.failover.HostLives;
+import dev.leasehold.simulator.host.SimProcess;
+import java.io.IOException;
+import dev.leasehold.simulator.host.ProcessTable;
+import java.util.Optional;
+import dev.leasehold.simulator.host.Seat;
+import dev.leasehold.simulator.host.SimProcesses;
+import dev.leasehold.simulator.host.SimTasks;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.simulator.host.SimClock;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.simulator.disk.SimStorage;
+import dev.leasehold.engine.Engine;
+
+/** What runs on a host between a boot and a reset: the real engine and the real restarter. */
+final class SimDaemon {
+  private static final int GRACE_SECONDS = 10;
+
+/** How long systemd waits for the daemon in a shutdown. */
+ private static final long STOP_LIMIT = 45 * FailoverRun.SECOND;
+
+  /** The real daemon polls twice a second, which would make a seed several times as expensive. */
+  private static final Duration POLL = Duration.ofSeconds(2);
+
+  private final FailoverRun run;
+  private final FailoverHost host;
+  private final TaskGroup group;
+  private final SimClock clock;
+  private final SimTasks tasks;
+  private final ProcessTable processes;
+  private final SimWdmd watchdog;
+  private final LeaseManager manager;
+  private final HostLives lives;
+  private final SharedRecords records;
+  private final SimKeeper keeper;
+  private final SimLibvirt libvirt;
+ private boolean isShuttingDown;
+
+  SimDaemon(FailoverRun run, FailoverHost host, int boot, Dice dice) {
+    Scheduler scheduler = run.scheduler();
+    Timing timing = run.timing();
+    this.run = run;
+    this.host = host;
+    this.group = scheduler.newGroup(host.toString());
+    this.clock = new SimClock(scheduler, dice.between(20, 100), 0);
+    Seat seat = new Seat(scheduler, host.id(), group, clock, dice);
+    SimStorage storage = new SimStorage(run.disk(), seat);
+    this.tasks = new SimTasks(seat);
+    this.processes = new ProcessTable(scheduler);
+    this.watchdog =
+        new SimWdmd(scheduler, clock, timing.watchdogFire(), () -> 1, () -> host.reset("watchdog"));
+    SimProcess self = processes.start("daemon", SimProcess.Temper.MEEK);
+    this.manager =
+        Engine.start(
+            new EnginePorts(
+                clock,
+                tasks,
+                storage,
+                new SimProcesses(seat, processes, self, "boot" + boot, SimProcesses.Unwritten.NONE),
+                new SimWatchdog(seat, watchdog, host.hasWatchdog(), false),
+                new SplittableRandom(dice.any())),
+            EngineConfig.of(Name.of("boot" + boot + "." + host))
+                .withIoTimeout(timing.ioTimeout())
+                .withWatchdog(timing.watchdogFire(), GRACE_SECONDS),
+            LeaseJournal.NONE);
+    this.lives = new HostLives(manager, clock, run.stores().getFirst(), timing.ioTimeout());
+    this.records = new SharedRecords(run, host, storage, dice);
+    this.keeper = new SimKeeper(run, host, tasks, lives, records);
+    this.libvirt = new SimLibvirt(run, this);
+  }
+
+  void start() {
+    Restarter restarter = new Restarter(new SimSite(run, this), host.machine(), _ -> 0);
+    for (StoreAddress store : run.stores()) {
+      repeat("join", Duration.ofSeconds(5), () -> join(store));
+    }
+    repeat("records", POLL, () -> keeper.follow(libvirt.running()));
+    repeat("restarts", POLL, () -> restart(restarter));
+  }
+
+  private void join(StoreAddress store) throws LeaseException {
+    Name name = Name.of(store.lockspace());
+    if (!isShuttingDown && manager.lockspaces().find(name).isEmpty()) {
+      LockspaceSpec spec = new LockspaceSpec(name, host.id(), store.lockspacePath(), 0);
+      LockspaceView joined = manager.lockspaces().addLockspace(spec, JoinOptions.DEFAULT);
+      host.say("has joined " + store.path() + " in generation " + joined.generation());
+    }
+  }
+
+  private void restart(Restarter restarter) throws IOException {
+    Optional<Restarter.Cluster> hosts = lives.cluster();
+    if (hosts.isPresent()) {
+      for (GuestRecord guest : restarter.look(hosts.get())) {
+        spawn("restart", () -> restarter.attempt(guest));
+      }
+    }
+  }
+
+  /** The administrator confirms on this host that another one is off, if that is true. */
+  void fence(FailoverHost other) {
+    Name lockspace = Name.of(run.stores().getFirst().lockspace());
+    for (HostView view : manager.lockspaces().hostsIfKnown(lockspace)) {
+      if (view.hostId() == other.id() && other.daemon().isEmpty()) {
+        spawn(
+            "fenced",
+            () -> {
+              manager.lockspaces().declareDead(lockspace, view.hostId(), view.generation());
+              host.say("has confirmed " + other + " as fenced");
+              run.count("fenced");
+            });
+      }
+    }
+  }
+
+  /** Stops the guests, records that if it can, leaves the lockspaces, and switches the host off. */
+  void shutDown() {
+    isShuttingDown = true;
+    libvirt.running().forEach(qemu -> qemu.end(End.HOST_SHUTDOWN));
+    run.scheduler().after(STOP_LIMIT, this::switchOff);
+    spawn(
+        "shutdown",
+        () -> {
+          for (int second = 0; second < 20 && keeper.hasUnrecordedEnds(); second++) {
+            tasks.sleep(Duration.ofSeconds(1));
+          }
+          for (LockspaceView joined : manager.lockspaces().all()) {
+            manager.lockspaces().removeLockspace(joined.spec(), false);
+          }
+          run.scheduler().after(0, this::switchOff);
+        });
+  }
+
+  private void switchOff() {
+    if (!group.dead()) {
+      host.reset("shutdown");
+    }
+  }
+
+  boolean isShuttingDown() {
+    return isShuttingDown;
+  }
+
+  /** Work that may fail because of the storage or of a lease. */
+  @FunctionalInterface
+  interface Work {
+    void run() throws IOException, LeaseException;
+  }
+
+  /** Begins a task that ends with this boot. */
+  void spawn(String name, Work work) {
+    if (!group.dead()) {
+      run.scheduler().start(group, name, () -> attempt(name, work));
+    }
+  }
+
+  private void repeat(String name, Duration pause, Work work) {
+    spawn(
+        name,
+        () -> {
+          while (!group.dead()) {
+            attempt(name, work);
+            tasks.sleep(pause);
+          }
+        });
+  }
+
+  private void attempt(String name, Work work) {
+    try {
+      work.run();
+    } catch (IOException | LeaseException e) {
+      host.say(name + " has failed: " + e.getMessage());
+    }
+  }
+
+  /** Ends the daemon and all guests at once. Their writes may still land for a second. */
+  void kill() {
+    group.kill();
+    watchdog.retire();
+    processes.endAll();
+    run.stores().forEach(store -> run.disk().orphan(run.lane(host, store), FailoverRun.SECOND));
+  }
+
+  FailoverHost host() {
+    return host;
+  }
+
+  TaskGroup group() {
+    return group;
+  }
+
+  SimClock clock() {
+    return clock;
+  }
+
+  SimTasks tasks() {
+    return tasks;
+  }
+
+  ProcessTable processes() {
+    return processes;
+  }
+
+  LeaseManager manager() {
+    return manager;
+  }
+
+  HostLives lives() {
+    return lives;
+  }
+
+  SharedRecords records() {
+    return records;
+  }
+
+  SimKeeper keeper() {
+    return keeper;
+  }
+
+  SimLibvirt libvirt() {
+    return libvirt;
+  }
+}
