@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.lease;
 
-import dev.leasehold.ondisk.Dblock;
 import dev.leasehold.ondisk.BallotArea;
+import dev.leasehold.ondisk.Dblock;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -33,7 +33,7 @@ public record LeaseOwners(
     Optional<Owner> exclusive,
     boolean givenBack,
     List<Owner> sharers,
- Optional<Owner> proposed) {
+    Optional<Owner> proposed) {
   private static final int LEADER_READ = 4096;
 
   /**
@@ -105,14 +105,16 @@ public record LeaseOwners(
             sharers.add(new Owner(hostId, sector.mode().generation(), 0));
           }
         });
-    return new LeaseOwners(leader, geometry, exclusive, area.isGivenBack(), sharers, proposed(leader, area));
+    return new LeaseOwners(
+        leader, geometry, exclusive, area.isGivenBack(), sharers, proposed(leader, area));
   }
 
   private static Optional<Owner> proposed(LeaderRecord leader, BallotArea area) {
     List<Dblock> dblocks = new ArrayList<>();
     area.forEachUsed((_, sector) -> dblocks.add(sector.dblock()));
     return dblocks.stream()
-        .filter(dblock -> dblock.isValid() && dblock.lver() == leader.lver() + 1 && dblock.inp() != 0)
+        .filter(
+            dblock -> dblock.isValid() && dblock.lver() == leader.lver() + 1 && dblock.inp() != 0)
         .max((a, b) -> Long.compareUnsigned(a.bal(), b.bal()))
         .map(dblock -> new Owner(dblock.inp(), dblock.inp2(), dblock.inp3()));
   }

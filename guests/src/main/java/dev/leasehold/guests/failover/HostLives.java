@@ -147,7 +147,8 @@ public final class HostLives {
 
   /** See {@link Restarter.Site#leaderAfterBallot}. */
   public Optional<Restarter.Leader> leaderAfterBallot(String lease) throws IOException {
-    return read(() -> Restarter.Leader.afterBallot(manager.leases().readOwners(store.lease(lease))));
+    return read(
+        () -> Restarter.Leader.afterBallot(manager.leases().readOwners(store.lease(lease))));
   }
 
   @FunctionalInterface

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
-import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.cluster.config.MaintenanceSettings;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
+import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.ShellWord;
@@ -504,7 +504,8 @@ public final class Restarter {
     List<RecordedLease> untouched = new ArrayList<>();
     boolean inUse = false;
     for (RecordedLease lease : record.leases()) {
-      Optional<Leader> read = record.tried() ? site.leaderAfterBallot(lease.name()) : site.leader(lease.name());
+      Optional<Leader> read =
+          record.tried() ? site.leaderAfterBallot(lease.name()) : site.leader(lease.name());
       if (read.isPresent()) {
         Leader leader = read.get();
         inUse |= !leader.free() && !hosts.life(leader.owner()).isOver();

@@ -480,12 +480,12 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Override
-    public Optional<Leader> leaderAfterBallot(String lease) throws IOException {
-      return leader(lease);
-    }
+  public Optional<Leader> leaderAfterBallot(String lease) throws IOException {
+    return leader(lease);
+  }
 
-    @Override
-    public Policy policy(String guestOrMachine) {
+  @Override
+  public Policy policy(String guestOrMachine) {
     return policies.getOrDefault(guestOrMachine, Policy.USUAL);
   }
 

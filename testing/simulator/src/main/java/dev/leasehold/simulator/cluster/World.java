@@ -2,20 +2,17 @@
 package dev.leasehold.simulator.cluster;
 
 import dev.leasehold.engine.Engine;
-import dev.leasehold.ondisk.AreaImage;
 import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.disk.SimDisk;
-import dev.leasehold.simulator.disk.SimFile;
 import dev.leasehold.simulator.kernel.Dice;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.Trace;
 import dev.leasehold.simulator.node.Node;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.simulator.kernel.Dice;
 import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestRecord.End;
+import dev.leasehold.simulator.kernel.Dice;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
-import dev.leasehold.guests.failover.GuestRecord.End;
+
 /** One machine of a {@link FailoverRun}, with what outlives a reset of it. */
 final class FailoverHost {
   private final FailoverRun run;
@@ -102,7 +103,8 @@ final class FailoverHost {
 
   /** The daemon stands still, and its guests run on until the watchdog, if any, resets the host. */
   void freeze(long nanos) {
-    daemon.map(SimDaemon::group)
+    daemon
+        .map(SimDaemon::group)
         .filter(group -> !group.paused())
         .ifPresent(
             group -> {

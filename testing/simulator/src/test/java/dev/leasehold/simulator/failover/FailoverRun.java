@@ -1,28 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.ondisk.Geometry;
-import dev.leasehold.ondisk.AreaImages;
-import dev.leasehold.simulator.kernel.Dice;
-import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.cluster.config.StoreAddress;
-import java.util.List;
-import dev.leasehold.ondisk.Name;
-import dev.leasehold.simulator.kernel.Scheduler;
+import dev.leasehold.guests.failover.GuestRecord.End;
 import dev.leasehold.guests.failover.Policy;
-import java.util.UUID;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.AreaImages;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.disk.SimDisk;
-import java.util.Optional;
+import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Scheduler;
+import dev.leasehold.simulator.kernel.Trace;
+import dev.leasehold.simulator.node.Node;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.stream.Stream;
-import java.util.TreeMap;
-import dev.leasehold.simulator.node.Node;
+import java.util.List;
 import java.util.Map;
-import dev.leasehold.lease.Timing;
-import dev.leasehold.ondisk.LeaderRecord;
-import dev.leasehold.guests.failover.GuestRecord.End;
-import dev.leasehold.simulator.kernel.Trace;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * One simulated cluster with high availability. Its two to four hosts run the real engine, the real
@@ -150,7 +150,7 @@ public final class FailoverRun implements AutoCloseable {
     switch (dice.below(7)) {
       case 0, 1, 2 -> host.reset("power cut");
       case 3, 4 -> cutPath(host);
- case 5 -> host.daemon().ifPresent(SimDaemon::shutDown);
+      case 5 -> host.daemon().ifPresent(SimDaemon::shutDown);
       default -> host.freeze(dice.between(1, 300) * SECOND);
     }
   }
@@ -198,7 +198,8 @@ public final class FailoverRun implements AutoCloseable {
       String what = dice.chance(0.5) ? guest.uuid().toString() : dice.pick(hosts).machine();
       records.policies().merge(what, Policy.USUAL.withPause(until), (it, _) -> it.withPause(until));
     } else if (choice == 1) {
-      somewhere.ifPresent(daemon -> daemon.fence(dice.pick(hosts)));
+      somewhere.ifPresent(
+          daemon -> hosts.stream().filter(it -> it.daemon().isEmpty()).forEach(daemon::fence));
     } else if (running.isEmpty() || choice == 2) {
       somewhere.ifPresent(daemon -> daemon.libvirt().startByHand(guest));
     } else if (choice < 5) {
@@ -225,7 +226,10 @@ public final class FailoverRun implements AutoCloseable {
     }
     missing().ifPresent(guest -> scheduler.fail("stays-down", guest.describe()));
     for (Vm guest : guests) {
-      count(guest.isDown() ? "end: down, " + excuse(guest).orElse("without an excuse") : "end: as it should be");
+      count(
+          guest.isDown()
+              ? "end: down, " + excuse(guest).orElse("without an excuse")
+              : "end: as it should be");
     }
   }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import java.util.TreeMap;
-import java.util.List;
-import java.util.Map;
-import java.util.ArrayList;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.simulator.kernel.Trace;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -46,10 +46,10 @@ class FailoverSeedsTest {
               "restart after CRASHED at home",
               "restart after CRASHED elsewhere",
               "restart after HOST_SHUTDOWN at home",
-"restart after HOST_SHUTDOWN elsewhere",
-"stop on purpose",
+              "restart after HOST_SHUTDOWN elsewhere",
+              "stop on purpose",
               "migration",
-              "fenced",
+              "fenced: MARKED",
               "reset: watchdog",
               "write over an unseen record");
     }

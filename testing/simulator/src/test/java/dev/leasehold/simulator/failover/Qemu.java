@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import java.util.List;
-import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.engine.holder.HolderId;
-import java.util.Optional;
-import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
+import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.End;
+import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
+import dev.leasehold.simulator.host.SimProcess;
+import java.util.List;
+import java.util.Optional;
+
 /** One process of a guest on one host. */
 final class Qemu {
   private final FailoverHost host;
@@ -79,7 +80,9 @@ final class Qemu {
     runs = false;
   }
 
-  /** Ends the process, unless the daemon has already told it to stop because its leases are lost. */
+  /**
+   * Ends the process, unless the daemon has already told it to stop because its leases are lost.
+   */
   void end(End how) {
     if (process.alive() && !wasToldToStop) {
       host.say(guest + " ends: " + how);
@@ -93,9 +96,9 @@ final class Qemu {
   }
 
   /** How the process has ended; {@code NONE} if it runs, or was lost. */
- End ending() {
- return end;
- }
+  End ending() {
+    return end;
+  }
 
   /** Words for the statistics, if the guest is restarted on a host after this process. */
   String kindOfRestartOn(FailoverHost next) {

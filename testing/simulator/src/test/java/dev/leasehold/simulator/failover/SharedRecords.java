@@ -1,27 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.guests.failover.Verdicts;
-import dev.leasehold.guests.failover.Room;
-import dev.leasehold.guests.failover.GuestStore;
-import dev.leasehold.simulator.kernel.Dice;
-import java.util.TreeMap;
-import dev.leasehold.storage.StorageException;
 import dev.leasehold.guests.failover.GuestRecord;
-import java.util.List;
-import java.io.IOException;
-import java.util.HashSet;
+import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
+import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.Policy;
+import dev.leasehold.guests.failover.Room;
+import dev.leasehold.guests.failover.Verdicts;
+import dev.leasehold.lease.Member;
+import dev.leasehold.simulator.disk.SimStorage;
+import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.Map;
-import dev.leasehold.lease.Member;
-import java.util.function.Supplier;
 import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.UUID;
-import java.util.ArrayList;
-import dev.leasehold.simulator.disk.SimStorage;
-import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
+import java.util.function.Supplier;
+
 /**
  * The records of the guests as one host reaches them, in place of a {@link GuestStore}. Each call
  * goes over the host's path to the primary store. So it may hang, land long after other hosts have
@@ -139,7 +140,14 @@ final class SharedRecords {
         Verdicts.of(all().stream().map(it -> Verdicts.Verdict.on(it, Optional.empty())).toList());
     GuestStore.Offer offer =
         new GuestStore.Offer(
-            host.machine(), host.toString(), me, run.now(), Room.of(host.room()), false, verdicts, List.of());
+            host.machine(),
+            host.toString(),
+            me,
+            run.now(),
+            Room.of(host.room()),
+            false,
+            verdicts,
+            List.of());
     var _ = call(() -> Optional.ofNullable(content.offers.put(host.machine(), offer)));
   }
 

@@ -1,46 +1,54 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.guests.failover.GuestRecord.End;
-import java.util.SplittableRandom;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.engine.Engine;
+import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EnginePorts;
-import java.time.Duration;
 import dev.leasehold.engine.JoinOptions;
+import dev.leasehold.engine.LeaseJournal;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestRecord.End;
+import dev.leasehold.guests.failover.HostLives;
+import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.lease.DeltaRecords;
+import dev.leasehold.lease.FencedHost;
+import dev.leasehold.lease.LeaseArea;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.simulator.disk.SimStorage;
+import dev.leasehold.simulator.host.ProcessTable;
+import dev.leasehold.simulator.host.Seat;
+import dev.leasehold.simulator.host.SimClock;
+import dev.leasehold.simulator.host.SimPause;
+import dev.leasehold.simulator.host.SimProcess;
+import dev.leasehold.simulator.host.SimProcesses;
+import dev.leasehold.simulator.host.SimTasks;
 import dev.leasehold.simulator.host.SimWatchdog;
 import dev.leasehold.simulator.host.SimWdmd;
 import dev.leasehold.simulator.kernel.Dice;
-import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.ondisk.Name;
-import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.simulator.kernel.Scheduler;
-import dev.leasehold.engine.LeaseJournal;
-import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.simulator.kernel.TaskGroup;
-import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.guests.failover.HostLives;
-import dev.leasehold.simulator.host.SimProcess;
+import dev.leasehold.storage.BlockStore;
+import dev.leasehold.storage.StorageException;
 import java.io.IOException;
-import dev.leasehold.simulator.host.ProcessTable;
+import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
-import dev.leasehold.simulator.host.Seat;
-import dev.leasehold.simulator.host.SimProcesses;
-import dev.leasehold.simulator.host.SimTasks;
-import dev.leasehold.engine.HostView;
-import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.simulator.host.SimClock;
-import dev.leasehold.lease.Timing;
-import dev.leasehold.guests.failover.Restarter;
-import dev.leasehold.engine.LeaseManager;
-import dev.leasehold.simulator.disk.SimStorage;
-import dev.leasehold.engine.Engine;
+import java.util.SplittableRandom;
 
 /** What runs on a host between a boot and a reset: the real engine and the real restarter. */
 final class SimDaemon {
   private static final int GRACE_SECONDS = 10;
 
-/** How long systemd waits for the daemon in a shutdown. */
- private static final long STOP_LIMIT = 45 * FailoverRun.SECOND;
+  /** How long systemd waits for the daemon in a shutdown. */
+  private static final long STOP_LIMIT = 45 * FailoverRun.SECOND;
 
   /** The real daemon polls twice a second, which would make a seed several times as expensive. */
   private static final Duration POLL = Duration.ofSeconds(2);
@@ -49,6 +57,7 @@ final class SimDaemon {
   private final FailoverHost host;
   private final TaskGroup group;
   private final SimClock clock;
+  private final SimStorage storage;
   private final SimTasks tasks;
   private final ProcessTable processes;
   private final SimWdmd watchdog;
@@ -57,7 +66,7 @@ final class SimDaemon {
   private final SharedRecords records;
   private final SimKeeper keeper;
   private final SimLibvirt libvirt;
- private boolean isShuttingDown;
+  private boolean isShuttingDown;
 
   SimDaemon(FailoverRun run, FailoverHost host, int boot, Dice dice) {
     Scheduler scheduler = run.scheduler();
@@ -67,7 +76,7 @@ final class SimDaemon {
     this.group = scheduler.newGroup(host.toString());
     this.clock = new SimClock(scheduler, dice.between(20, 100), 0);
     Seat seat = new Seat(scheduler, host.id(), group, clock, dice);
-    SimStorage storage = new SimStorage(run.disk(), seat);
+    this.storage = new SimStorage(run.disk(), seat);
     this.tasks = new SimTasks(seat);
     this.processes = new ProcessTable(scheduler);
     this.watchdog =
@@ -119,19 +128,25 @@ final class SimDaemon {
     }
   }
 
-  /** The administrator confirms on this host that another one is off, if that is true. */
+  /** The administrator runs {@code leasehold fenced} on this host, if the other one is off. */
   void fence(FailoverHost other) {
-    Name lockspace = Name.of(run.stores().getFirst().lockspace());
-    for (HostView view : manager.lockspaces().hostsIfKnown(lockspace)) {
-      if (view.hostId() == other.id() && other.daemon().isEmpty()) {
-        spawn(
-            "fenced",
-            () -> {
-              manager.lockspaces().declareDead(lockspace, view.hostId(), view.generation());
-              host.say("has confirmed " + other + " as fenced");
-              run.count("fenced");
-            });
+    run.stores().forEach(store -> spawn("fenced", () -> fence(other, store)));
+  }
+
+  private void fence(FailoverHost other, StoreAddress store) throws IOException, LeaseException {
+    Duration timeout = run.timing().io();
+    Name lockspace = Name.of(store.lockspace());
+    try (BlockStore file = storage.open(store.lockspacePath(), timeout)) {
+      LeaseArea area = new LeaseArea(file, 0, Geometry.SECTOR_512);
+      LeaderRecord shown = DeltaRecords.read(area, lockspace, other.id(), timeout);
+      if (other.daemon().isEmpty() && !shown.isFree()) {
+        host.say("confirms " + other + " as fenced in " + store.path());
+        new FencedHost(
+                area, lockspace, Optional.empty(), "admin", timeout, clock, new SimPause(tasks))
+            .run(List.of(shown), Duration.ZERO, step -> run.count("fenced: " + step));
       }
+    } catch (StorageException e) {
+      throw new IOException(e.getMessage(), e);
     }
   }
 

@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.guests.failover.Definition;
-import java.time.Duration;
-import dev.leasehold.guests.failover.GuestRecord;
-import java.util.List;
-import java.util.Set;
-import java.util.UUID;
-import dev.leasehold.guests.failover.HostLives;
-import java.io.IOException;
-import java.util.HashSet;
-import java.util.Optional;
-import java.time.Instant;
-import java.util.function.Predicate;
-import java.util.TreeMap;
-import java.util.Map;
-import dev.leasehold.lease.Member;
 import dev.leasehold.engine.port.Tasks;
-import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.guests.failover.Definition;
+import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.End;
+import dev.leasehold.guests.failover.HostLives;
+import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.lease.Member;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.function.Predicate;
+
 /**
  * A model of the daemon's {@code GuestKeeper}, which reads libvirt's files and so cannot run here.
  * It writes the same records at the same moments, and must be changed together with that class.
@@ -105,12 +106,14 @@ final class SimKeeper {
         new GuestRecord.Traits(
             guest.uuid(),
             guest.toString(),
-            true, Definition.UNKNOWN, guest.memory(),
+            true,
+            Definition.UNKNOWN,
+            guest.memory(),
             guest.disks().stream().map(Vm.Disk::name).toList(),
             none,
             none,
             none,
-            none,
+            List.of(),
             List.of(),
             "",
             "",
@@ -123,7 +126,9 @@ final class SimKeeper {
             run.timing().watchdogFire(),
             qemu.process().id().pid(),
             noted,
-            noted, false, End.NONE),
+            noted,
+            false,
+            End.NONE),
         qemu.leases(),
         before.map(GuestRecord::restarts).orElse(List.of()),
         false,
@@ -139,7 +144,7 @@ final class SimKeeper {
     long now = run.scheduler().now();
     List<GuestRecord> gone = written.values().stream().filter(this::hasEnded).toList();
     recordEnds(gone);
- gone.forEach(record -> written.remove(record.uuid(), record));
+    gone.forEach(record -> written.remove(record.uuid(), record));
     if (now >= checkAt) {
       checkAt = now + CHECK;
       for (Qemu qemu : running) {

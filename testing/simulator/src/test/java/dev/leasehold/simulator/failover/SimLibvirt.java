@@ -1,28 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.engine.resource.CreatePolicy;
-import dev.leasehold.engine.holder.Lifetime;
-import dev.leasehold.engine.resource.GrantedLease;
-import java.time.Duration;
-import dev.leasehold.engine.holder.HolderLabel;
-import dev.leasehold.engine.resource.AcquireOptions;
-import java.util.List;
-import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.ondisk.Name;
 import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.resource.AcquireOptions;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.CreatePolicy;
+import dev.leasehold.engine.resource.GrantedLease;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestRecord.End;
+import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
+import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.simulator.host.SimProcess;
 import java.io.IOException;
-import dev.leasehold.engine.resource.LeaseRequest;
-import java.util.Optional;
+import java.time.Duration;
 import java.util.ArrayList;
-import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.guests.failover.Restarter;
-import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
-import dev.leasehold.guests.failover.GuestRecord.End;
+import java.util.List;
+import java.util.Optional;
+
 /** A model of libvirt on one host, whose guests get real leases from the engine. */
 final class SimLibvirt {
   static final CreatePolicy CREATION = CreatePolicy.DEFAULT;
@@ -112,7 +113,8 @@ final class SimLibvirt {
     }
     SimProcess process = daemon.processes().start(guest.toString(), SimProcess.Temper.MEEK);
     HolderLabel label = HolderLabel.guest(guest.toString(), Optional.of(guest.uuid()));
-    HolderId holder = daemon.manager().leases().register(process.id().pid(), Lifetime.PROCESS, label);
+    HolderId holder =
+        daemon.manager().leases().register(process.id().pid(), Lifetime.PROCESS, label);
     Qemu qemu = new Qemu(host, guest, process, holder);
     processes.add(qemu);
     process.whenItEnds(() -> processes.remove(qemu));
@@ -131,7 +133,8 @@ final class SimLibvirt {
         throw new IOException("QEMU has failed");
       }
       // Without a watchdog, a lease does not prove that its holder has ended. A person knows that.
-      if (failover.isEmpty() && guest.running().filter(it -> !it.host().hasWatchdog()).isPresent()) {
+      if (failover.isEmpty()
+          && guest.running().filter(it -> !it.host().hasWatchdog()).isPresent()) {
         throw new IOException("the administrator has seen the guest run");
       }
       qemu.startCpus(failover.isPresent());
@@ -147,7 +150,10 @@ final class SimLibvirt {
         qemu.guest().disks().stream()
             .map(disk -> LeaseRequest.of(disk.lease(), HoldMode.EXCLUSIVE).creating(CREATION))
             .toList();
-    switch (daemon.manager().leases().acquire(qemu.holder(), new AcquireRequest(requests, options))) {
+    switch (daemon
+        .manager()
+        .leases()
+        .acquire(qemu.holder(), new AcquireRequest(requests, options))) {
       case AcquireResult.Granted granted ->
           qemu.got(granted.leases().stream().map(SimLibvirt::recorded).toList());
       case AcquireResult.Refused refused -> throw new IOException(refused.refusal().message());

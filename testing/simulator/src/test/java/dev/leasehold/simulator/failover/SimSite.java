@@ -1,31 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import java.util.Map;
-import dev.leasehold.guests.failover.GuestStore;
-import java.time.Duration;
-import dev.leasehold.engine.holder.Lifetime;
-import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.engine.Leases;
-import dev.leasehold.engine.holder.HolderLabel;
-import dev.leasehold.engine.resource.AcquireOptions;
-import java.util.List;
-import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.engine.holder.HolderId;
-import dev.leasehold.guests.failover.Policy;
-import java.util.UUID;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.resource.AcquireOptions;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestRecord.End;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.Policy;
+import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.simulator.host.SimProcess;
 import java.io.IOException;
-import dev.leasehold.engine.resource.LeaseRequest;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.lease.Member;
-import dev.leasehold.guests.failover.Restarter;
-import dev.leasehold.guests.failover.GuestRecord.End;
+import java.util.UUID;
+
 /** The port of the real restarter on a simulated host, in place of {@code FailoverService}. */
 record SimSite(FailoverRun run, SimDaemon daemon) implements Restarter.Site {
   @Override
@@ -69,12 +70,12 @@ record SimSite(FailoverRun run, SimDaemon daemon) implements Restarter.Site {
   }
 
   @Override
-    public Optional<Restarter.Leader> leaderAfterBallot(String lease) throws IOException {
-      return daemon.lives().leaderAfterBallot(lease);
-    }
+  public Optional<Restarter.Leader> leaderAfterBallot(String lease) throws IOException {
+    return daemon.lives().leaderAfterBallot(lease);
+  }
 
-    @Override
-    public Policy policy(String guestOrMachine) throws IOException {
+  @Override
+  public Policy policy(String guestOrMachine) throws IOException {
     return daemon.records().policy(guestOrMachine);
   }
 
@@ -109,9 +110,10 @@ record SimSite(FailoverRun run, SimDaemon daemon) implements Restarter.Site {
   @Override
   public Optional<Restarter.Start> claim(GuestRecord record) throws IOException {
     if (daemon.isShuttingDown()) {
- return Optional.empty();
-}
- Claim claim = new Claim(
+      return Optional.empty();
+    }
+    Claim claim =
+        new Claim(
             run.guest(record.uuid()), daemon.processes().start("claim", SimProcess.Temper.MEEK));
     run.ambush(daemon.host(), claim.guest);
     boolean isHeld = false;
@@ -147,7 +149,8 @@ record SimSite(FailoverRun run, SimDaemon daemon) implements Restarter.Site {
               .creating(SimLibvirt.CREATION);
       AcquireResult result =
           leases.acquire(
-              holder, new AcquireRequest(List.of(request), AcquireOptions.DEFAULT.withoutWaiting()));
+              holder,
+              new AcquireRequest(List.of(request), AcquireOptions.DEFAULT.withoutWaiting()));
       if (result instanceof AcquireResult.Refused(Refusal refusal) && !refusal.code().isInUse()) {
         throw new LeaseException(refusal.code(), refusal.message());
       }

@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.simulator.disk.SimFile;
 import dev.leasehold.cluster.config.StoreAddress;
-import java.lang.foreign.MemorySegment;
-import java.util.List;
-import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.simulator.kernel.Scheduler;
-import java.util.Optional;
 import dev.leasehold.engine.resource.ResourceLocation;
-import java.util.ArrayList;
-import java.util.UUID;
-import dev.leasehold.ondisk.LeaderRecord;
-import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.End;
+import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.simulator.disk.SimFile;
+import dev.leasehold.simulator.kernel.Scheduler;
+import java.lang.foreign.MemorySegment;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
 /**
  * The truth about one guest, which no host sees, and the checks against it:
  *
@@ -55,10 +56,10 @@ final class Vm {
   /** How many hosts hold, or have held and still use, the claim to restart this guest. */
   private int claims;
 
-/** How many starts and migrations by hand are under way. */
- private int commands;
+  /** How many starts and migrations by hand are under way. */
+  private int commands;
 
- private int startsByHand;
+  private int startsByHand;
 
   Vm(FailoverRun run, int number, long memory, List<StoreAddress> stores) {
     this.run = run;
@@ -96,8 +97,8 @@ final class Vm {
       }
       run.count("restart " + last.map(old -> old.kindOfRestartOn(qemu.host())).orElse("of none"));
       // A run is shorter than an hour. A late write puts an older count of restarts back.
- restarts += last.filter(old -> old.ending().isMaintenance()).isPresent() ? 0 : 1;
- if (restarts > Restarter.MOST_RESTARTS && !run.records().wasSetBack(uuid)) {
+      restarts += last.filter(old -> old.ending().isMaintenance()).isPresent() ? 0 : 1;
+      if (restarts > Restarter.MOST_RESTARTS && !run.records().wasSetBack(uuid)) {
         scheduler.fail("too-often", qemu + " is restart " + restarts);
       }
     }
@@ -106,7 +107,7 @@ final class Vm {
     mishap = Optional.empty();
   }
 
-/** A person begins to start or to migrate the guest. */
+  /** A person begins to start or to migrate the guest. */
   void commandBegins() {
     commands++;
     startsByHand++;
@@ -188,7 +189,9 @@ final class Vm {
     if (!qemu.isOf(record) && run.records().wasSetBack(uuid)) {
       return Optional.of("a late write has replaced its record");
     }
-    return qemu.ending().isUnintended() && record.run().end() == End.NONE && qemu.host().isDeadForGood()
+    return qemu.ending().isUnintended()
+            && record.run().end() == End.NONE
+            && qemu.host().isDeadForGood()
         ? Optional.of("its host died before it had recorded the end")
         : Optional.empty();
   }
