@@ -116,7 +116,7 @@ public record HostRecord(
     records.replace(nameOf(member.hostId()), KIND.encode(fields));
   }
 
-  private static String nameOf(long hostId) {
+  static String nameOf(long hostId) {
     return PREFIX + hostId;
   }
 

@@ -56,6 +56,9 @@ import java.util.stream.Stream;
  * <p>The life of a membership is a {@link Phase}, which {@link #advance} moves on. Thread-safe.
  */
 final class StoreMembership implements AutoCloseable {
+  /** At most this many hosts that have left are checked for the mark of a retirement. */
+  private static final int MOST_RETIRED = 64;
+
   /** How often a member checks its membership. A loss is noticed at once. */
   private static final Duration MAINTENANCE = Duration.ofSeconds(5);
 
@@ -125,6 +128,11 @@ final class StoreMembership implements AutoCloseable {
 
   /** What was last written to this host's memory. Only the membership's own task uses it. */
   private Optional<Remembered> remembered = Optional.empty();
+
+  /** The hosts that the memory of the store does not name, because they are retired. */
+  private List<Member> retired = List.of();
+
+  private long retiredDueAt = Long.MIN_VALUE;
 
   /**
    * @param fault why the memory could not be written
@@ -393,13 +401,37 @@ final class StoreMembership implements AutoCloseable {
     }
   }
 
+  /** Finds out, once a minute, which of the first few hosts that have left are retired. */
+  private void readRetired(List<HostView> hosts) throws LeaseFailure {
+    long now = services.clock().bootNanos();
+    List<Member> left =
+        hosts.stream()
+            .filter(host -> host.state() == HostState.FREE)
+            .map(host -> new Member(host.hostId(), host.generation()))
+            .limit(MOST_RETIRED)
+            .toList();
+    if (!left.isEmpty() && now >= retiredDueAt) {
+      retiredDueAt = now + Duration.ofMinutes(1).toNanos();
+      retired =
+          calls.get(
+              store.path(),
+              () ->
+                  left.stream().filter(it -> RetiredHosts.isMarked(store.records(), it)).toList());
+    }
+  }
+
   /**
    * Saves the store's identity, which is right because it was read with this host's delta lease.
    */
   private void remember(LockspaceView view, LockspaceIdentity identity)
       throws LeaseException, LeaseFailure {
+    List<HostView> all = lockspaces.hostStatus(name);
+    readRetired(all);
     List<String> hosts =
-        HostNames.ofHosts(lockspaces.hostStatus(name).stream().map(HostView::ownerName));
+        HostNames.ofCluster(
+            all.stream()
+                .filter(host -> !retired.contains(new Member(host.hostId(), host.generation())))
+                .map(HostView::ownerName));
     if (remembered.equals(Optional.of(new Remembered(identity, hosts, Optional.empty())))) {
       return;
     }

@@ -6,6 +6,7 @@ import dev.leasehold.cli.demo.DemoHostCommand;
 import dev.leasehold.cli.dump.DumpCommand;
 import dev.leasehold.cli.libvirt.CheckCommand;
 import dev.leasehold.cli.libvirt.CleanupCommand;
+import dev.leasehold.cli.libvirt.DrainCommand;
 import dev.leasehold.cli.libvirt.GuestsCommand;
 import dev.leasehold.cli.libvirt.HaCommand;
 import dev.leasehold.cli.libvirt.KeyCommand;
@@ -18,6 +19,7 @@ import dev.leasehold.cli.verify.VerifyStorageCommand;
 import dev.leasehold.cli.view.EventsCommand;
 import dev.leasehold.cli.view.FencedCommand;
 import dev.leasehold.cli.view.HostsCommand;
+import dev.leasehold.cli.view.RetireCommand;
 import dev.leasehold.cli.view.StatusCommand;
 import dev.leasehold.cli.view.TopCommand;
 import dev.leasehold.cli.view.WhoCommand;
@@ -71,6 +73,8 @@ public final class Main {
         new TopCommand(),
         new SetupCommand(),
         new StoresCommand(),
+        new DrainCommand(),
+        new RetireCommand(),
         new MaintenanceCommand(),
         new SettingsCommand(),
         new KeyCommand(),

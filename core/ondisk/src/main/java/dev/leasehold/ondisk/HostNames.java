@@ -46,6 +46,11 @@ public final class HostNames {
     return host(name).orElse(name);
   }
 
+  /** Like {@link #ofHosts}, but without the marks of fencings, which are not names of hosts. */
+  public static List<String> ofCluster(Stream<Name> signed) {
+    return ofHosts(signed.filter(name -> fencer(name).isEmpty()));
+  }
+
   /** The distinct, printable host names in these owner names. */
   public static List<String> ofHosts(Stream<Name> signed) {
     return signed

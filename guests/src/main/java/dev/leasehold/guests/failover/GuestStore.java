@@ -115,6 +115,11 @@ public final class GuestStore {
     public boolean isFresh(Instant now) {
       return at.plus(FRESH).isAfter(now);
     }
+
+    /** Returns this offer with other room. */
+    Offer withRoom(Room left) {
+      return new Offer(machine, host, member, at, left, fences, verdicts, keys);
+    }
   }
 
   /** A record with the definitions and the UEFI variables of its guest. */
@@ -505,6 +510,13 @@ public final class GuestStore {
   /** Removes the record and the archive of a guest. Needs no key. */
   public void remove(UUID guest) throws IOException {
     directory.remove(GUEST + guest);
+    listing.announceChange();
+  }
+
+  /** Removes the offer and the policy of a machine that is retired. Needs no key. */
+  public void removeHost(String machine) throws IOException {
+    directory.remove(POLICY + machine);
+    directory.remove(HOST + machine); // last, because a repetition finds the machine by its offer
     listing.announceChange();
   }
 

@@ -34,7 +34,7 @@ public final class Placement {
           "the guest has not been checked yet",
           "wait some seconds; if that does not help, run \"leasehold status\" there");
 
-  private static final FailoverObstacle NO_HOST =
+  static final FailoverObstacle NO_HOST =
       new FailoverObstacle(
           "no other host takes guests",
           "see that another host runs, has HA on, and is neither paused nor drained");
@@ -79,7 +79,7 @@ public final class Placement {
     }
   }
 
-  private static boolean takesGuests(Policy host, FailoverFacts facts) {
+  static boolean takesGuests(Policy host, FailoverFacts facts) {
     return !host.drained() && host.pauseAt(facts.now()).isEmpty();
   }
 

@@ -340,8 +340,9 @@ public final class SetupCommand implements Command {
     if (directory.store().hasLockspace()) {
       try (LockspaceAreaReader reader = LockspaceAreaReader.open(directory, HostPorts.storage())) {
         names =
-            HostNames.ofHosts(
-                reader.read().used().stream().map(slot -> slot.record().resourceName()));
+            HostNames.ofCluster(
+                reader.read().notRetired(directory.store().records()).stream()
+                    .map(slot -> slot.record().resourceName()));
       }
     }
     return names;

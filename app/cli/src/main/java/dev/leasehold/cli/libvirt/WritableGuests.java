@@ -4,6 +4,7 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonSocket;
@@ -11,6 +12,7 @@ import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.util.Optional;
 
 /** Opens the records of guests for a command that changes them. */
 public final class WritableGuests {
@@ -20,6 +22,12 @@ public final class WritableGuests {
   public static GuestStore of(LeaseholdConfig config) {
     return GuestStore.of(
         HostPorts.system(), StateDirectory.path(), config.diskLeaseDir(), () -> claim(config));
+  }
+
+  /** Like {@link #of}, for a primary store that a command line may have named. */
+  public static GuestStore at(String path) throws Failure {
+    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    return GuestStore.of(HostPorts.system(), StateDirectory.path(), path, () -> claim(config));
   }
 
   private static Claim claim(LeaseholdConfig config) throws LeaseFailure {

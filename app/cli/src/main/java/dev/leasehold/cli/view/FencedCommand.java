@@ -94,7 +94,8 @@ public final class FencedCommand implements Command {
     return ExitCode.OK.number();
   }
 
-  private static void fence(List<View> views, String wanted, boolean yes, Terminal terminal)
+  /** Frees the leases of the named host in all these stores, once it is confirmed as off. */
+  static void fence(List<View> views, String wanted, boolean yes, Terminal terminal)
       throws Failure {
     // The host may have left the primary store, or be marked as fenced there, so a name is looked
     // up in all stores. A host id always refers to the primary store.

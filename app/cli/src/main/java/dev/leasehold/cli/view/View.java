@@ -60,6 +60,10 @@ final class View implements AutoCloseable {
   private Optional<String> cluster = Optional.empty();
   private Optional<Duration> readTime = Optional.empty();
   private List<SeenHost> hosts = List.of();
+
+  /** The host ids that do not belong to retired hosts. */
+  private Set<Long> shownIds = Set.of();
+
   private List<LeaseLine> all = List.of();
 
   /**
@@ -95,6 +99,7 @@ final class View implements AutoCloseable {
     HostWatch nobody = new HostWatch(HostPorts.clock());
     View view = new View(host, terminal, LeasesHere.ofDaemon(host), List.of(), List.of(), nobody);
     view.hosts = host.daemon().joined().map(LeasesHere::host).stream().toList();
+    view.shownIds = view.hosts.stream().map(SeenHost::hostId).collect(Collectors.toSet());
     return view;
   }
 
@@ -154,7 +159,9 @@ final class View implements AutoCloseable {
       long start = HostPorts.clock().bootNanos();
       LockspaceImage image = lockspace.get().read();
       readTime = Optional.of(Duration.ofNanos(HostPorts.clock().bootNanos() - start));
-      cluster = image.cluster(HostPorts.clock().wallTime());
+      List<Slot> shown = image.notRetired(directory().store().records());
+      cluster = image.cluster(shown, HostPorts.clock().wallTime());
+      shownIds = shown.stream().map(Slot::hostId).collect(Collectors.toSet());
       hosts = image.used().stream().map(this::look).toList();
     }
   }
@@ -239,9 +246,12 @@ final class View implements AutoCloseable {
     return hosts;
   }
 
-  /** The hosts that have not left; with {@code all}, every host. */
+  /** The hosts that have not left; with {@code all}, every host that is not retired. */
   List<SeenHost> hosts(boolean all) {
-    return hosts.stream().filter(seen -> all || seen.state() != State.LEFT).toList();
+    return hosts.stream()
+        .filter(seen -> shownIds.contains(seen.hostId()))
+        .filter(seen -> all || seen.state() != State.LEFT)
+        .toList();
   }
 
   /** Watches the hosts that these leases name. */

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.area;
 
+import dev.leasehold.cluster.RetiredHosts;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -70,14 +73,30 @@ public final class LockspaceImage {
     }
   }
 
-  /** Describes whose lockspace this is and when it was created; empty if it has no identity. */
-  public Optional<String> cluster(Instant now) {
+  /**
+   * Describes whose lockspace this is and when it was created; empty if it has no identity.
+   *
+   * @param named the records of the hosts to name
+   */
+  public Optional<String> cluster(List<Slot> named, Instant now) {
     Stream<Name> hosts =
-        used().stream()
+        named.stream()
             .filter(slot -> slot.fault().isEmpty())
             .map(slot -> slot.record().resourceName());
     return LockspaceIdentity.decode(area, geometry.identityOffset())
-        .map(identity -> identity.inWords(HostNames.ofHosts(hosts), now, ZoneId.systemDefault()));
+        .map(identity -> identity.inWords(HostNames.ofCluster(hosts), now, ZoneId.systemDefault()));
+  }
+
+  /** The {@link #used} records without those of retired hosts. Blocks on the store's storage. */
+  public List<Slot> notRetired(Records records) {
+    return used().stream().filter(slot -> !isRetired(slot, records)).toList();
+  }
+
+  private static boolean isRetired(Slot slot, Records records) {
+    LeaderRecord record = slot.record();
+    return slot.fault().isEmpty()
+        && (record.isFree() || record.hasFlag(LeaderRecord.DECLARED_DEAD))
+        && RetiredHosts.isMarked(records, new Member(slot.hostId(), record.ownerGeneration()));
   }
 
   /** The records that were ever used or that are damaged, by rising host id. */
