@@ -22,7 +22,7 @@ begin() {
       virsh destroy off && virsh autostart --disable off &&
       virsh snapshot-create-as web --disk-only --no-metadata --diskspec vda,file=/mnt/share/web.qcow2 &&
       until leasehold guests web --xml | grep -q web.qcow2; do sleep 1; done; sleep 2; sync
-      leasehold check --accept watchdog | tee /dev/stderr | grep -q "2 of its 2 guests would run again"' &&
+      leasehold check --accept watchdog | tee /dev/stderr | grep -q "2 of 2 HA guests would fail over"' &&
     sleep 60 # for so long kvm2 leaves others' guests alone
 }
 dies() {

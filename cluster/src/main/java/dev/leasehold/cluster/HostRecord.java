@@ -67,7 +67,7 @@ public record HostRecord(
   }
 
   /** The intact records of all hosts that have ever been in a store. */
-  static List<HostRecord> readAll(Records records) throws IOException {
+  public static List<HostRecord> readAll(Records records) throws IOException {
     List<HostRecord> all = new ArrayList<>();
     for (String name : records.names(PREFIX)) {
       String hostId = name.substring(PREFIX.length());
@@ -114,6 +114,11 @@ public record HostRecord(
             .putAll("dead", dead.stream().map(ExpiredRenewal::text).toList());
     settings.values().forEach((key, value) -> fields.put(key.text(), value));
     records.replace(nameOf(member.hostId()), KIND.encode(fields));
+  }
+
+  /** Whether the host's daemon was started with {@code restart_guests}. */
+  public boolean hasFailover() {
+    return !settings.values().getOrDefault(Key.RESTART_GUESTS, "none").equals("none");
   }
 
   static String nameOf(long hostId) {

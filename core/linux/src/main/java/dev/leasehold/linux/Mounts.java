@@ -54,6 +54,12 @@ public record Mounts(Map<Integer, Mount> byId) {
       return Optional.empty();
     }
 
+    /** Whether the file locks on this NFS mount are kept by the server, and not by this host. */
+    public boolean locksAtServer() {
+      return Stream.of(options.split(",", -1))
+          .noneMatch(Set.of("nolock", "local_lock=all", "local_lock=posix")::contains);
+    }
+
     /** Whether this is an NFS mount. */
     public boolean isNfs() {
       return type.equals("nfs") || type.equals("nfs4");

@@ -57,10 +57,6 @@ public final class OutageCheck {
   private static List<Finding> nfs(Mounts.Mount mount, Path root, boolean failsOverFast) {
     List<String> options = List.of(mount.options().split(",", -1));
     boolean isVersion4 = mount.type().equals("nfs4");
-    boolean hasServerLocks =
-        !options.contains("nolock")
-            && !options.contains("local_lock=all")
-            && !options.contains("local_lock=posix");
     List<Finding> found = new ArrayList<>();
     if (options.contains("soft") || options.contains("softerr")) {
       found.add(
@@ -81,7 +77,7 @@ public final class OutageCheck {
                   + RECOVER_LOST_LOCKS
                   + ", and put \"options nfs recover_lost_locks=1\" in /etc/modprobe.d"));
     }
-    if (failsOverFast && hasServerLocks) {
+    if (failsOverFast && mount.locksAtServer()) {
       found.add(
           Finding.warning(
               Topic.OUTAGE,

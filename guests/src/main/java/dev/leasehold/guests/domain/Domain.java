@@ -19,7 +19,6 @@ import java.util.stream.Stream;
  * @param unresolvedVolumes writable volumes of pools whose paths only libvirt knows, as {@code
  *     POOL/VOLUME}
  * @param leases the {@code <lease>} elements
- * @param networks what the interfaces need, such as {@code network default} or {@code bridge br0}
  * @param nvram the file with the UEFI variables
  * @param loader the path of the firmware; empty for the default BIOS
  * @param tpmState the file with the state of an emulated TPM, if libvirt chooses its path
@@ -38,7 +37,6 @@ public record Domain(
     List<String> unresolvedVolumes,
     List<LeaseElement> leases,
     long memoryKiB,
-    List<String> networks,
     Optional<Path> nvram,
     String loader,
     Optional<Path> tpmState,
@@ -121,7 +119,6 @@ public record Domain(
               writable.stream().flatMap(disk -> sources.unresolved(disk).stream()).toList(),
               domain.all("devices", "lease").map(Domain::lease).toList(),
               domain.first("memory").map(it -> Long.parseLong(it.text().strip())).orElse(0L),
-              domain.all("devices", "interface").flatMap(it -> network(it).stream()).toList(),
               domain.first("os", "nvram").flatMap(nvram -> nvram(nvram, sources)),
               domain.textOf("os", "loader").strip(),
               tpmState(domain),
@@ -163,14 +160,6 @@ public record Domain(
   private static LeaseElement lease(XmlElement lease) {
     String file = lease.first("target").map(target -> target.attribute("path")).orElse("");
     return new LeaseElement(file, lease.textOf("lockspace"), lease.textOf("key"));
-  }
-
-  private static Optional<String> network(XmlElement device) {
-    String type = device.attribute("type");
-    return device
-        .first("source")
-        .filter(_ -> type.equals("network") || type.equals("bridge"))
-        .map(source -> type + " " + source.attribute(type));
   }
 
   private static Optional<Path> nvram(XmlElement nvram, DiskSources sources) {

@@ -54,6 +54,21 @@ public final class LibvirtFiles {
     }
   }
 
+  /**
+   * The bridge of the host on which an active network relies; empty if libvirt makes its bridge.
+   *
+   * @param networks libvirt's directory of active networks
+   */
+  public static Optional<String> hostBridgeOf(Path networks, String name) {
+    return read(networks, name)
+        .flatMap(XmlElement::parse)
+        .map(root -> root.first("network").orElse(root))
+        .filter(
+            network -> network.all("forward").anyMatch(it -> it.attribute("mode").equals("bridge")))
+        .flatMap(network -> network.first("bridge"))
+        .map(bridge -> bridge.attribute("name"));
+  }
+
   /** The name of the guest whose pid file names a process, if there is one. */
   public static Optional<String> guestOf(Path guests, int pid) {
     return names(guests, PID_SUFFIX).stream().filter(name -> hasPid(guests, name, pid)).findFirst();

@@ -5,6 +5,7 @@ import dev.leasehold.guests.failover.GuestStore.Offer;
 import dev.leasehold.lease.Member;
 import java.time.Instant;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -28,9 +29,11 @@ public record FailoverFacts(
     Instant now) {
   /** Returns the order in which all hosts go through the lost guests. */
   static Comparator<GuestRecord> order(ToIntFunction<String> rank) {
+    Map<String, Integer> ranks = new HashMap<>(); // Ranking matches patterns, which is slow.
     return Comparator.comparing(
         record -> record.guest().name(),
-        Comparator.comparingInt(rank).thenComparing(Comparator.naturalOrder()));
+        Comparator.<String>comparingInt(name -> ranks.computeIfAbsent(name, rank::applyAsInt))
+            .thenComparing(Comparator.naturalOrder()));
   }
 
   /** Returns the policy of a machine. */

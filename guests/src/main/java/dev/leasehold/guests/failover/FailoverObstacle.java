@@ -8,6 +8,14 @@ package dev.leasehold.guests.failover;
  * @param remedy what to do; empty if there is no advice
  */
 public record FailoverObstacle(String cause, String remedy) {
+  /** Splits a text of the form {@code CAUSE; REMEDY}. */
+  public static FailoverObstacle of(String words) {
+    int end = words.indexOf("; ");
+    return end < 0
+        ? new FailoverObstacle(words, "")
+        : new FailoverObstacle(words.substring(0, end), words.substring(end + 2));
+  }
+
   /** Returns the cause and the remedy as one text. */
   public String words() {
     return remedy.isEmpty() ? cause : cause + "; " + remedy;

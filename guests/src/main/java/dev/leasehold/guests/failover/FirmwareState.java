@@ -167,12 +167,15 @@ public final class FirmwareState {
     if (variables.isEmpty()) {
       return Optional.empty();
     }
+    String plainPart = String.valueOf(variables.get().getFileName()).replaceAll(".*[&<>'\"]", "");
     return Stream.of(GuestFiles.DEFINITIONS, ConfigFiles.RUNNING_GUESTS)
         .flatMap(
             directory ->
                 LibvirtFiles.names(directory).stream()
                     .filter(other -> !other.equals(domain.name()))
-                    .flatMap(other -> Domain.read(directory, other).stream()))
+                    .flatMap(other -> LibvirtFiles.read(directory, other).stream())
+                    .filter(xml -> xml.contains(plainPart)) // This is much faster than parsing.
+                    .flatMap(xml -> Domain.parse(xml, directory).stream()))
         .filter(other -> GuestFiles.variables(other).equals(variables))
         .findFirst()
         .map(

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.LocalDateTime;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -99,6 +100,15 @@ public final class GuestArchive {
   public Optional<byte[]> xml(String part) throws IOException {
     ByteArrayOutputStream xml = new ByteArrayOutputStream();
     return unpack(part, xml, MOST_XML_BYTES) ? Optional.of(xml.toByteArray()) : Optional.empty();
+  }
+
+  /** Returns an archive that has only the definitions of this one, and so is small. */
+  GuestArchive definitionsOnly() throws IOException {
+    Map<String, InputStream> parts = new TreeMap<>();
+    for (String part : List.of(RUNNING, DEFINED)) {
+      xml(part).ifPresent(xml -> parts.put(part, new ByteArrayInputStream(xml)));
+    }
+    return of(parts);
   }
 
   /** Writes a part of at most {@code most} bytes to a stream; false if the archive lacks it. */

@@ -156,11 +156,6 @@ public record GuestFiles(String name, DomainStatus status) {
     return domain().has(Feature.HUGE_PAGES) ? 0 : domain().memoryKiB() / 1024;
   }
 
-  /** What its interfaces need, as in {@code network default} and {@code bridge br0}. */
-  public List<String> networks() {
-    return domain().networks();
-  }
-
   /**
    * Names what binds the guest to this host, such as a local disk; empty if nothing does. libvirt
    * would not always refuse such a guest elsewhere, where the same path or address may be something

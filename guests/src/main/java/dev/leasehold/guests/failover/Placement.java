@@ -186,7 +186,7 @@ public final class Placement {
   }
 
   /** Lists a few names, and counts the rest. */
-  static String listed(List<String> names) {
+  public static String listed(List<String> names) {
     return names.size() <= MOST_HOSTS
         ? String.join(", ", names)
         : "%s and %d more"

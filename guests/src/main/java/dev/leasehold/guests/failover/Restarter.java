@@ -212,7 +212,8 @@ public final class Restarter {
    * @param all the state of the last generation of each host id
    */
   public record Cluster(Member me, Map<Member, Life> all) {
-    Life life(Member member) {
+    /** Returns what has become of one generation of a host. */
+    public Life life(Member member) {
       Life ofLastGeneration = all.get(member);
       if (ofLastGeneration != null) {
         return ofLastGeneration;

@@ -1,27 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
-import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
-import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.ProcFile;
-import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
-import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.stream.Stream;
 
 /**
  * The identity of this host in the records of guests.
@@ -86,35 +81,5 @@ public record ThisMachine(String id, String name) {
     } catch (IOException e) {
       return 0; // the process has ended
     }
-  }
-
-  /** Lists the guests that are defined on this host, each as its UUID, a space, and its name. */
-  public static List<String> guests() {
-    return LibvirtFiles.names(GuestFiles.DEFINITIONS).stream()
-        .flatMap(name -> GuestFiles.uuidOf(name).map(uuid -> uuid + " " + name).stream())
-        .toList();
-  }
-
-  /**
-   * Whether libvirt would refuse to define a guest, because one of {@code guests} has either its
-   * name or its UUID, but not both.
-   */
-  public static boolean conflicts(List<String> guests, UUID uuid, String name) {
-    return guests.stream()
-        .anyMatch(
-            guest ->
-                guest.startsWith(uuid + " ")
-                    != guest.substring(guest.indexOf(' ') + 1).equals(name));
-  }
-
-  /** Lists this host's networks and bridges, as {@link GuestFiles#networks} names them. */
-  public static List<String> networks() {
-    Stream<String> active =
-        LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS.resolveSibling("network")).stream();
-    Stream<String> devices =
-        Stream.ofNullable(new File("/sys/class/net").list()).flatMap(Stream::of).sorted();
-    return Stream.concat(
-            active.map(name -> "network " + name), devices.map(name -> "bridge " + name))
-        .toList();
   }
 }

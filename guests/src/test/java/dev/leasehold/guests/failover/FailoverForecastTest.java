@@ -178,6 +178,22 @@ class FailoverForecastTest {
   }
 
   @Test
+  void anObstacleIsAWarningAtOnceAndAMissingOfferOrVerdictOnlyIfItLasts() {
+    runs("net", 1, 1);
+    offers(2, 9, Map.of("net", "no network"));
+    runs("new", 1, 1);
+    offers(1, 9, Map.of());
+    FailoverWarnings warnings = new FailoverWarnings();
+    FailoverForecast forecast = new FailoverForecast(facts());
+    List<Member> live = List.of(new Member(2, 1), new Member(3, 1));
+    assertThat(warnings.stranded(facts(), forecast, 0)).isEqualTo(Map.of("kvm1", "net"));
+    assertThat(warnings.withoutOffer(facts(), live, 0)).isEmpty();
+    long minute = 60_000_000_000L;
+    assertThat(warnings.stranded(facts(), forecast, minute)).isEqualTo(Map.of("kvm1", "net, new"));
+    assertThat(warnings.withoutOffer(facts(), live, minute)).containsExactly(new Member(3, 1));
+  }
+
+  @Test
   void theVerdictsOnManyGuestsStaySmallAndAreReadBack() throws DamagedRecordException {
     Map<String, String> obstacles = new HashMap<>();
     for (int i = 0; i < 2000; i++) {

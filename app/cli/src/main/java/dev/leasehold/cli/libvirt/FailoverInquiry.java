@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
@@ -13,14 +15,18 @@ import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSighting;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.failover.FailoverCheck;
 import dev.leasehold.guests.failover.FailoverFacts;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.Placement;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.linux.HostName;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
@@ -67,19 +73,62 @@ final class FailoverInquiry {
     return seen.timestamp() != 0 && silence.compareTo(Timing.longestPause(config.ioTimeout())) <= 0;
   }
 
-  /** Runs the failover check. There are no findings on a host without HA. */
+  /**
+   * Says what this host lacks for high availability; nothing unless other hosts of the cluster have
+   * it. Blocks on storage.
+   */
+  static List<Finding> missingHere(LeaseDirectory leases, LeaseholdConfig config) {
+    List<Finding> missing = new ArrayList<>();
+    try {
+      String own = config.hostName().orElseGet(HostName::current);
+      List<String> others =
+          HostRecord.readAll(leases.store().records()).stream()
+              .filter(host -> host.hasFailover() && !host.name().equals(own))
+              .map(HostRecord::name)
+              .distinct()
+              .sorted()
+              .toList();
+      if (others.isEmpty()) {
+        return missing;
+      }
+      String lead = "HA is on for %s, but not for this host: ".formatted(Placement.listed(others));
+      if (!config.restarts().isOn()) {
+        missing.add(
+            Finding.warning(
+                Topic.RESTARTS,
+                lead + "restart_guests is not set here",
+                "set it as on those hosts, in leasehold.conf or with \"leasehold settings\"; then:"
+                    + " systemctl restart leasehold"));
+      }
+      if (!ClusterKey.exists(ClusterKey.FILE)) {
+        missing.add(
+            Finding.warning(Topic.RESTARTS, lead + "it lacks the cluster key", ClusterKey.FETCH));
+      } else {
+        missing.addAll(
+            foreignKeys(GuestStore.of(HostPorts.system(), StateDirectory.path(), leases.path())));
+      }
+    } catch (IOException e) {
+      // The checks of the store and of the daemon report such a fault.
+    }
+    return missing;
+  }
+
+  private static List<Finding> foreignKeys(GuestStore store) throws IOException {
+    List<String> keys = store.survey().foreignKeys();
+    return keys.isEmpty()
+        ? List.of()
+        : List.of(Finding.warning(Topic.RESTARTS, store.mismatch(keys), ""));
+  }
+
+  /** Runs the failover check. On a host without HA, it says only what that host lacks. */
   static List<Finding> check(LeaseDirectory leases, LeaseholdConfig config, Terminal terminal) {
     if (!config.restarts().isOn()) {
-      return List.of();
+      return missingHere(leases, config);
     }
     GuestStore store =
         GuestStore.of(HostPorts.system(), StateDirectory.path(), config.diskLeaseDir());
     try {
-      List<Finding> findings = new ArrayList<>();
-      List<String> foreignKeys = store.survey().foreignKeys();
-      if (!foreignKeys.isEmpty()) {
-        findings.add(Finding.warning(Topic.RESTARTS, store.mismatch(foreignKeys), ""));
-      }
+      List<Finding> findings = new ArrayList<>(foreignKeys(store));
       Optional<DaemonReport> daemon = DaemonInquiry.ask(leases, System.getenv()).joined();
       if (daemon.isEmpty()) {
         findings.add(unknown("the daemon of this host has not joined", "see \"leasehold status\""));
@@ -95,6 +144,10 @@ final class FailoverInquiry {
       }
       findings.addAll(check.findings());
       findings.addAll(withoutRecord(facts, config));
+      daemon.get().problems().stream()
+          .filter(problem -> problem.kind() == ProblemKind.HOST_WITHOUT_HA)
+          .map(problem -> Finding.warning(Topic.RESTARTS, ProblemText.sentence(problem), ""))
+          .forEach(findings::add);
       return findings;
     } catch (ClusterKeyException e) {
       return List.of(

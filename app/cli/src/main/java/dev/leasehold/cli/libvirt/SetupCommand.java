@@ -556,6 +556,12 @@ public final class SetupCommand implements Command {
               + "; when \"leasehold status\" says that this host has joined, run this again");
     }
     terminal.print(status.text.lines().findFirst().orElse("") + "\n");
+    // The configuration is read again, because it now has the cluster's settings.
+    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    for (Finding missing : FailoverInquiry.missingHere(directory, config)) {
+      String remedy = missing.remedy().isEmpty() ? "" : "; " + missing.remedy();
+      terminal.print("Still to do: " + Printable.line(missing.words() + remedy) + "\n");
+    }
     return joined || guests.isEmpty() ? status.code : ExitCode.NO.number();
   }
 

@@ -52,6 +52,12 @@ public enum ProblemKind {
   /** The failover record of a guest is damaged, forged, or older than one that was seen. */
   GUEST_RECORD_DAMAGED(Severity.WARNING),
 
+  /** If a host died now, some of its guests with high availability would stay down. */
+  HOST_LOSS_NOT_COVERED(Severity.WARNING),
+
+  /** Another host of the cluster lives, but takes no part in failover. */
+  HOST_WITHOUT_HA(Severity.WARNING),
+
   /** Failover does not work on this host. */
   FAILOVER_FAILS(Severity.WARNING),
 

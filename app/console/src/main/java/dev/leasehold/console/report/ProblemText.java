@@ -93,6 +93,13 @@ public final class ProblemText {
               + cause
               + ". This host does not start its guest by itself; start it by hand, or remove the"
               + " file";
+      case HOST_LOSS_NOT_COVERED ->
+          "if host %s died now, these HA guests would not fail over: %s; \"leasehold check\" says why"
+              .formatted(problem.get(Field.HOST), problem.get(Field.HOLDER));
+      case HOST_WITHOUT_HA ->
+          ("host %s has no HA, so its guests do not fail over and it takes none: %s; run"
+                  + " \"leasehold check\" there")
+              .formatted(problem.get(Field.HOST), cause);
       case FAILOVER_FAILS -> "restart_guests does not work: " + cause;
       case FAILOVER_WITH_SEVERAL_STORES -> LeaseholdConfig.NO_RESTARTS;
       case STORE_UNAVAILABLE ->

@@ -27,6 +27,7 @@ import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.HostInventory;
 import dev.leasehold.guests.failover.HostLives;
 import dev.leasehold.guests.failover.Policy;
 import dev.leasehold.guests.failover.Restarter;
@@ -82,6 +83,7 @@ public final class FailoverService implements Service {
   private final LeaseManager manager;
   private final LeaseholdConfig config;
   private final GuestStore store;
+  private final Records hostRecords;
   private final HostLives lives;
 
   /** The fault that keeps a thread from its work, by the name of the thread. */
@@ -104,6 +106,7 @@ public final class FailoverService implements Service {
     Records records =
         LeaseStore.at(host, config.primary()).guestRecords(() -> new DaemonsClaim(manager, host));
     this.store = new GuestStore(records, ClusterKey.FILE, state, this::clusterId);
+    this.hostRecords = LeaseStore.at(host, config.primary()).records();
     store.preparePolling(context.clock()::bootNanos);
   }
 
@@ -225,6 +228,7 @@ public final class FailoverService implements Service {
     private final GuestKeeper keeper;
     private final VirshStarts virsh;
     private final Restarter restarter;
+    private final FailoverOutlook outlook;
 
     /** When each machine made its last offer before this daemon was started. */
     private final Map<String, Instant> lastOffer = new ConcurrentHashMap<>();
@@ -244,6 +248,7 @@ public final class FailoverService implements Service {
     private Optional<ClusterKeyException> keyFault = Optional.empty();
     private Optional<Long> choiceReadAt = Optional.empty();
     private Optional<Long> keysReadAt = Optional.empty();
+    private Verdicts offeredVerdicts = Verdicts.NONE;
     private volatile List<String> offeredKeys = List.of();
     private volatile Optional<Long> offered = Optional.empty();
 
@@ -253,6 +258,7 @@ public final class FailoverService implements Service {
       this.ha = new HaChoice(config, store, context.environment().stateDirectory());
       this.keeper = new GuestKeeper(context, config, store, machine, local, lives, ha);
       this.virsh = new VirshStarts(context, config, own, () -> closed);
+      this.outlook = new FailoverOutlook(context, config, store, hostRecords, lives, machine.id());
       this.restarter = new Restarter(this, machine.id(), config.restarts()::rank);
     }
 
@@ -264,12 +270,15 @@ public final class FailoverService implements Service {
       marked.sort(Comparator.comparingInt(config.restarts()::rank));
       Set<String> ran = ConcurrentHashMap.newKeySet();
       repeat("autostart", () -> autostart(marked, ran));
+      // This comes last, because a question to libvirt may start it, and so its own autostart.
+      repeat("check", this::check);
     }
 
     void report(Report.Builder report) {
       restarter.downGuests().forEach(guest -> report.addProblem(problemOf(guest)));
       keeper.problems().forEach(report::addProblem);
       refusals.forEach(report::addProblem);
+      outlook.problems().forEach(report::addProblem);
     }
 
     /**
@@ -288,6 +297,15 @@ public final class FailoverService implements Service {
       return true;
     }
 
+    private boolean check() throws IOException {
+      try {
+        outlook.update();
+      } catch (ClusterKeyException e) {
+        // The thread that keeps the records reports a fault of the key.
+      }
+      return !retired;
+    }
+
     private boolean keepRecords() throws IOException {
       Optional<Member> me = lives.member();
       if (me.isPresent()) {
@@ -300,6 +318,9 @@ public final class FailoverService implements Service {
           throw keyFault.get();
         }
         if ((!keys.equals(offeredKeys) || isDue(offered, OFFER)) && !retired) {
+          offer(me.get());
+          survey();
+        } else if (!outlook.verdicts().equals(offeredVerdicts) && !retired) {
           offer(me.get());
         }
       }
@@ -351,21 +372,27 @@ public final class FailoverService implements Service {
       }
     }
 
-    /** Publishes the offer of this host, and checks the files of all guests and hosts. */
+    /** Publishes the offer of this host. */
     private void offer(Member me) throws IOException {
       if (offered.isEmpty()) {
         store.offers().forEach(offer -> lastOffer.putIfAbsent(offer.machine(), offer.at()));
       }
+      Verdicts verdicts = outlook.verdicts();
       store.offer(
           new GuestStore.Offer(
               machine.id(),
               machine.name(),
               me,
               now(),
-              Room.of(room()),
+              new Room(room(), new HostInventory().freeHugePages()),
               config.fenceCommand().isPresent(),
-              Verdicts.NONE,
+              verdicts,
               keys));
+      offeredVerdicts = verdicts;
+    }
+
+    /** Checks the files of all guests and hosts. */
+    private void survey() throws IOException {
       GuestStore.Survey survey = store.survey();
       refusals = problemsIn(survey);
       keeper.recordEnds(survey.records());

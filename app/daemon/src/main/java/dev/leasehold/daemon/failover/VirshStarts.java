@@ -8,16 +8,17 @@ import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.failover.FailoverObstacle;
 import dev.leasehold.guests.failover.FirmwareState;
 import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.HostInventory;
 import dev.leasehold.guests.failover.ReplacedFile;
+import dev.leasehold.guests.failover.StartCheck;
 import dev.leasehold.guests.failover.StartPlan;
-import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.linux.SystemProgram;
-import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
@@ -148,18 +149,13 @@ record VirshStarts(
       Path files, GuestStore.Kept kept, boolean isHome, Optional<Instant> lostAt)
       throws IOException {
     GuestRecord record = kept.record();
-    String name = record.guest().name();
-    if (GuestFiles.of(name).isPresent()) {
-      throw new IOException(
-          "a guest of that name has a process here; if that is a suspended old copy, end it: virsh"
-              + " destroy "
-              + ShellWord.of(name));
-    }
     Path leases = Path.of(config.diskLeaseDir());
     Optional<DomainXml> edited = newerDefinition(record, isHome, lostAt);
     StartPlan plan = StartPlan.of(kept, isHome, leases, edited);
-    if (plan.refusal().isPresent()) {
-      throw new IOException(plan.refusal().get());
+    Optional<FailoverObstacle> obstacle =
+        new StartCheck(record, plan).obstacle(new HostInventory(), isHome);
+    if (obstacle.isPresent()) {
+      throw new IOException(obstacle.get().words());
     }
     Files.writeString(files.resolve(GuestArchive.RUNNING), plan.xml());
     if (!isHome) {
@@ -192,18 +188,10 @@ record VirshStarts(
   private void define(Path files, GuestRecord record, StartPlan plan, boolean isEdited)
       throws IOException {
     String name = record.guest().name();
-    // An administrator who has changed its disks here since its last run began has taken charge.
     Optional<byte[]> defined = plan.persistent().map(xml -> xml.getBytes(StandardCharsets.UTF_8));
     List<String> kept =
         defined.flatMap(GuestFiles::parse).map(GuestFiles::disksIn).orElse(List.of());
     List<String> here = GuestFiles.definedDisks(name);
-    if (!here.equals(kept) && isEditedSince(record, here)) {
-      throw new IOException("its definition here has other disks by now; start it by hand");
-    }
-    if (ThisMachine.conflicts(ThisMachine.guests(), record.uuid(), name)) {
-      throw new IOException(
-          "another guest here has its name or its UUID; undefine or rename that one");
-    }
     if (defined.isPresent()) {
       // After a migration the definition that a host keeps may be older than the one here.
       List<String> disks = record.guest().disks();
@@ -216,14 +204,6 @@ record VirshStarts(
         Files.createFile(files.resolve("autostart"));
       }
     }
-  }
-
-  private static boolean isEditedSince(GuestRecord record, List<String> disks) {
-    GuestRecord.Traits last = record.guest();
-    return disks.stream().anyMatch(it -> !last.disks().contains(it) && !last.below().contains(it))
-        && GuestFiles.changed(GuestFiles.defined(record.guest().name()))
-            .filter(record.run().noted()::isBefore)
-            .isPresent();
   }
 
   private void putAside(Path file, byte[] next) throws IOException {

@@ -163,9 +163,9 @@ class GuestsRunAgainTest {
     virsh(lab, "a", "start stalled; qemu-monitor-command stalled --hmp stop"); // as on an I/O error
     lab.leasehold("a", "guests", "held", "--pause", "1h").succeeded();
     assertThat(lab.leasehold("a", "check").output())
-        .contains("if this host died now, 4 of its 6 guests would run again")
+        .contains("4 of 5 HA guests would fail over")
         .doesNotContain("network disk")
-        .contains("guest held would not run again: restarts are paused");
+        .contains("guest held on laba would not fail over: its failover is paused");
     virsh(
         lab, "a", "snapshot-create-as snap --disk-only --no-metadata --diskspec vda,file=" + newer);
     virsh(lab, "a", "attach-disk snap " + plugged + " vdb --live");

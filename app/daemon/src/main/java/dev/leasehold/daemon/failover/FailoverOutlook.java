@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.guests.failover.FailoverFacts;
+import dev.leasehold.guests.failover.FailoverForecast;
+import dev.leasehold.guests.failover.FailoverWarnings;
+import dev.leasehold.guests.failover.GuestChecker;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.HostLives;
+import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.guests.failover.Restarter.Life;
+import dev.leasehold.guests.failover.Verdicts;
+import dev.leasehold.lease.Member;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The daemon's part of the failover check. It checks all guests against this host, and warns when
+ * the cluster could not lose any one host. One thread calls {@link #update}, which may wait for a
+ * mount or for libvirt. The other methods never block.
+ */
+final class FailoverOutlook {
+  private static final Duration ROUND = Duration.ofSeconds(1);
+
+  /** The forecast is made this often, plus a millisecond for each pair of a guest and a host. */
+  private static final Duration FORECAST = Duration.ofSeconds(2);
+
+  private static final Duration SLOWEST_FORECAST = Duration.ofSeconds(20);
+
+  private final DaemonContext context;
+  private final LeaseholdConfig config;
+  private final GuestStore store;
+  private final Records hostRecords;
+  private final HostLives lives;
+  private final GuestChecker checker;
+  private final FailoverWarnings warnings = new FailoverWarnings();
+  private long roundDue;
+  private long forecastDue;
+  private volatile Verdicts verdicts = Verdicts.NONE;
+  private volatile List<Problem> problems = List.of();
+
+  /**
+   * Checks nothing yet.
+   *
+   * @param hostRecords where the hosts of the primary store publish their {@link HostRecord}
+   */
+  FailoverOutlook(
+      DaemonContext context,
+      LeaseholdConfig config,
+      GuestStore store,
+      Records hostRecords,
+      HostLives lives,
+      String machine) {
+    this.context = context;
+    this.config = config;
+    this.store = store;
+    this.hostRecords = hostRecords;
+    this.lives = lives;
+    this.checker =
+        new GuestChecker(new LocalCheck(config, store, machine, context.clock()::bootNanos));
+    this.roundDue = context.clock().bootNanos();
+    this.forecastDue = roundDue;
+  }
+
+  /** Returns what this host has found so far, for its offer. */
+  Verdicts verdicts() {
+    return verdicts;
+  }
+
+  /** Returns the hosts without HA, and the hosts whose guests would not all fail over. */
+  List<Problem> problems() {
+    return problems;
+  }
+
+  /** Does the work that is due. */
+  void update() throws IOException {
+    long now = context.clock().bootNanos();
+    if (now - roundDue < 0) {
+      return;
+    }
+    roundDue = now + ROUND.toNanos();
+    if (lives.member().isEmpty()) {
+      problems = List.of();
+      return;
+    }
+    verdicts = checker.round(store.records());
+    if (now - forecastDue >= 0) {
+      Optional<Restarter.Cluster> hosts = lives.cluster();
+      if (hosts.isPresent()) {
+        forecast(hosts.get());
+      }
+    }
+  }
+
+  private void forecast(Restarter.Cluster hosts) throws IOException {
+    FailoverFacts facts =
+        new FailoverFacts(
+            store.records(),
+            store.offers(),
+            store.policies(),
+            host -> hosts.life(host) == Life.LIVES,
+            config.restarts()::rank,
+            context.clock().wallTime());
+    long now = context.clock().bootNanos();
+    Duration pause = FORECAST.plusMillis((long) facts.records().size() * facts.offers().size());
+    forecastDue = now + Math.min(pause.toNanos(), SLOWEST_FORECAST.toNanos());
+    List<Problem> found = new ArrayList<>();
+    List<Member> others =
+        hosts.all().keySet().stream()
+            .filter(host -> !host.equals(hosts.me()) && hosts.life(host) == Life.LIVES)
+            .toList();
+    for (Member host : warnings.withoutOffer(facts, others, now)) {
+      // A "leasehold run" has a host id too, but publishes no record.
+      HostRecord.read(hostRecords, host.hostId())
+          .filter(record -> record.member().equals(host))
+          .map(FailoverOutlook::withoutHa)
+          .ifPresent(found::add);
+    }
+    found.sort(Comparator.comparing(problem -> problem.get(Field.HOST)));
+    warnings
+        .stranded(facts, new FailoverForecast(facts), now)
+        .forEach(
+            (host, guests) ->
+                found.add(
+                    ProblemKind.HOST_LOSS_NOT_COVERED
+                        .problem()
+                        .with(Field.HOST, host)
+                        .with(Field.HOLDER, guests)));
+    problems = List.copyOf(found);
+  }
+
+  private static Problem withoutHa(HostRecord host) {
+    return ProblemKind.HOST_WITHOUT_HA
+        .problem()
+        .with(Field.HOST, host.name())
+        .because(
+            host.hasFailover()
+                ? "it lacks the cluster key, has another key, or has a wrong clock"
+                : "its daemon runs without restart_guests");
+  }
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.guests.failover.FailoverObstacle;
+import dev.leasehold.guests.failover.GuestChecker;
+import dev.leasehold.guests.failover.GuestChecker.Examination;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.GuestStore.Kept;
+import dev.leasehold.guests.failover.HostInventory;
+import dev.leasehold.guests.failover.Hypervisor;
+import dev.leasehold.guests.failover.OwnGuestCheck;
+import dev.leasehold.guests.failover.StartCheck;
+import dev.leasehold.guests.failover.StartPlan;
+import dev.leasehold.guests.failover.Verdicts.Verdict;
+import dev.leasehold.linux.Mounts;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+
+/** Connects the {@link GuestChecker} to this host, its storage and its libvirt. Not thread-safe. */
+final class LocalCheck implements GuestChecker.Site {
+  private static final Duration EXAMINATION = Duration.ofSeconds(10);
+
+  private final GuestStore store;
+  private final String machine;
+  private final Path leases;
+  private final LongSupplier nanos;
+  private final Hypervisor libvirt;
+  private final Examinations examinations = new Examinations();
+
+  LocalCheck(LeaseholdConfig config, GuestStore store, String machine, LongSupplier nanos) {
+    this.store = store;
+    this.machine = machine;
+    this.leases = Path.of(config.diskLeaseDir());
+    this.nanos = nanos;
+    this.libvirt = new Hypervisor(new VirshQuestions(config.libvirtUri()), nanos);
+  }
+
+  @Override
+  public long nanos() {
+    return nanos.getAsLong();
+  }
+
+  @Override
+  public Optional<Kept> kept(UUID guest) throws IOException {
+    return store.kept(guest);
+  }
+
+  @Override
+  public Examination examine(Kept guest) {
+    try {
+      return examinations.run(() -> mountsOf(guest.record()), EXAMINATION, () -> onStorage(guest));
+    } catch (IOException e) {
+      Verdict failed = Verdict.on(guest.record(), Optional.of(FailoverObstacle.of(Reason.of(e))));
+      return _ -> failed;
+    }
+  }
+
+  private Examination onStorage(Kept guest) throws IOException {
+    GuestRecord record = guest.record();
+    if (record.run().machine().equals(machine)) {
+      Verdict own = OwnGuestCheck.of(guest, Mounts.own(), inventory());
+      return _ -> own;
+    }
+    StartCheck check = new StartCheck(record, StartPlan.of(guest, false, leases));
+    return host -> Verdict.on(record, check.forecast(host, libvirt));
+  }
+
+  private static Set<String> mountsOf(GuestRecord guest) {
+    Mounts table = Mounts.own();
+    return guest.guest().paths().stream()
+        .flatMap(path -> table.above(path.path()).stream())
+        .map(Mounts.Mount::point)
+        .collect(Collectors.toSet());
+  }
+
+  @Override
+  public HostInventory inventory() {
+    return new HostInventory();
+  }
+
+  @Override
+  public Object storageVersion() {
+    return List.of(inventory().storageVersion(), examinations.hanging());
+  }
+}

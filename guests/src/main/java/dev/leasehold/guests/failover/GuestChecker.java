@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import dev.leasehold.guests.failover.GuestStore.Kept;
+import dev.leasehold.guests.failover.Verdicts.Verdict;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps this host's {@link Verdicts} on all guests of the cluster up to date, at a small and steady
+ * cost. Not thread-safe.
+ *
+ * <p>The file of a guest is read once for each version of its record. The guest's storage is
+ * examined then, again when this host's mounts or pools change, and otherwise in turn with the
+ * other guests. What was found is compared with the host's inventory every few seconds.
+ */
+public final class GuestChecker {
+  /** A round ends after this time, so that its verdicts are published and new guests come first. */
+  private static final Duration ROUND = Duration.ofSeconds(1);
+
+  /** Routine work rests this many times as long as it took. */
+  private static final int REST_FACTOR = 300;
+
+  private static final Duration SHORTEST_REST = Duration.ofSeconds(2);
+  private static final Duration LONGEST_REST = Duration.ofSeconds(20);
+
+  /** A guest without an obstacle is examined again after this time, at the earliest. */
+  private static final Duration AGAIN = Duration.ofSeconds(30);
+
+  /** The port through which the checker reaches the clock, the storage and the host. */
+  public interface Site {
+    /** Returns the time of a clock that never jumps, in nanoseconds. */
+    long nanos();
+
+    /** Reads the record and the archive of a guest. */
+    Optional<Kept> kept(UUID guest) throws IOException;
+
+    /** Examines the storage of a guest, within a time limit. */
+    Examination examine(Kept guest);
+
+    /** Returns a new inventory of this host. */
+    HostInventory inventory();
+
+    /** Returns a value that changes when all guests are to be examined again. */
+    Object storageVersion();
+  }
+
+  /** What was found on the storage of a guest. */
+  @FunctionalInterface
+  public interface Examination {
+    /** Returns the verdict, given what the host has now. */
+    Verdict verdict(HostInventory host);
+  }
+
+  /**
+   * A guest that was examined.
+   *
+   * @param kept has only the definitions
+   * @param storage see {@link Site#storageVersion}
+   */
+  private record Checked(
+      Kept kept, Examination examination, Verdict verdict, Object storage, long at) {
+    Checked judgedBy(HostInventory host) {
+      return new Checked(kept, examination, examination.verdict(host), storage, at);
+    }
+  }
+
+  private final Site site;
+  private final Map<UUID, Checked> checked = new LinkedHashMap<>();
+  private Verdicts verdicts = Verdicts.NONE;
+  private Object storage = List.of();
+  private long inventoryDue;
+  private long routineDue;
+
+  /** Every second routine examination is that of a guest with an obstacle, which may be mended. */
+  private boolean isTurnOfObstacle;
+
+  /** Has checked no guest yet. */
+  public GuestChecker(Site site) {
+    this.site = site;
+    this.inventoryDue = site.nanos();
+    this.routineDue = inventoryDue;
+  }
+
+  /**
+   * Does the work that is due. Call this about once a second.
+   *
+   * @return the same object as before if no verdict has changed
+   */
+  public Verdicts round(List<GuestRecord> records) throws IOException {
+    Map<UUID, GuestRecord> guests = new LinkedHashMap<>();
+    records.stream()
+        .filter(it -> it.run().end() == GuestRecord.End.NONE || it.run().end().isUnintended())
+        .forEach(guest -> guests.put(guest.uuid(), guest));
+    checked.values().removeIf(it -> !isCurrent(it, guests.get(it.kept().record().uuid())));
+    HostInventory host = site.inventory();
+    long begun = site.nanos();
+    if (!guests.isEmpty() && begun - inventoryDue >= 0) {
+      Object now = site.storageVersion();
+      storage = now.equals(storage) ? storage : now;
+      checked.replaceAll((_, guest) -> guest.judgedBy(host));
+      inventoryDue = restAfter(begun);
+    }
+    List<GuestRecord> urgent =
+        Stream.concat(
+                guests.values().stream().filter(guest -> !checked.containsKey(guest.uuid())),
+                checked.values().stream()
+                    .filter(guest -> !guest.storage().equals(storage))
+                    .map(guest -> guest.kept().record()))
+            .toList();
+    long end = site.nanos() + ROUND.toNanos();
+    for (int i = 0; i < urgent.size() && site.nanos() - end < 0; i++) {
+      examine(urgent.get(i), host);
+    }
+    if (urgent.isEmpty() && site.nanos() - routineDue >= 0) {
+      examineOldest(host);
+    }
+    Verdicts next = Verdicts.of(checked.values().stream().map(Checked::verdict).toList());
+    verdicts = next.equals(verdicts) ? verdicts : next;
+    return verdicts;
+  }
+
+  private static boolean isCurrent(Checked guest, @Nullable GuestRecord record) {
+    return record != null && guest.verdict().fingerprint() == Verdicts.fingerprintOf(record);
+  }
+
+  private long restAfter(long begun) {
+    long now = site.nanos();
+    return now
+        + Math.clamp((now - begun) * REST_FACTOR, SHORTEST_REST.toNanos(), LONGEST_REST.toNanos());
+  }
+
+  private void examineOldest(HostInventory host) throws IOException {
+    long begun = site.nanos();
+    isTurnOfObstacle = !isTurnOfObstacle;
+    Comparator<Checked> age = Comparator.comparingLong(guest -> begun - guest.at());
+    Optional<Checked> oldest =
+        checked.values().stream()
+            .filter(guest -> isTurnOfObstacle && guest.verdict().obstacle().isPresent())
+            .max(age)
+            .or(
+                () ->
+                    checked.values().stream()
+                        .filter(it -> begun - it.at() >= AGAIN.toNanos())
+                        .max(age));
+    if (oldest.isPresent()) {
+      examine(oldest.get().kept().record(), host);
+    }
+    routineDue = restAfter(begun);
+  }
+
+  private void examine(GuestRecord record, HostInventory host) throws IOException {
+    Checked before = checked.get(record.uuid());
+    GuestArchive definitions = before == null ? GuestArchive.EMPTY : before.kept().archive();
+    if (definitions.bytes().length == 0) {
+      Optional<Kept> file = site.kept(record.uuid());
+      long fingerprint = Verdicts.fingerprintOf(record);
+      if (file.filter(it -> Verdicts.fingerprintOf(it.record()) != fingerprint).isPresent()) {
+        return; // The next round has the newer record.
+      }
+      definitions = file.map(GuestChecker::definitionsOf).orElse(GuestArchive.EMPTY);
+    }
+    Kept kept = new Kept(record, definitions);
+    Examination found = site.examine(kept);
+    checked.put(
+        record.uuid(), new Checked(kept, found, found.verdict(host), storage, site.nanos()));
+  }
+
+  private static GuestArchive definitionsOf(Kept file) {
+    try {
+      return file.archive().definitionsOnly();
+    } catch (IOException e) {
+      return GuestArchive.EMPTY; // The examination then says that the definition is damaged.
+    }
+  }
+}

@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import dev.leasehold.guests.domain.HostNeeds.Need;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.linux.Mounts;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * What this host has for guests: networks, secrets, pools and the like, and the guests that it
+ * knows already. It reads only the host's own files, each at most once, so an object serves one
+ * start or one round of checks. Not thread-safe.
+ */
+public final class HostInventory {
+  private static final List<String> PROGRAMS =
+      List.of("usr/bin", "usr/sbin", "usr/local/bin", "usr/local/sbin");
+
+  /** The first such element of a definition or a status file is that of the guest. */
+  private static final Pattern UUID_ELEMENT = Pattern.compile("<uuid>([^<]*)</uuid>");
+
+  /** A line of /proc/net/tcp for a socket in the state LISTEN (proc_net(5)). */
+  private static final Pattern LISTENER =
+      Pattern.compile(" *[0-9]+: [0-9A-F]+:([0-9A-F]{4}) [0-9A-F]+:0000 0A ");
+
+  private final Path root;
+  private final Map<Need, Optional<FailoverObstacle>> lacks = new HashMap<>();
+  private final Map<String, List<String>> tables = new HashMap<>();
+
+  /** The UUIDs of the guests by their names, for each directory of libvirt that was read. */
+  private final Map<Path, Map<String, String>> guests = new HashMap<>();
+
+  /** Creates the inventory of this host. Reads nothing yet. */
+  public HostInventory() {
+    this(Path.of("/"));
+  }
+
+  HostInventory(Path root) {
+    this.root = root;
+  }
+
+  /**
+   * Says why this host does not meet a need; empty if it does. Files and directories may lie on
+   * shared storage, so {@link StartCheck} looks for those. {@link Hypervisor} knows the secrets
+   * that have no file.
+   */
+  Optional<FailoverObstacle> lacks(Need need) {
+    return lacks.computeIfAbsent(need, this::find);
+  }
+
+  private Optional<FailoverObstacle> find(Need need) {
+    String name = need.name();
+    return switch (need.kind()) {
+      case NETWORK ->
+          unless(
+                  has(networks(), name),
+                  "network " + name + " is not active",
+                  "define and start it there, with autostart")
+              .or(() -> LibvirtFiles.hostBridgeOf(networks(), name).flatMap(this::lacksInterface));
+      case INTERFACE -> lacksInterface(name);
+      case FILTER ->
+          unless(
+              has(root.resolve("etc/libvirt/nwfilter"), name),
+              "network filter " + name + " is not defined",
+              "define it there: virsh nwfilter-define");
+      case SECRET ->
+          unless(
+              !has(secrets(), name) || hasValue(name),
+              "secret " + name + " has no value",
+              "set it there: virsh secret-set-value");
+      case POOL ->
+          unless(
+              has(root.resolve("run/libvirt/storage"), name),
+              "storage pool " + name + " is not active",
+              "define and start it there, with autostart");
+      case PROGRAM ->
+          unless(
+              PROGRAMS.stream().anyMatch(it -> Files.exists(root.resolve(it).resolve(name))),
+              "the program " + name + " is not installed",
+              "install it there");
+      case PORT ->
+          unless(
+              !isListenedAt(Long.parseLong(name)),
+              "port " + name + " of its display is in use",
+              "give the display autoport='yes'");
+      case PROCESSOR ->
+          unless(
+              Long.parseLong(name) <= last("cpu"),
+              "it is pinned to processor " + name + ", which is missing",
+              "change its <cputune>");
+      case NUMA_NODE ->
+          unless(
+              Long.parseLong(name) <= last("node"),
+              "it is pinned to NUMA node " + name + ", which is missing",
+              "change its <numatune>");
+      case FILE, DIRECTORY -> Optional.empty();
+    };
+  }
+
+  private static Optional<FailoverObstacle> unless(boolean isMet, String cause, String remedy) {
+    return isMet ? Optional.empty() : Optional.of(new FailoverObstacle(cause, remedy));
+  }
+
+  private static boolean has(Path directory, String name) {
+    return LibvirtFiles.written(directory, name).isPresent();
+  }
+
+  private Path networks() {
+    return root.resolve("run/libvirt/network");
+  }
+
+  private Path secrets() {
+    return root.resolve("etc/libvirt/secrets");
+  }
+
+  /** Whether libvirt has a file for the secret with this UUID. */
+  boolean hasSecretFile(String uuid) {
+    return has(secrets(), uuid);
+  }
+
+  /** The value lies beside the definition, under a suffix that depends on libvirt's version. */
+  private boolean hasValue(String uuid) {
+    return tables.computeIfAbsent("secrets", _ -> namesIn(secrets())).stream()
+        .anyMatch(file -> file.startsWith(uuid + ".") && !file.endsWith(".xml"));
+  }
+
+  private static List<String> namesIn(Path directory) {
+    return Stream.ofNullable(directory.toFile().list()).flatMap(Stream::of).toList();
+  }
+
+  private Optional<FailoverObstacle> lacksInterface(String name) {
+    return unless(
+        lines("proc/net/dev").stream().anyMatch(line -> line.strip().startsWith(name + ":")),
+        "the bridge or interface " + name + " is missing",
+        "create it there");
+  }
+
+  private boolean isListenedAt(long port) {
+    return Stream.of("proc/net/tcp", "proc/net/tcp6")
+        .flatMap(table -> lines(table).stream())
+        .map(LISTENER::matcher)
+        .anyMatch(line -> line.lookingAt() && Long.parseLong(line.group(1), 16) == port);
+  }
+
+  /** The highest number of a processor or a NUMA node; any number if the kernel does not say it. */
+  private long last(String kind) {
+    return lines("sys/devices/system/" + kind + "/online").stream()
+        .map(ranges -> ranges.replaceAll(".*[-,]", ""))
+        .filter(number -> number.matches("[0-9]{1,9}"))
+        .mapToLong(Long::parseLong)
+        .findFirst()
+        .orElse(Long.MAX_VALUE);
+  }
+
+  private List<String> lines(String file) {
+    return tables.computeIfAbsent(
+        file,
+        _ -> {
+          try {
+            return Files.readAllLines(root.resolve(file), StandardCharsets.ISO_8859_1);
+          } catch (IOException e) {
+            return List.of(); // The kernel lacks IPv6, NUMA or huge pages.
+          }
+        });
+  }
+
+  /** Returns the free huge pages of each size. */
+  public List<HugePages> freeHugePages() {
+    String directory = "sys/kernel/mm/hugepages/";
+    return namesIn(root.resolve(directory)).stream()
+        .filter(name -> name.matches("hugepages-[0-9]{1,18}kB"))
+        .sorted()
+        .map(
+            name ->
+                new HugePages(
+                    digits(name),
+                    number(directory + name + "/free_hugepages", "")
+                        - number(directory + name + "/resv_hugepages", "")))
+        .filter(pages -> pages.count() > 0)
+        .toList();
+  }
+
+  /** Returns the size of the huge pages of a guest that names none, in KiB. */
+  long usualHugePageKiB() {
+    return number("proc/meminfo", "Hugepagesize:");
+  }
+
+  private long number(String file, String key) {
+    return lines(file).stream()
+        .filter(line -> line.startsWith(key))
+        .mapToLong(HostInventory::digits)
+        .sum();
+  }
+
+  private static long digits(String text) {
+    return Long.parseLong("0" + text.replaceAll("[^0-9]", ""));
+  }
+
+  /** Whether a guest with this name has a process here. */
+  boolean runs(String name) {
+    return guestsIn(running()).containsKey(name) && GuestFiles.of(name).isPresent();
+  }
+
+  /** Whether a guest with this name is defined here. */
+  boolean defines(String name) {
+    return guestsIn(root.resolve("etc/libvirt/qemu")).containsKey(name);
+  }
+
+  private Path running() {
+    return root.resolve("run/libvirt/qemu");
+  }
+
+  /** Whether libvirt would refuse a guest, because another one has either its name or its UUID. */
+  boolean conflictsWith(UUID uuid, String name) {
+    String id = uuid.toString();
+    return Stream.of(root.resolve("etc/libvirt/qemu"), running())
+        .map(this::guestsIn)
+        .anyMatch(
+            known ->
+                known.containsKey(name) ? !id.equals(known.get(name)) : known.containsValue(id));
+  }
+
+  private Map<String, String> guestsIn(Path directory) {
+    return guests.computeIfAbsent(
+        directory,
+        _ -> {
+          Map<String, String> uuids = new HashMap<>();
+          for (String name : LibvirtFiles.names(directory)) {
+            LibvirtFiles.read(directory, name)
+                .map(UUID_ELEMENT::matcher)
+                .filter(Matcher::find)
+                .ifPresent(found -> uuids.put(name, found.group(1).strip()));
+          }
+          return uuids;
+        });
+  }
+
+  /** A value that changes when file systems are mounted, or when storage pools are started. */
+  public Object storageVersion() {
+    Set<String> volatileTypes = Set.of("tmpfs", "overlay", "squashfs", "nsfs", "autofs");
+    return List.of(
+        LibvirtFiles.names(root.resolve("run/libvirt/storage")),
+        Mounts.below(root).byId().values().stream()
+            .filter(mount -> !volatileTypes.contains(mount.type()))
+            .filter(mount -> !mount.point().startsWith("/run/"))
+            .map(mount -> List.of(mount.point(), mount.type(), mount.source()))
+            .collect(Collectors.toSet()));
+  }
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.failover;
+
+import dev.leasehold.guests.domain.HostNeeds;
+import dev.leasehold.guests.domain.HostNeeds.Kind;
+import dev.leasehold.guests.domain.HostNeeds.Need;
+import dev.leasehold.ondisk.ShellWord;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Decides why this host cannot start a guest. The failover check and the real failover both use
+ * this class, so they cannot differ. An object holds what was found on the guest's storage, which
+ * is slow to ask. It can be compared with the {@link HostInventory} as often as needed. Immutable.
+ */
+public final class StartCheck {
+  private final GuestRecord record;
+  private final HostNeeds needs;
+  private final Optional<FailoverObstacle> refusal;
+  private final Optional<FailoverObstacle> missingFile;
+
+  /** The disks of the persistent definition that the guest had. */
+  private final List<String> definedDisks;
+
+  /**
+   * Looks for the files that a plan needs. Blocks for as long as their storage does.
+   *
+   * @throws IOException if the plan has no valid definition
+   */
+  public StartCheck(GuestRecord record, StartPlan plan) throws IOException {
+    this.record = record;
+    this.needs =
+        HostNeeds.parse(plan.xml())
+            .orElseThrow(() -> new IOException("its kept definition is damaged; start it by hand"));
+    this.refusal = plan.refusal().map(FailoverObstacle::of);
+    this.missingFile = needs.needs().stream().flatMap(need -> missing(need).stream()).findFirst();
+    this.definedDisks =
+        plan.persistent()
+            .flatMap(xml -> GuestFiles.parse(xml.getBytes(StandardCharsets.UTF_8)))
+            .map(GuestFiles::disksIn)
+            .orElse(List.of());
+  }
+
+  private static Optional<FailoverObstacle> missing(Need need) {
+    if (need.kind() != Kind.FILE && need.kind() != Kind.DIRECTORY) {
+      return Optional.empty();
+    }
+    // systemd gives the daemon a /tmp of its own, and libvirt sees that of the host.
+    if (!isMissing(need.name()) || Files.exists(Path.of("/proc/1/root" + need.name()))) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        need.kind() == Kind.FILE
+            ? new FailoverObstacle("the file " + need.name() + " is missing", "install it there")
+            : new FailoverObstacle(
+                "the directory " + need.name() + " is missing", "create it there"));
+  }
+
+  private static boolean isMissing(String path) {
+    try {
+      return Files.notExists(Path.of(path));
+    } catch (InvalidPathException e) {
+      return false; // This locale cannot ask for that path.
+    }
+  }
+
+  /**
+   * Says why a failover does not even ask libvirt to start the guest here.
+   *
+   * @param isHome whether the guest ran on this host, which has what it had then
+   */
+  public Optional<FailoverObstacle> obstacle(HostInventory host, boolean isHome) {
+    String name = record.guest().name();
+    if (host.runs(name)) {
+      return Optional.of(
+          new FailoverObstacle(
+              "a guest of that name has a process here",
+              "if that is a suspended old copy, end it: virsh destroy " + ShellWord.of(name)));
+    }
+    if (isHome || refusal.isPresent()) {
+      return refusal;
+    }
+    if (host.defines(name) && hasOtherDisksHere()) {
+      return Optional.of(
+          new FailoverObstacle("its definition here has other disks by now", "start it by hand"));
+    }
+    if (host.conflictsWith(record.uuid(), name)) {
+      return Optional.of(
+          new FailoverObstacle(
+              "another guest here has its name or its UUID", "undefine or rename that one"));
+    }
+    return missingFile.or(
+        () -> needs.needs().stream().flatMap(need -> host.lacks(need).stream()).findFirst());
+  }
+
+  /** An administrator who has changed its disks here since its last run began has taken charge. */
+  private boolean hasOtherDisksHere() {
+    GuestRecord.Traits last = record.guest();
+    if (GuestFiles.changed(GuestFiles.defined(last.name()))
+        .filter(record.run().noted()::isBefore)
+        .isEmpty()) {
+      return false;
+    }
+    List<String> here = GuestFiles.definedDisks(last.name());
+    return !here.equals(definedDisks)
+        && here.stream().anyMatch(it -> !last.disks().contains(it) && !last.below().contains(it));
+  }
+
+  /**
+   * Says why the failover of another host's guest would fail here. That is an {@link #obstacle}, or
+   * a refusal by libvirt, which a real failover gets from the start itself. Blocks while libvirt
+   * does.
+   */
+  public Optional<FailoverObstacle> forecast(HostInventory host, Hypervisor libvirt) {
+    return obstacle(host, false)
+        .or(() -> libvirt.lacks(needs.emulation()))
+        .or(
+            () ->
+                needs.needs().stream()
+                    .filter(need -> need.kind() == Kind.SECRET && !host.hasSecretFile(need.name()))
+                    .flatMap(need -> libvirt.lacksSecret(need.name()).stream())
+                    .findFirst());
+  }
+}

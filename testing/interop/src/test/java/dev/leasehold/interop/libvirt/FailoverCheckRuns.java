@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * What the failover check promises is what happens (docs/restarts.md). Guests with different
+ * obstacles run on one host, its power is cut, and exactly the promised guests run on the other.
+ * Run by name only; it takes five minutes.
+ */
+@Tag("lab")
+class FailoverCheckRuns {
+  private static final Duration LONG = Duration.ofMinutes(3);
+  private static final String OWN = "/var/lib/libvirt";
+  private static final String CONF_FILE = "/etc/leasehold/leasehold.conf";
+  private static final String SECRET = "5f1e1d00-0000-4000-8000-0000000000aa";
+  private static final String DISPLAY = "<graphics type='vnc' port='5977' autoport='no'/>";
+
+  private static final String CONF =
+      """
+      restart_guests = "all"
+      restart_reserve = 0
+      io_timeout = 5
+      watchdog_fire_timeout = 30
+      grace_period = 20
+      """;
+
+  /** The guests that cannot fail over, each with what the check says of it. */
+  private static final Map<String, String> STRANDED =
+      Map.of(
+          "big2", "it needs ",
+          "bridged", "the bridge or interface br7 is missing",
+          "locked", "secret " + SECRET + " is not defined",
+          "logged", "the directory " + OWN + "/logs is missing",
+          "odd", "architecture",
+          "twin", "another guest here has its name or its UUID",
+          "viewed", "port 5977 of its display is in use");
+
+  private static final List<String> PROMISED = List.of("big1", "db1", "mended");
+
+  @Test
+  void exactlyThePromisedGuestsFailOver() throws Exception {
+    LibvirtLab.require();
+    try (LibvirtLab lab = LibvirtLab.up(Map.of("WDMD_FIRE", "30", "CONF_LINES", CONF))) {
+      lab.explained(
+          () -> {
+            lab.leasehold("a", "key", "new").succeeded();
+            restartB(lab, "sed -i s/^restart_guests/#restart_guests/ " + CONF_FILE);
+            startGuests(lab);
+            hostWithoutHa(lab);
+            predict(lab);
+            cutThePower(lab);
+          });
+    }
+  }
+
+  private static void sh(LibvirtLab lab, String host, String script) {
+    lab.on(host, "sh", "-ec", script).succeeded();
+  }
+
+  private static void restartB(LibvirtLab lab, String change) {
+    sh(lab, "b", change);
+    lab.run("stop-svc", "b", "virtlockd", "TERM").succeeded();
+    lab.run("start-svc", "b", "virtlockd").succeeded();
+  }
+
+  private static void define(LibvirtLab lab, String host, String name, String devices) {
+    lab.define(Map.of("LEASE_XML", devices), host, name, lab.disk(host + name + ".raw"));
+  }
+
+  private static void startGuests(LibvirtLab lab) {
+    String card =
+        "<interface type='%1$s'><source %1$s='%2$s'/><model type='virtio'/><rom"
+            + " enabled='no'/></interface>";
+    for (String name : List.of("big1", "big2", "db1", "odd", "twin")) {
+      define(lab, "a", name, "");
+    }
+    define(lab, "a", "bridged", card.formatted("bridge", "br7"));
+    define(lab, "a", "mended", card.formatted("network", "lan"));
+    define(
+        lab, "a", "logged", "<serial type='file'><source path='" + OWN + "/logs/out'/></serial>");
+    define(lab, "a", "viewed", DISPLAY);
+    define(
+        lab,
+        "a",
+        "locked",
+        """
+        <disk type='file'><driver name='qemu' type='raw'/><target dev='vdb'/>
+          <source file='%s/images/luks'>
+            <encryption format='luks'><secret type='passphrase' uuid='%s'/></encryption>
+          </source>
+        </disk>
+        """
+            .formatted(OWN, SECRET));
+    define(lab, "b", "twin", "");
+    define(lab, "b", "db2", DISPLAY);
+    startNetwork(lab, "a");
+    // The same path leads to an emulator for another architecture on b.
+    sh(lab, "b", "cd " + OWN + "; sed s/x86_64/i386/ qemu-lab >qemu-odd; chmod +x qemu-odd");
+    sh(
+        lab,
+        "a",
+        """
+        cd %s; mkdir logs; ip link add br7 type bridge
+        cp qemu-lab qemu-odd; sed s/qemu-lab/qemu-odd/ odd.xml >new.xml
+        virsh undefine odd; virsh define new.xml
+        echo '<secret><uuid>%2$s</uuid></secret>' | virsh secret-define /dev/stdin
+        virsh secret-set-value %2$s YWJj
+        qemu-img create -f luks --object secret,id=s,data=abc -o key-secret=s,iter-time=10 images/luks 1M
+        most=$(awk '/MemAvailable/ { print int($2 * 0.6 / 1024) }' /proc/meminfo)M
+        for guest in big1 big2; do virsh setmaxmem $guest $most --config; done
+        for guest in $(virsh list --all --name); do virsh start $guest; done
+        """
+            .formatted(OWN, SECRET));
+  }
+
+  private static void startNetwork(LibvirtLab lab, String host) {
+    sh(
+        lab,
+        host,
+        """
+        ip link add br8 type bridge
+        echo "<network><name>lan</name><forward mode='bridge'/><bridge name='br8'/></network>" |
+          virsh net-create /dev/stdin
+        """);
+  }
+
+  /** Waits until a command says something. A command costs much time of the processor. */
+  private static String await(LibvirtLab lab, String host, String command, Predicate<String> says) {
+    long end = System.nanoTime() + LONG.toNanos();
+    String said = lab.leasehold(host, command.split(" ", -1)).output();
+    while (!says.test(said)) {
+      assertThat(System.nanoTime()).as(said).isLessThan(end);
+      LibvirtLab.pause(10_000);
+      said = lab.leasehold(host, command.split(" ", -1)).output();
+    }
+    System.out.println(host + "# leasehold " + command + "\n" + said);
+    return said;
+  }
+
+  private static void hostWithoutHa(LibvirtLab lab) {
+    assertThat(await(lab, "a", "status --no-wait", said -> said.contains("host labb has no HA")))
+        .contains("its daemon runs without restart_guests");
+    assertThat(
+            await(
+                lab,
+                "b",
+                "check",
+                said -> said.contains("HA is on for laba, but not for this host")))
+        .contains("restart_guests is not set here", "it lacks the cluster key");
+    assertThat(lab.leasehold("a", "check").output())
+        .containsPattern("warning +restarts: .*: 0 of 10 HA guests would fail over");
+    String key = lab.leasehold("a", "key", "export").succeeded().output();
+    sh(lab, "b", "echo '%s' | %s key import".formatted(key, lab.leasehold()));
+    restartB(lab, "sed -i s/^#restart_guests/restart_guests/ " + CONF_FILE);
+    lab.start("b", "db2").succeeded();
+  }
+
+  private static void predict(LibvirtLab lab) {
+    for (String guest : List.of("db1", "db2")) {
+      lab.leasehold("b", "ha", guest, "--apart", "db").succeeded();
+    }
+    await(lab, "a", "check", said -> said.contains("on labb: network lan is not active"));
+    startNetwork(lab, "b");
+    String check =
+        await(
+            lab,
+            "b",
+            "check",
+            said -> !said.contains("guest mended") && said.contains("port 5977"));
+    assertThat(check)
+        .contains("3 of 11 HA guests would fail over")
+        .contains("guest db1 on laba would fail over to labb, although")
+        .contains("guest db2 on labb would not fail over: on laba: port 5977");
+    STRANDED.forEach(
+        (guest, cause) ->
+            assertThat(check.lines())
+                .filteredOn(
+                    line -> line.contains("guest " + guest + " on laba would not fail over"))
+                .singleElement()
+                .asString()
+                .contains(cause));
+    await(lab, "b", "status --no-wait", said -> said.contains("big2, bridged, locked and 4 more"));
+  }
+
+  private static void cutThePower(LibvirtLab lab) {
+    lab.run("cut", "a").succeeded();
+    eventually(
+        "each guest has been started, or has been reported as down",
+        LONG.multipliedBy(2),
+        () -> {
+          String log = lab.log("b");
+          return log.split("event=guest_down", -1).length > STRANDED.size()
+              && log.split("event=guest_restarted", -1).length > PROMISED.size();
+        });
+    assertThat(lab.virsh("b", "list", "--name", "--state-running").output().strip().lines())
+        .filteredOn(guest -> !guest.equals("db2"))
+        .containsExactlyInAnyOrderElementsOf(PROMISED);
+    await(
+        lab, "b", "status --no-wait", said -> STRANDED.keySet().stream().allMatch(said::contains));
+  }
+}
