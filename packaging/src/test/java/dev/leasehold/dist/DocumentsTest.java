@@ -69,6 +69,7 @@ class DocumentsTest {
         "docs/configuration.md",
         "docs/daemon.md",
         "docs/libvirt.md",
+        "docs/failover-check.md",
         "docs/maintenance.md",
         "docs/metrics.md",
         "docs/migration.md",

@@ -3,6 +3,7 @@ package dev.leasehold.guests.failover;
 
 import dev.leasehold.guests.failover.Placement.Choice;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -22,23 +23,30 @@ final class FailoverPlan {
   private final FailoverFacts facts;
   private final Placement placement;
   private final String machine;
+  private final Set<UUID> known = new HashSet<>();
   private final Map<UUID, Choice> choices = new HashMap<>();
 
-  /** Places the lost guests that no rule keeps from a failover. */
+  /** Places those of the lost guests that no rule keeps from a failover. */
   FailoverPlan(FailoverFacts facts, List<GuestRecord> lost, String machine) {
     this.facts = facts;
     this.placement = new Placement(facts);
     this.machine = machine;
-    placement.of(lost).forEach(choice -> choices.put(choice.guest().uuid(), choice));
+    lost.forEach(guest -> known.add(guest.uuid()));
+    List<GuestRecord> leaving =
+        lost.stream()
+            .filter(guest -> FailoverForecast.obstacleAtHome(guest, true, facts).isEmpty())
+            .toList();
+    placement.of(leaving).forEach(choice -> choices.put(choice.guest().uuid(), choice));
   }
 
   /** Whether the plan was made with this guest. */
   boolean covers(GuestRecord guest) {
-    return choices.containsKey(guest.uuid());
+    return known.contains(guest.uuid());
   }
 
   /** Forgets the guests that are no longer lost. */
   void retain(Set<UUID> lost) {
+    known.retainAll(lost);
     choices.keySet().retainAll(lost);
   }
 

@@ -478,7 +478,10 @@ public final class Restarter {
     return guest == null || (!guest.starting && !guest.started && guest.why.isEmpty());
   }
 
-  /** Places a lost guest together with all others that seem to be lost, and may fail over. */
+  /**
+   * Places a lost guest together with all others that seem to be lost. No room is kept for guests
+   * that wait for the reboot of another host.
+   */
   private FailoverPlan newPlan(GuestRecord lost, Cluster hosts) throws IOException {
     FailoverFacts facts =
         new FailoverFacts(
@@ -493,7 +496,10 @@ public final class Restarter {
             .filter(
                 it -> it.wantsFailover() && !over.contains(it) && !it.uuid().equals(lost.uuid()))
             .filter(it -> hosts.life(it.run().member()).isOver() || it.run().end().isUnintended())
-            .filter(it -> FailoverForecast.obstacleAtHome(it, true, facts).isEmpty());
+            .filter(
+                it ->
+                    !it.run().end().isMaintenance()
+                        || it.run().machine().equals(lost.run().machine()));
     return new FailoverPlan(facts, Stream.concat(Stream.of(lost), others).toList(), machine);
   }
 

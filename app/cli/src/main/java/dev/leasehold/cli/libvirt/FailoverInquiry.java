@@ -168,7 +168,7 @@ final class FailoverInquiry {
     List<GuestRecord> known = facts.running();
     for (String name : LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS)) {
       GuestFiles.of(name)
-          .filter(guest -> wantsHa(guest, facts, config))
+          .filter(guest -> !guest.isHelper() && wantsHa(guest, facts, config))
           .filter(guest -> known.stream().noneMatch(it -> it.uuid().equals(guest.uuid())))
           .map(FailoverInquiry::withoutRecord)
           .ifPresent(findings::add);

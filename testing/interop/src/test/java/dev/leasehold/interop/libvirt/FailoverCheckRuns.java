@@ -40,7 +40,7 @@ class FailoverCheckRuns {
           "bridged", "the bridge or interface br7 is missing",
           "locked", "secret " + SECRET + " is not defined",
           "logged", "the directory " + OWN + "/logs is missing",
-          "odd", "architecture",
+          "odd", "does not support arch",
           "twin", "another guest here has its name or its UUID",
           "viewed", "port 5977 of its display is in use");
 
