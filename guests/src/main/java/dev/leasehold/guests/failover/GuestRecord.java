@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
+import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ShellWord;
@@ -141,6 +142,11 @@ public record GuestRecord(
         .map(RecordedLease::disk)
         .collect(Collectors.toSet())
         .equals(Set.copyOf(guest.disks()));
+  }
+
+  /** Whether leases protect all that the guest writes to. Network disks need a lease element. */
+  public boolean isProtected() {
+    return guest.network().isEmpty() || leases.stream().anyMatch(it -> GuestLease.is(it.disk()));
   }
 
   /** The guest's restarts in the hour before {@code now}, the oldest first. */

@@ -11,6 +11,7 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -86,7 +87,8 @@ public final class Restarter {
     /** The host id has a later generation, of the same host or of another one. */
     REPLACED;
 
-    boolean isOver() {
+    /** Whether this generation of the host has ended. */
+    public boolean isOver() {
       return this != LIVES && this != SILENT;
     }
   }
@@ -820,11 +822,32 @@ public final class Restarter {
    * @param host the name of the host with which the guest was lost
    * @param cause why the guest is not restarted, and what to do, in words for people
    */
-  public record DownGuest(String name, String host, String cause) {
+  public record DownGuest(String name, String host, GuestRecord.End end, String cause) {
     /** Describes the guest of a record. */
     public static DownGuest of(GuestRecord record, String cause) {
-      return new DownGuest(record.guest().name(), record.run().host(), cause);
+      return new DownGuest(record.guest().name(), record.run().host(), record.run().end(), cause);
     }
+  }
+
+  /**
+   * How the restart of a lost guest stands.
+   *
+   * @param obstacle why the guest is not restarted, once it was reported as down
+   * @param waitsUntil the end of the time that the guest's host has for its reboot, while it runs
+   */
+  public record Lost(Optional<String> obstacle, Optional<Instant> waitsUntil) {}
+
+  /** Says how the restart of a guest stands; empty unless the last {@link #look} found it lost. */
+  public Optional<Lost> lost(UUID uuid) {
+    return Optional.ofNullable(down.get(uuid))
+        .map(
+            guest ->
+                new Lost(
+                    Optional.of(guest.why).filter(_ -> guest.told && !guest.started),
+                    Optional.of(site.rebootWait().minusNanos(site.nanos() - guest.since))
+                        .filter(_ -> guest.first.run().end() == GuestRecord.End.HOST_SHUTDOWN)
+                        .filter(Duration::isPositive)
+                        .map(left -> site.now().plus(left).truncatedTo(ChronoUnit.SECONDS))));
   }
 
   /** The guests that were announced as down and have not been started since, sorted by name. */

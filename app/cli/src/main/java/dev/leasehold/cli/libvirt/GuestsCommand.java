@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
-import dev.leasehold.cli.view.Table;
+import dev.leasehold.cli.view.GuestTable;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.naming.GuestLease;
@@ -16,14 +16,20 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.console.report.Report.Guest;
+import dev.leasehold.console.report.ReportJson;
 import dev.leasehold.guests.domain.Hardware;
 import dev.leasehold.guests.failover.Definition;
 import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.Policy;
 import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -32,9 +38,11 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** {@code leasehold guests}. */
 public final class GuestsCommand implements Command {
@@ -43,12 +51,11 @@ public final class GuestsCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of(
-            "guests", "show where guests live; pause their restarts; lease their network disks")
+    return CommandSpec.of("guests", "show the state and the host of each guest; pause its failover")
         .described(
-            "With restart_guests in leasehold.conf, the definition of each guest is kept beside"
-                + " the leases, and the guests of a dead host are started on the others. This shows"
-                + " the host that each one ran on last; whether it runs now says \"leasehold who\"."
+            "With high availability (leasehold ha), the definition of each guest is kept beside"
+                + " the leases. This shows each guest's state, the host that has it or had it last,"
+                + " whether its disks are protected from split brain, and whether it can fail over."
                 + " GUEST is a name or a UUID. Needs root.")
         .with(
             Option.value(
@@ -214,55 +221,74 @@ public final class GuestsCommand implements Command {
   }
 
   private static void list(
-      List<GuestRecord> guests,
+      List<GuestRecord> records,
       GuestStore store,
       LeaseholdConfig config,
       boolean json,
       Terminal terminal)
       throws IOException {
     Instant now = HostPorts.clock().wallTime();
-    Table table = new Table("GUEST", "HOST", "SINCE", "IF THAT HOST DIES");
+    String directory = config.diskLeaseDir();
+    Map<List<String>, Guest> reported = reportedGuests(directory);
+    Map<String, Policy> policies = store.policies();
+    List<Guest> rows = new ArrayList<>();
     List<Json> all = new ArrayList<>();
-    for (GuestRecord guest : guests) {
-      GuestRecord.Run run = guest.run();
-      Optional<Instant> paused = store.pausedUntil(now, guest.uuid().toString(), run.machine());
-      table.row(
-          guest.guest().name(),
-          run.host(),
-          ClockTime.of(run.since(), now),
-          paused.map(until -> "paused until " + ClockTime.of(until, now)).orElse(fate(guest)));
+    for (GuestRecord record : records) {
+      GuestRecord.Run run = record.run();
+      Optional<Instant> paused =
+          Stream.of(record.uuid().toString(), run.machine())
+              .flatMap(what -> policies.getOrDefault(what, Policy.USUAL).pauseAt(now).stream())
+              .max(Comparator.naturalOrder());
+      Guest guest =
+          Optional.ofNullable(reported.get(List.of(record.guest().name(), run.host())))
+              .filter(row -> row.state() != Guest.State.ACTIVE)
+              .orElseGet(() -> unreported(record));
+      Guest row =
+          paused
+              .map(until -> "its failover is paused until " + ClockTime.of(until, now))
+              .or(() -> Optional.of(record.guest().unfit()).filter(unfit -> !unfit.isEmpty()))
+              .map(guest::because)
+              .orElse(guest);
+      rows.add(row);
       all.add(
-          new Json()
-              .put("guest", guest.guest().name())
-              .put("uuid", guest.uuid())
-              .put("host", run.host())
-              .put("since", run.since().toString())
-              .put("wanted", guest.guest().wanted())
-              .put("restarts", guest.restarts())
+          ReportJson.encodeGuest(row)
+              .put("uuid", record.uuid())
+              .put("since", run.since())
+              .put("restarts", record.restarts())
               .put("paused_until", paused));
     }
-    String directory = config.diskLeaseDir();
     if (json) {
       terminal.print(new Json().put("lease_dir", directory).put("guests", all));
     } else {
-      String advice = config.restarts().isOn() ? "" : "; set restart_guests in leasehold.conf";
-      terminal.tell(table.text().orElse("no guest is known in " + directory + advice + "\n"));
+      String advice = config.restarts().isOn() ? "" : "; switch HA on: leasehold ha on";
+      terminal.tell(
+          GuestTable.of(rows, now).orElse("no guest is known in " + directory + advice + "\n"));
     }
   }
 
-  private static String fate(GuestRecord guest) {
-    if (!guest.guest().wanted()) {
-      return "stays down: not marked";
-    }
-    if (!guest.guest().unfit().isEmpty()) {
-      return "stays down: " + guest.guest().unfit();
-    }
-    if (guest.run().end() == GuestRecord.End.ON_PURPOSE) {
-      return "stays down: shut off";
-    }
-    if (!guest.guest().bound().isEmpty()) {
-      return "waits for it: has " + guest.guest().bound();
-    }
-    return guest.run().watchdog() ? "is restarted if it ran" : "waits until it is said to be off";
+  /** The guests in the report of this host's daemon, by their names and those of their hosts. */
+  private static Map<List<String>, Guest> reportedGuests(String directory) {
+    return DaemonInquiry.ask(
+            new LeaseDirectory(directory, LeaseDirectory.Origin.DAEMON), System.getenv())
+        .said()
+        .flatMap(DaemonReport::report)
+        .stream()
+        .flatMap(report -> report.guests().stream())
+        .collect(
+            Collectors.toMap(it -> List.of(it.name(), it.host()), it -> it, (first, _) -> first));
+  }
+
+  /** The row of a guest that the daemon has not seen yet. A record alone proves only an end. */
+  private static Guest unreported(GuestRecord record) {
+    return new Guest(
+        record.guest().name(),
+        record.run().end() == GuestRecord.End.ON_PURPOSE
+            ? Guest.State.STOPPED
+            : Guest.State.UNKNOWN,
+        record.run().host(),
+        record.isProtected(),
+        record.guest().wanted() ? Guest.Ha.ON : Guest.Ha.OFF,
+        Optional.empty(),
+        "");
   }
 }

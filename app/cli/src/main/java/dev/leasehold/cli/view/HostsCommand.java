@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -13,8 +14,10 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.run.local.RunRecord;
+import java.util.List;
 import java.util.Optional;
 
 /** {@code leasehold hosts}. */
@@ -66,6 +69,13 @@ public final class HostsCommand implements Command {
               + view.run(host).map(HostsCommand::mark).orElse("")
               + (view.host().isDaemons(host.member()) ? " (here)" : "")
               + host.free(HostPorts.clock().wallTime()));
+    }
+    List<String> listed = view.hosts(all).stream().map(SeenHost::name).toList();
+    for (Report.OfflineHost host : view.clusterReport().map(Report::offline).orElse(List.of())) {
+      if (!listed.contains(host.name())) {
+        String since = ClockTime.of(host.since(), HostPorts.clock().wallTime());
+        table.row("-", "offline", since, "-", "-", host.name());
+      }
     }
     return table.text();
   }

@@ -178,9 +178,16 @@ final class StatusText {
     return line("lockspace", lockspace(view))
         + (armed ? runs(view, false, "no watchdog", "") : "")
         + runs(view, true, "own watchdog", "wdmd, ")
+        + guests(view, all)
         + "\n"
         + HostsCommand.table(view, all).orElse("no hosts\n")
         + leases;
+  }
+
+  private static String guests(View view, boolean all) {
+    return view.clusterReport()
+        .map(report -> GuestTable.inStatus(report, all, HostPorts.clock().wallTime()))
+        .orElse("");
   }
 
   /** What this host's daemon holds, where the directory cannot be read. */

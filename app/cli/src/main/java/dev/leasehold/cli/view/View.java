@@ -18,6 +18,8 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonAnswer;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.lease.Member;
@@ -338,6 +340,14 @@ final class View implements AutoCloseable {
         .filter(one -> before.getFirst().holder().acquired() == one.holder().acquired())
         .filter(one -> one.host().filter(seen -> seen.state() == State.DEAD).isEmpty())
         .toList();
+  }
+
+  /** The report of this host's daemon, if this view is that of its primary store. */
+  Optional<Report> clusterReport() {
+    return daemon()
+        .said()
+        .flatMap(DaemonReport::report)
+        .filter(report -> report.isPrimary(directory().lockspacePath()));
   }
 
   @Override

@@ -39,9 +39,11 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     SETTINGS,
     /** The value of a key that is in effect. */
     VALUE,
+    /** How a guest has ended, if not with its host: {@code crashed}, for example. */
+    END,
     /** The time at which the problem began, in ISO 8601. */
     SINCE,
-    /** The time until which guests are safe, in ISO 8601. */
+    /** The time until which guests are safe, or wait for their failover, in ISO 8601. */
     UNTIL,
     /** Who holds or held leases, in words for people. */
     HOLDER,

@@ -40,8 +40,14 @@ public enum ProblemKind {
   /** Writes of a stopped holder may still reach the storage, and no watchdog resets this host. */
   LATE_WRITES(Severity.CRITICAL),
 
-  /** A guest was lost with its host, and failover has not restarted it. */
+  /** A guest with high availability has crashed or was lost, and was not restarted. */
   GUEST_DOWN(Severity.WARNING),
+
+  /** The guests of a host that is unresponsive or shut down are going to fail over. */
+  FAILOVER_COMING(Severity.WARNING),
+
+  /** A host that has taken part in failover is gone, and was neither drained nor retired. */
+  HOST_OFFLINE(Severity.WARNING),
 
   /**
    * The definition of a guest cannot be written to the store, so failover could not restart the

@@ -8,10 +8,12 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.Problem.Severity;
+import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Makes sentences of problems, for the terminal, the status page, events and the log. No other
@@ -20,6 +22,8 @@ import java.util.List;
 public final class ProblemText {
   /** The label of a line that says that guests are in danger, or that none can be started. */
   public static final String NOT_PROTECTED = "NOT PROTECTED: ";
+
+  private static final String UNKNOWN_TIME = "an unknown time";
 
   private ProblemText() {}
 
@@ -82,8 +86,20 @@ public final class ProblemText {
           lateWrites(problem)
               + ", also when another host has the lease: there is no watchdog that resets this"
               + " host. Switch it off before its guests are started elsewhere";
-      case GUEST_DOWN ->
-          "guest " + guest + ", lost with host " + problem.get(Field.HOST) + ", is DOWN: " + cause;
+      case GUEST_DOWN -> "guest %s, %s, is DOWN: %s".formatted(guest, howLost(problem), cause);
+      case FAILOVER_COMING ->
+          "host %s %s; the failover of %s begins at %s, unless that host is back by then"
+              .formatted(
+                  problem.get(Field.HOST),
+                  cause,
+                  problem.get(Field.HOLDER),
+                  time(problem, Field.UNTIL));
+      case HOST_OFFLINE ->
+          "host %s is offline since %s; bring it back, or if it is gone for good: leasehold retire %s"
+              .formatted(
+                  problem.get(Field.HOST),
+                  stored(problem, Field.SINCE).map(ClockTime::withDate).orElse(UNKNOWN_TIME),
+                  ShellWord.of(problem.get(Field.HOST)));
       case DEFINITION_NOT_KEPT ->
           "guest %s would not run again if this host died: its definition cannot be kept in %s: %s"
               .formatted(guest, store, cause);
@@ -100,7 +116,7 @@ public final class ProblemText {
           ("host %s has no HA, so its guests do not fail over and it takes none: %s; run"
                   + " \"leasehold check\" there")
               .formatted(problem.get(Field.HOST), cause);
-      case FAILOVER_FAILS -> "restart_guests does not work: " + cause;
+      case FAILOVER_FAILS -> "failover does not work: " + cause;
       case FAILOVER_WITH_SEVERAL_STORES -> LeaseholdConfig.NO_RESTARTS;
       case STORE_UNAVAILABLE ->
           "no guest with a lease in %s can be started: %s".formatted(store, cause);
@@ -164,6 +180,15 @@ public final class ProblemText {
         + " unless it is proven before that nothing can";
   }
 
+  private static String howLost(Problem problem) {
+    String host = "host " + problem.get(Field.HOST);
+    return switch (problem.get(Field.END)) {
+      case "crashed" -> "whose QEMU has crashed on " + host;
+      case "host_shutdown", "drained" -> "stopped for the maintenance of " + host;
+      default -> "lost with " + host;
+    };
+  }
+
   private static String lateWrites(Problem problem) {
     String storage = problem.get(Field.STORAGE);
     return problem.get(Field.HOLDER)
@@ -185,11 +210,14 @@ public final class ProblemText {
   }
 
   private static String time(Problem problem, Field field) {
+    return stored(problem, field).map(time -> ClockTime.of(time, time)).orElse(UNKNOWN_TIME);
+  }
+
+  private static Optional<Instant> stored(Problem problem, Field field) {
     try {
-      Instant time = StoredTime.parse(problem.get(field));
-      return ClockTime.of(time, time);
+      return Optional.of(StoredTime.parse(problem.get(field)));
     } catch (DateTimeParseException e) {
-      return "an unknown time";
+      return Optional.empty();
     }
   }
 }

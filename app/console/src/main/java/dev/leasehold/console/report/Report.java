@@ -8,8 +8,13 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.EnumSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * What a daemon knows of its host and of the cluster at one moment (docs/report.md). The state of
@@ -23,6 +28,7 @@ import java.util.Optional;
 public record Report(
     ThisHost host,
     List<Host> hosts,
+    List<OfflineHost> offline,
     List<StoreAddress> stores,
     List<Outage> outages,
     List<Guest> guests,
@@ -92,23 +98,74 @@ public record Report(
   }
 
   /**
-   * A guest that has leases on this host, or that is down.
+   * A guest of the cluster. A host without high availability knows only its own guests.
    *
-   * @param host the name of the host that has the guest, or with which the guest was lost
+   * @param host the name of the host that has the guest, or that had it last
+   * @param isProtected whether leases protect all its writable disks from split brain
+   * @param failoverAt when the guest is going to be started on another host, if that is known
+   * @param cause explains the state, or why the guest cannot fail over; may be empty
    */
-  public record Guest(String name, State state, String host) {
-    /** What is known of a guest. */
+  public record Guest(
+      String name,
+      State state,
+      String host,
+      boolean isProtected,
+      Ha ha,
+      Optional<Instant> failoverAt,
+      String cause) {
+    /** The states of a guest (docs/restarts.md). */
     public enum State {
-      /** The guest holds leases on this host. It may be running or paused. */
-      ACTIVE,
-      /** The guest was lost with its host, and failover has not restarted it. */
-      DOWN
+      /** The guest runs on a live host. */
+      RUNNING,
+      /** The guest has a process and its leases, but its CPUs are stopped. */
+      PAUSED,
+      /** The guest was stopped on purpose. */
+      STOPPED,
+      /** The guest is being restarted, or will be when its unresponsive host counts as dead. */
+      FAILING_OVER,
+      /** Nothing proves yet that the guest has ended on its unresponsive host. */
+      WAITING_FOR_FENCING,
+      /** The guest was stopped with its host, which still has time to come back. */
+      WAITING_FOR_HOST,
+      /** The guest has crashed or was lost, and is not restarted. */
+      FAILED,
+      /** The guest's host is unresponsive, or this host cannot read the storage. */
+      UNKNOWN,
+      /** The guest has a process on this host, but no record that tells more. */
+      ACTIVE
+    }
+
+    /** Whether a guest has high availability. */
+    public enum Ha {
+      /** The guest is not restarted. */
+      OFF,
+      /** The guest is restarted when it crashes, and fails over when its host dies. */
+      ON,
+      /** High availability is on, but no other host could start the guest now. */
+      BLOCKED
+    }
+
+    /** Returns this guest with another cause. */
+    public Guest because(String other) {
+      return new Guest(name, state, host, isProtected, ha, failoverAt, other);
+    }
+
+    private Guest unprotected() {
+      return new Guest(name, state, host, false, ha, failoverAt, cause);
     }
   }
+
+  /**
+   * A host that has taken part in failover, and is gone without having been retired.
+   *
+   * @param since about when it was last known to run
+   */
+  public record OfflineHost(String name, Instant since) {}
 
   /** Copies the lists. */
   public Report {
     hosts = List.copyOf(hosts);
+    offline = List.copyOf(offline);
     stores = List.copyOf(stores);
     outages = List.copyOf(outages);
     guests = List.copyOf(guests);
@@ -127,7 +184,16 @@ public record Report(
 
   /** Collects the parts of a report from the services of a daemon. Not thread-safe. */
   public static final class Builder {
+    /** The kinds of problem that take the protection of a guest on this host away. */
+    private static final Set<ProblemKind> UNPROTECTED =
+        EnumSet.of(
+            ProblemKind.GUEST_WITHOUT_LEASES,
+            ProblemKind.SPLIT_BRAIN,
+            ProblemKind.GUEST_LACKS_LEASE);
+
     private final String hostName;
+    private final List<OfflineHost> offline = new ArrayList<>();
+    private final Set<String> active = new HashSet<>();
     private final List<Host> hosts = new ArrayList<>();
     private final List<StoreAddress> stores = new ArrayList<>();
     private final List<Outage> outages = new ArrayList<>();
@@ -174,15 +240,43 @@ public record Report(
 
     /** Adds a guest that holds leases on this host. */
     public void addActiveGuest(String name) {
-      guests.add(new Guest(name, Guest.State.ACTIVE, hostName));
+      active.add(name);
     }
 
-    /** Adds a problem. A guest that is down is added to the guests, too. */
+    /** Adds a guest that has a record. */
+    public void addGuest(Guest guest) {
+      guests.add(guest);
+    }
+
+    /** Adds a host that is offline. */
+    public void addOfflineHost(OfflineHost host) {
+      offline.add(host);
+    }
+
+    /** Adds a problem. */
     public void addProblem(Problem problem) {
       problems.add(problem);
-      if (problem.kind() == ProblemKind.GUEST_DOWN) {
-        guests.add(new Guest(problem.get(Field.GUEST), Guest.State.DOWN, problem.get(Field.HOST)));
-      }
+    }
+
+    /** Combines the guests that have records with what this host knows of its own guests. */
+    private List<Guest> allGuests() {
+      Set<String> unprotected =
+          problems.stream()
+              .filter(problem -> UNPROTECTED.contains(problem.kind()))
+              .map(problem -> problem.get(Field.GUEST))
+              .collect(Collectors.toSet());
+      Set<String> unrecorded = new HashSet<>(active);
+      unrecorded.addAll(unprotected);
+      guests.forEach(guest -> unrecorded.remove(guest.name()));
+      return Stream.concat(guests.stream(), unrecorded.stream().map(this::withoutRecord))
+          .map(guest -> unprotected.contains(guest.name()) ? guest.unprotected() : guest)
+          .sorted(Comparator.comparing(Guest::name))
+          .toList();
+    }
+
+    private Guest withoutRecord(String name) {
+      return new Guest(
+          name, Guest.State.ACTIVE, hostName, true, Guest.Ha.OFF, Optional.empty(), "");
     }
 
     /** Returns the report, with the guests sorted by name and the worst problems first. */
@@ -190,9 +284,10 @@ public record Report(
       return new Report(
           new ThisHost(hostName, obstacle, joinedBy, watchdogOff),
           hosts,
+          offline,
           stores,
           outages,
-          guests.stream().distinct().sorted(Comparator.comparing(Guest::name)).toList(),
+          allGuests(),
           problems.stream().sorted(Comparator.comparing(Problem::severity).reversed()).toList());
     }
   }

@@ -32,6 +32,10 @@ public final class ReportJson {
         .put("version", VERSION)
         .put("host", encodeThisHost(report.host()))
         .put("hosts", report.hosts(), ReportJson::encodeHost)
+        .put(
+            "offline_hosts",
+            report.offline(),
+            host -> new Json().put("name", host.name()).put("since", host.since()))
         .put("stores", report.stores(), store -> encodeStore(store, report))
         .put("outages", report.outages(), ReportJson::encodeOutage)
         .put("guests", report.guests(), ReportJson::encodeGuest)
@@ -54,6 +58,9 @@ public final class ReportJson {
       return new Report(
           parseThisHost(json.get("host", Json.class)),
           json.list("hosts", ReportJson::parseHost),
+          json.find("offline_hosts", List.class).isEmpty()
+              ? List.of()
+              : json.list("offline_hosts", ReportJson::parseOfflineHost),
           json.list("stores", ReportJson::parseStore),
           json.find("outages", List.class).isEmpty()
               ? List.of()
@@ -110,6 +117,11 @@ public final class ReportJson {
         json.get("room_mib", Number.class).longValue());
   }
 
+  private static Report.OfflineHost parseOfflineHost(Json json) {
+    return new Report.OfflineHost(
+        json.get("name", String.class), StoredTime.parse(json.get("since", String.class)));
+  }
+
   private static Json encodeStore(StoreAddress store, Report report) {
     return new Json()
         .put("path", store.path())
@@ -150,11 +162,16 @@ public final class ReportJson {
         json.find("announced_until", String.class).map(StoredTime::parse));
   }
 
-  private static Json encodeGuest(Report.Guest guest) {
+  /** Encodes one guest. */
+  public static Json encodeGuest(Report.Guest guest) {
     return new Json()
         .put("name", guest.name())
         .put("state", guest.state())
-        .put("host", guest.host());
+        .put("host", guest.host())
+        .put("protected", guest.isProtected())
+        .put("ha", guest.ha())
+        .put("failover_at", guest.failoverAt())
+        .put("cause", guest.cause());
   }
 
   /** Returns nothing for a guest in a state that this version does not know. */
@@ -163,7 +180,15 @@ public final class ReportJson {
         .map(
             state ->
                 new Report.Guest(
-                    json.get("name", String.class), state, json.get("host", String.class)));
+                    json.get("name", String.class),
+                    state,
+                    json.get("host", String.class),
+                    json.find("protected", Boolean.class).orElse(true),
+                    json.find("ha", String.class)
+                        .flatMap(_ -> json.constant("ha", Report.Guest.Ha.class))
+                        .orElse(Report.Guest.Ha.OFF),
+                    json.find("failover_at", String.class).map(StoredTime::parse),
+                    json.find("cause", String.class).orElse("")));
   }
 
   private static Json encodeProblem(Problem problem) {

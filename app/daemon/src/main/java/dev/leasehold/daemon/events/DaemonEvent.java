@@ -43,7 +43,7 @@ public record DaemonEvent(
    */
   public String about() {
     return switch (name) {
-      case HOST_SILENT, HOST_DEAD, HOST_FENCED, HOST_BACK, FENCE_FAILED ->
+      case HOST_SILENT, HOST_OFFLINE, HOST_DEAD, HOST_FENCED, HOST_BACK, FENCE_FAILED ->
           host(lockspace, String.valueOf(facts.get("host_id")));
       case HOLDER_KILLED, HOLDER_STUCK -> process(lockspace, String.valueOf(facts.get("pid")));
       // A key of its own, so that repeated kills of the process do not replace this event.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
+import dev.leasehold.cluster.Heartbeat;
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.ClockTime;
@@ -13,6 +15,7 @@ import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.TakeOver;
 import dev.leasehold.engine.holder.HolderSnapshot;
@@ -21,6 +24,8 @@ import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.Member;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
@@ -37,6 +42,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
@@ -67,6 +73,10 @@ public final class EventLog implements LeaseListener {
   /** The last event of each condition that is not over, by {@link DaemonEvent#about}. */
   private final SequencedMap<String, DaemonEvent> open = new LinkedHashMap<>();
 
+  /** The first and the last of this host's renewals without a gap, by the boot-time clock. */
+  private record OwnRenewals(long first, long last) {}
+
+  private final Map<Name, OwnRenewals> renewals = new ConcurrentHashMap<>();
   private final List<SlowQueue<DaemonEvent>> queues = new CopyOnWriteArrayList<>();
   private volatile Optional<LeaseManager> engine = Optional.empty();
   private int ofHosts;
@@ -242,6 +252,38 @@ public final class EventLog implements LeaseListener {
     if (isOpen(EventName.RENEWAL_FAILED, lockspace)) {
       forget(lockspace.toString());
     }
+    engine.ifPresent(manager -> noteUnresponsiveHosts(manager.lockspaces(), lockspace));
+  }
+
+  /**
+   * Tells of the hosts that are unresponsive, which the engine does only when their leases are
+   * lost. After a gap in this host's own renewals the others get time to renew, because the storage
+   * may have been away for all.
+   */
+  private void noteUnresponsiveHosts(Lockspaces lockspaces, Name lockspace) {
+    int ioTimeout = lockspaces.find(lockspace).map(LockspaceView::ioTimeout).orElse(1);
+    long now = clock.bootNanos();
+    long longestPause = Timing.longestPause(ioTimeout).toNanos();
+    OwnRenewals own =
+        renewals.merge(
+            lockspace,
+            new OwnRenewals(now, now),
+            (before, next) ->
+                now - before.last() > longestPause ? next : new OwnRenewals(before.first(), now));
+    for (HostView host : lockspaces.hostsIfKnown(lockspace)) {
+      Liveness liveness = Heartbeat.of(host, ioTimeout, now).liveness();
+      if (liveness == Liveness.UNRESPONSIVE && now - own.first() > longestPause) {
+        gone(lockspace, host);
+      } else if (liveness == Liveness.ALIVE && isOpen(EventName.HOST_SILENT, lockspace, host)) {
+        hostChanged(lockspace, host); // The engine has not seen it fail, and tells of no change.
+      }
+    }
+  }
+
+  private boolean isOpen(EventName name, Name lockspace, HostView host) {
+    return open(DaemonEvent.host(lockspace.toString(), Long.toString(host.hostId())))
+        .filter(before -> before.name() == name)
+        .isPresent();
   }
 
   private boolean isOpen(EventName name, Name lockspace) {
@@ -406,12 +448,12 @@ public final class EventLog implements LeaseListener {
   public void hostChanged(Name lockspace, HostView host) {
     String about = DaemonEvent.host(lockspace.toString(), Long.toString(host.hostId()));
     switch (host.state()) {
-      case FAIL, DEAD -> gone(lockspace, host);
+      case DEAD -> gone(lockspace, host);
       case FREE -> {
         if (HostNames.fencer(host.ownerName())
             .isPresent()) { // the old format marks a fenced host as free
           gone(lockspace, host);
-        } else {
+        } else if (!isOpen(EventName.HOST_OFFLINE, lockspace, host)) {
           forget(about);
         }
       }
@@ -422,8 +464,8 @@ public final class EventLog implements LeaseListener {
         }
         forget(about);
       }
-      case UNKNOWN -> {
-        // The host has not been watched long enough.
+      case UNKNOWN, FAIL -> {
+        // The renewals of this host find out which hosts are unresponsive.
       }
     }
   }
@@ -474,9 +516,18 @@ public final class EventLog implements LeaseListener {
                   + " started elsewhere")
               .formatted(Facts.name(host), successor(lockspace, host));
       addOfHost(EventName.HOST_DEAD, lockspace, Facts.host(host), words);
-    } else {
-      String words = Facts.name(host) + " shows no sign of life";
+    } else if (before.filter(event -> event.name() != EventName.HOST_OFFLINE).isEmpty()) {
+      String words =
+          Facts.name(host) + " is unresponsive: its heartbeat on the storage has stopped";
       addOfHost(EventName.HOST_SILENT, lockspace, Facts.host(host), words);
+    }
+  }
+
+  /** Records once that a host has left in order, and has not come back. */
+  public void hostOffline(Name lockspace, Member host, String name, String words) {
+    if (open(DaemonEvent.host(lockspace.toString(), Long.toString(host.hostId()))).isEmpty()) {
+      Map<String, Object> facts = Facts.host(host.hostId(), host.generation(), name);
+      addOfHost(EventName.HOST_OFFLINE, lockspace, facts, words);
     }
   }
 

@@ -47,12 +47,14 @@ public enum EventName {
   /** The watchdog will reset this host soon, and nothing can prevent that. */
   RESET_COMING(System.Logger.Level.ERROR, false),
   /** Another host is unresponsive. */
-  HOST_SILENT(System.Logger.Level.INFO, false),
+  HOST_SILENT(System.Logger.Level.WARNING, false),
+  /** Another host has left in order, and has not come back within the time for a reboot. */
+  HOST_OFFLINE(System.Logger.Level.WARNING, false),
   /** Another host is provably gone: its leases may be taken over. */
   HOST_DEAD(System.Logger.Level.WARNING, false),
   /** Another host is confirmed as fenced: its leases may be taken over. */
   HOST_FENCED(System.Logger.Level.WARNING, false),
-  /** A host that was dead or fenced has joined again. */
+  /** A host that was unresponsive, offline, dead or fenced renews its lease again. */
   HOST_BACK(System.Logger.Level.WARNING, true),
   /** {@code fence_command} has failed to fence a host. */
   FENCE_FAILED(System.Logger.Level.ERROR, false),

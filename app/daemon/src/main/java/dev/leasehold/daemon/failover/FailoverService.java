@@ -52,6 +52,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -76,7 +77,7 @@ public final class FailoverService implements Service {
   private static final Duration LAST_RECORDS = Duration.ofSeconds(20);
 
   private static final Duration KEY_CHECK = Duration.ofSeconds(3);
-  private static final Duration CHOICE = Duration.ofSeconds(2);
+  private static final Duration SURVEY = Duration.ofSeconds(2);
   private static final Duration OFFER = Duration.ofMinutes(1);
 
   private final DaemonContext context;
@@ -169,11 +170,15 @@ public final class FailoverService implements Service {
   }
 
   private static Problem problemOf(Restarter.DownGuest guest) {
-    return ProblemKind.GUEST_DOWN
-        .problem()
-        .with(Field.GUEST, guest.name())
-        .with(Field.HOST, guest.host())
-        .because(guest.cause());
+    Problem problem =
+        ProblemKind.GUEST_DOWN
+            .problem()
+            .with(Field.GUEST, guest.name())
+            .with(Field.HOST, guest.host())
+            .because(guest.cause());
+    return guest.end().isUnintended()
+        ? problem.with(Field.END, guest.end().name().toLowerCase(Locale.ROOT))
+        : problem;
   }
 
   /** A daemon that is to end starts no more guests, and keeps the records of those that run. */
@@ -229,6 +234,7 @@ public final class FailoverService implements Service {
     private final VirshStarts virsh;
     private final Restarter restarter;
     private final FailoverOutlook outlook;
+    private final ClusterOverview overview;
 
     /** When each machine made its last offer before this daemon was started. */
     private final Map<String, Instant> lastOffer = new ConcurrentHashMap<>();
@@ -246,7 +252,7 @@ public final class FailoverService implements Service {
     private List<String> keys = List.of();
 
     private Optional<ClusterKeyException> keyFault = Optional.empty();
-    private Optional<Long> choiceReadAt = Optional.empty();
+    private Optional<Long> surveyedAt = Optional.empty();
     private Optional<Long> keysReadAt = Optional.empty();
     private Verdicts offeredVerdicts = Verdicts.NONE;
     private volatile List<String> offeredKeys = List.of();
@@ -260,6 +266,7 @@ public final class FailoverService implements Service {
       this.virsh = new VirshStarts(context, config, own, () -> closed);
       this.outlook = new FailoverOutlook(context, config, store, hostRecords, lives, machine.id());
       this.restarter = new Restarter(this, machine.id(), config.restarts()::rank);
+      this.overview = new ClusterOverview(context, config, lives, ha, restarter);
     }
 
     void start() throws IOException {
@@ -276,6 +283,7 @@ public final class FailoverService implements Service {
 
     void report(Report.Builder report) {
       restarter.downGuests().forEach(guest -> report.addProblem(problemOf(guest)));
+      overview.report(report);
       keeper.problems().forEach(report::addProblem);
       refusals.forEach(report::addProblem);
       outlook.problems().forEach(report::addProblem);
@@ -419,12 +427,13 @@ public final class FailoverService implements Service {
     private boolean restart() throws IOException {
       Optional<Cluster> hosts = lives.cluster();
       if (hosts.isPresent() && !retired) {
-        if (isDue(choiceReadAt, CHOICE)) {
-          choiceReadAt = Optional.of(nanos());
-          ha.refresh();
-        }
         for (GuestRecord guest : restarter.look(hosts.get())) {
           Threads.start("leasehold-restart", () -> restarter.attempt(guest));
+        }
+        if (isDue(surveyedAt, SURVEY)) {
+          surveyedAt = Optional.of(nanos());
+          ha.refresh();
+          overview.update(store, hosts.get());
         }
       }
       return true;
@@ -721,12 +730,24 @@ public final class FailoverService implements Service {
 
     @Override
     public void settled(GuestRecord guest) {
-      String words = " does not wait for a restart any more: it was started, or is not to be";
-      tell(
-          EventName.GUEST_SETTLED,
-          guest,
-          Optional.empty(),
-          "guest " + guest.guest().name() + words);
+      String name = guest.guest().name();
+      String words =
+          newHostOf(guest)
+              .map(host -> "guest %s was started on host %s".formatted(name, host))
+              .orElse("the failover of guest " + name + " was cancelled");
+      tell(EventName.GUEST_SETTLED, guest, Optional.empty(), words);
+    }
+
+    /** Returns the host on which a lost guest has been started since; empty if none is known. */
+    private Optional<String> newHostOf(GuestRecord lost) {
+      try {
+        return store
+            .record(lost.uuid())
+            .filter(now -> !now.isForgotten() && !now.run().noted().equals(lost.run().noted()))
+            .map(now -> now.run().host());
+      } catch (IOException e) {
+        return Optional.empty();
+      }
     }
 
     private void tell(EventName name, GuestRecord guest, Optional<Long> down, String words) {

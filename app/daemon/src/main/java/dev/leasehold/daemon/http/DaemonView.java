@@ -5,6 +5,7 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.verdict.DaemonStanding;
@@ -82,7 +83,7 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
   }
 
   /** The state of this host, as {@code leasehold status} learns it at the socket. No I/O. */
-  DaemonStanding standing(EngineSnapshot state) {
+  DaemonStanding standing(EngineSnapshot state, Report own) {
     List<DaemonSpace> spaces =
         state.lockspaces().stream()
             .map(view -> DaemonSpace.of(view, clock().monotonicSeconds()))
@@ -102,7 +103,7 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
             List.of(),
             "",
             path,
-            Optional.of(context.report().get()),
+            Optional.of(own),
             0);
     return DaemonStanding.of(
         report,

@@ -36,6 +36,7 @@ import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 
 /**
@@ -61,6 +62,14 @@ final class Metrics implements LeaseListener {
       gauge(
           "leasehold_guests_down",
           "Guests that were lost with their host, and that this one does not start.");
+  private final Gauge guests =
+      gauge("leasehold_guests", "Guests of the cluster by their state.", "state");
+  private final Gauge guestsBlocked =
+      gauge(
+          "leasehold_guests_without_failover",
+          "Guests with high availability that no other host could start now.");
+  private final Gauge offline =
+      gauge("leasehold_host_offline", "1 for each host that is gone, and was not retired.", "host");
   private final Gauge joined =
       gauge("leasehold_lockspace_joined", "1 if joined, 0 while joining or leaving.", "lockspace");
   private final Gauge ioTimeout =
@@ -204,7 +213,8 @@ final class Metrics implements LeaseListener {
     List.of(joined, ioTimeout, remaining, age, readTime, writeTime, hosts, missing, leases)
         .forEach(Gauge::clear);
     watchdog.set(state.watchdogProtects() ? 1 : 0);
-    DaemonStanding standing = daemon.standing(state);
+    Report report = daemon.context().report().get();
+    DaemonStanding standing = daemon.standing(state, report);
     isProtected.set(standing.verdict(daemon.clock().wallTime()).isAlarming() ? 0 : 1);
     guestsDown.set(
         (double)
@@ -218,7 +228,8 @@ final class Metrics implements LeaseListener {
       leases.labelValues(lease.where().id().lockspace().toString(), mode).inc();
     }
     holders.set(state.resources().holders().size());
-    setOutages(daemon.context().report().get());
+    setOutages(report);
+    setGuests(report);
     jvm();
     ByteArrayOutputStream text = new ByteArrayOutputStream();
     try {
@@ -257,6 +268,17 @@ final class Metrics implements LeaseListener {
     daemon.named(view, seen, lockspaces).stream()
         .filter(host -> host.isSilent() && host.successor(seen).isEmpty())
         .forEach(host -> missing.labelValues(lockspace, host.name(), host.state().text()).set(1));
+  }
+
+  private void setGuests(Report report) {
+    for (Report.Guest.State state : Report.Guest.State.values()) {
+      long count = report.guests().stream().filter(guest -> guest.state() == state).count();
+      guests.labelValues(state.name().toLowerCase(Locale.ROOT)).set((double) count);
+    }
+    guestsBlocked.set(
+        (double) report.guests().stream().filter(it -> it.ha() == Report.Guest.Ha.BLOCKED).count());
+    offline.clear();
+    report.offline().forEach(host -> offline.labelValues(host.name()).set(1));
   }
 
   private void setOutages(Report report) {

@@ -8,6 +8,9 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
+import dev.leasehold.console.report.GuestText;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.console.report.ReportJson;
 import dev.leasehold.daemon.http.RemoteLeaseScanner.HolderState;
 import dev.leasehold.daemon.http.RemoteLeaseScanner.RemoteLease;
 import dev.leasehold.daemon.journal.LossReport;
@@ -45,6 +48,7 @@ final class StatusPage {
   private final List<RemoteLease> others;
   private final int leftOut;
   private final EngineSnapshot state;
+  private final Report report;
   private final DaemonStanding standing;
   private final Instant now;
   private final Map<Name, List<SeenHost>> hosts = new LinkedHashMap<>();
@@ -63,7 +67,8 @@ final class StatusPage {
     this.others = scanner.held();
     this.leftOut = scanner.leftOut();
     this.state = daemon.manager().state();
-    this.standing = daemon.standing(state);
+    this.report = daemon.context().report().get();
+    this.standing = daemon.standing(state, report);
     this.now = daemon.clock().wallTime();
     for (LockspaceView view : state.lockspaces()) {
       List<SeenHost> all = daemon.hosts(view);
@@ -110,6 +115,8 @@ final class StatusPage {
             .put("watchdog_protects", standing.disks().watchdog().isSound())
             .put("lockspaces", state.lockspaces(), this::lockspace)
             .put("hosts_left_out", hostsLeftOut)
+            .put("offline_hosts", report.offline(), this::offlineHost)
+            .put("guests", report.guests(), this::guest)
             .put("leases", leases())
             .put("leases_of_others", others, StatusPage::other)
             .put("lease_files_left_out", leftOut)
@@ -118,6 +125,17 @@ final class StatusPage {
                 "events",
                 daemon.context().events().last(),
                 event -> event.json().put("clock", ClockTime.of(event.at(), now))));
+  }
+
+  private Json offlineHost(Report.OfflineHost host) {
+    return new Json().put("name", host.name()).put("since", ClockTime.of(host.since(), now));
+  }
+
+  private Json guest(Report.Guest guest) {
+    return ReportJson.encodeGuest(guest)
+        .put("state_words", GuestText.state(guest, now))
+        .put("disks_words", GuestText.disks(guest))
+        .put("ha_words", GuestText.ha(guest));
   }
 
   /** The verdict at the top of the page. */

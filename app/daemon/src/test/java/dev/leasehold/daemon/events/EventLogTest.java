@@ -263,8 +263,6 @@ class EventLogTest {
         " lockspace=\"LS\" host_id=2 generation=7 host=\"kvm2\" msg=\"host kvm2 (host id 2) ";
     assertThat(lines())
         .containsExactly(
-            "INFO event=host_silent" + host + "shows no sign of life\"",
-            "INFO event=host_silent" + host + "shows no sign of life\"",
             "WARNING event=host_dead"
                 + host
                 + "is dead, and its disks are free; make sure that it is off before its guests are"

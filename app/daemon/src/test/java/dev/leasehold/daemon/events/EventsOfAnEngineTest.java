@@ -140,7 +140,7 @@ class EventsOfAnEngineTest {
     try (LeaseSession session = second.session(HolderLabel.guest("web1", Optional.empty()))) {
       session.acquire(web1(after));
       String host = "lockspace=\"LS\" host_id=2 generation=1 host=\"kvm2\" msg=";
-      await("INFO event=host_silent " + host);
+      await("WARNING event=host_silent " + host);
       await("WARNING event=host_dead " + host);
       await(
           "INFO event=lease_taken_over lockspace=\"LS\" lease=\"web1\" file=\""

@@ -170,7 +170,7 @@ class GuestsRunAgainTest {
         lab, "a", "snapshot-create-as snap --disk-only --no-metadata --diskspec vda,file=" + newer);
     virsh(lab, "a", "attach-disk snap " + plugged + " vdb --live");
     await(() -> lab.leasehold("b", "guests", "snap", "--xml").output().contains(plugged));
-    await(() -> lab.leasehold("b", "guests", "off").output().contains("stays down: shut off"));
+    await(() -> lab.leasehold("b", "guests", "off").output().contains("stopped"));
     String linked = behindLink(lab, guest(lab, "linked", "", "a"));
     virsh(lab, "a", "start linked");
     lab.on("a", "ln", "-sf", "/no/such/file", linked).succeeded();

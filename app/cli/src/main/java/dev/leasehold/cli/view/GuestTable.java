@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.report.GuestText;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.console.report.Report.Guest;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/** The table of the cluster's guests, as {@code status} and {@code guests} print it. */
+public final class GuestTable {
+  private GuestTable() {}
+
+  /** Returns the table of these guests; empty if there are none. */
+  public static Optional<String> of(List<Guest> guests, Instant now) {
+    Table table = new Table("GUEST", "STATE", "HOST", "DISKS", "HA");
+    for (Guest guest : guests) {
+      table.row(
+          guest.name(),
+          GuestText.state(guest, now),
+          guest.host(),
+          GuestText.disks(guest),
+          GuestText.ha(guest) + (guest.cause().isEmpty() ? "" : "  (" + guest.cause() + ")"));
+    }
+    return table.text();
+  }
+
+  /**
+   * Returns the part of {@code status}, which is empty on a host that keeps no records of guests.
+   *
+   * @param all whether stopped guests are listed, and not only counted
+   */
+  static String inStatus(Report report, boolean all, Instant now) {
+    if (report.guests().stream().allMatch(guest -> guest.state() == Guest.State.ACTIVE)) {
+      return "";
+    }
+    List<Guest> shown =
+        report.guests().stream().filter(it -> all || it.state() != Guest.State.STOPPED).toList();
+    int stopped = report.guests().size() - shown.size();
+    return "\n"
+        + of(shown, now).orElse("")
+        + (stopped == 0 ? "" : "stopped guests: %d; --all lists them\n".formatted(stopped));
+  }
+}

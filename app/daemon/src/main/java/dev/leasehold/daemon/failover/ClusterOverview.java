@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.console.report.Report.Guest;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.engine.HostState;
+import dev.leasehold.guests.failover.FailoverFacts;
+import dev.leasehold.guests.failover.FailoverForecast;
+import dev.leasehold.guests.failover.FailoverObstacle;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.GuestStore.Offer;
+import dev.leasehold.guests.failover.HostLives;
+import dev.leasehold.guests.failover.Placement;
+import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.guests.failover.Restarter.Life;
+import dev.leasehold.lease.Member;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.HostNames;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/**
+ * Reports the states of all guests of the cluster, and the hosts that are offline. It answers from
+ * what {@link #update} has read last, so a report never waits for the storage. Thread-safe.
+ */
+final class ClusterOverview {
+  /** After this long without an update, the states of guests count as unknown. */
+  private static final Duration STALE = Duration.ofSeconds(30);
+
+  private final DaemonContext context;
+  private final LeaseholdConfig config;
+  private final HostLives lives;
+  private final HaChoice ha;
+  private final Restarter restarter;
+  private volatile Optional<Seen> last = Optional.empty();
+
+  /**
+   * The cluster at one moment.
+   *
+   * @param offline the last offers of the hosts that are gone, and have not come back
+   * @param at by the boot-time clock, in nanoseconds
+   */
+  private record Seen(FailoverFacts facts, Restarter.Cluster hosts, List<Offer> offline, long at) {}
+
+  ClusterOverview(
+      DaemonContext context,
+      LeaseholdConfig config,
+      HostLives lives,
+      HaChoice ha,
+      Restarter restarter) {
+    this.context = context;
+    this.config = config;
+    this.lives = lives;
+    this.ha = ha;
+    this.restarter = restarter;
+  }
+
+  /** Reads the records, and tells of each host that has not come back from a reboot in time. */
+  void update(GuestStore store, Restarter.Cluster hosts) throws IOException {
+    Instant now = context.clock().wallTime();
+    FailoverFacts facts =
+        new FailoverFacts(
+            store.records(),
+            store.offers(),
+            store.policies(),
+            member -> !hosts.life(member).isOver(),
+            config.restarts()::rank,
+            now);
+    List<Offer> offline =
+        facts.offers().stream()
+            .filter(offer -> hosts.life(offer.member()).isOver() && !isBack(offer))
+            .toList();
+    last = Optional.of(new Seen(facts, hosts, offline, context.clock().bootNanos()));
+    for (Offer host : offline) {
+      if (hosts.life(host.member()) == Life.LEFT
+          && !facts.policyOf(host.machine()).drained()
+          && host.at().plus(config.maintenance().rebootWait()).plusSeconds(60).isBefore(now)) {
+        context
+            .events()
+            .hostOffline(
+                FailoverService.LOCKSPACE,
+                host.member(),
+                host.host(),
+                ProblemText.sentence(problemOf(host)));
+      }
+    }
+  }
+
+  /**
+   * Whether a live host has the name of an offer. It may have come back without making a new one.
+   */
+  private boolean isBack(Offer offer) {
+    return context.manager().lockspaces().hostsIfKnown(FailoverService.LOCKSPACE).stream()
+        .filter(host -> host.state() == HostState.LIVE || host.state() == HostState.UNKNOWN)
+        .anyMatch(host -> HostNames.mayBeOf(host.ownerName().toString(), offer.host()));
+  }
+
+  /** Adds the guests and the offline hosts to a report. */
+  void report(Report.Builder report) {
+    last.ifPresent(seen -> report(seen, report));
+  }
+
+  private void report(Seen seen, Report.Builder report) {
+    FailoverFacts facts = seen.facts();
+    List<GuestRecord> records = facts.records().stream().filter(it -> !it.isForgotten()).toList();
+    if (context.clock().bootNanos() - seen.at() > STALE.toNanos()) {
+      records.forEach(record -> report.addGuest(GuestStates.unknown(record, hasHa(record))));
+      return;
+    }
+    FailoverForecast forecast = new FailoverForecast(facts);
+    List<Guest> guests =
+        records.stream()
+            .map(record -> GuestStates.of(record, known(record, seen.hosts(), forecast)))
+            .toList();
+    guests.forEach(report::addGuest);
+    comingFailovers(guests).forEach(report::addProblem);
+    for (Offer host : seen.offline()) {
+      report.addOfflineHost(new Report.OfflineHost(host.host(), host.at()));
+      if (!facts.policyOf(host.machine()).drained()) {
+        report.addProblem(problemOf(host));
+      }
+    }
+  }
+
+  private boolean hasHa(GuestRecord record) {
+    return ha.isOn(record.uuid(), record.guest().autostart());
+  }
+
+  private GuestStates.Known known(
+      GuestRecord record, Restarter.Cluster hosts, FailoverForecast forecast) {
+    Member host = record.run().member();
+    Life life = hosts.life(host);
+    return new GuestStates.Known(
+        hasHa(record),
+        life == Life.SILENT && isOnlyLate(host) ? Life.LIVES : life,
+        lives.freeAt(host).map(this::wallTimeOf),
+        forecast
+            .choice(record.uuid())
+            .filter(choice -> !choice.isPending())
+            .flatMap(Placement.Choice::obstacle)
+            .map(FailoverObstacle::cause),
+        restarter.lost(record.uuid()));
+  }
+
+  /** Whether a host has missed no more renewals than a healthy one does on slow storage. */
+  private boolean isOnlyLate(Member host) {
+    Instant limit = context.clock().wallTime().minus(Timing.longestPause(config.ioTimeout()));
+    return lives.lastHeartbeat(host).filter(limit::isBefore).isPresent();
+  }
+
+  private Instant wallTimeOf(long bootNanos) {
+    Instant at = context.clock().wallTime().plusNanos(bootNanos - context.clock().bootNanos());
+    return at.truncatedTo(ChronoUnit.SECONDS);
+  }
+
+  /** One problem for each host whose guests are going to fail over at a known time. */
+  private static List<Problem> comingFailovers(List<Guest> guests) {
+    return guests.stream()
+        .filter(guest -> guest.failoverAt().isPresent())
+        .collect(Collectors.groupingBy(Guest::host, TreeMap::new, Collectors.toList()))
+        .values()
+        .stream()
+        .map(ClusterOverview::comingFailover)
+        .toList();
+  }
+
+  private static Problem comingFailover(List<Guest> ofOneHost) {
+    HolderNames names = new HolderNames();
+    ofOneHost.forEach(guest -> names.addGuest(guest.name()));
+    Guest first = ofOneHost.getFirst();
+    return ProblemKind.FAILOVER_COMING
+        .problem()
+        .with(Field.HOST, first.host())
+        .with(Field.HOLDER, names.words())
+        .with(Field.UNTIL, first.failoverAt().orElseThrow())
+        .because(
+            first.state() == Guest.State.WAITING_FOR_HOST ? "was shut down" : "is unresponsive");
+  }
+
+  private static Problem problemOf(Offer host) {
+    return ProblemKind.HOST_OFFLINE
+        .problem()
+        .with(Field.HOST, host.host())
+        .with(Field.SINCE, host.at().truncatedTo(ChronoUnit.SECONDS));
+  }
+}

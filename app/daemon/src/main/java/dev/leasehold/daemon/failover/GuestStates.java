@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.console.report.Report.Guest;
+import dev.leasehold.console.report.Report.Guest.Ha;
+import dev.leasehold.console.report.Report.Guest.State;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestRecord.End;
+import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.guests.failover.Restarter.Life;
+import dev.leasehold.ondisk.ShellWord;
+import java.time.Instant;
+import java.util.Optional;
+
+/** Decides in which of the named states a guest is (docs/restarts.md). Does no I/O. */
+final class GuestStates {
+  private GuestStates() {}
+
+  /**
+   * What is known of a guest beside its record.
+   *
+   * @param life of the guest's host; {@code SILENT} only if that host is unresponsive
+   * @param freeAt when the leases of that unresponsive host expire
+   * @param obstacle why the guest could not fail over, as long as its host is not gone
+   * @param lost present while the restarter takes the guest for lost
+   */
+  record Known(
+      boolean hasHa,
+      Life life,
+      Optional<Instant> freeAt,
+      Optional<String> obstacle,
+      Optional<Restarter.Lost> lost) {}
+
+  /** A state, with the time of a coming failover and an explanation if there are any. */
+  private record Outlook(State state, Optional<Instant> failoverAt, String cause) {
+    Outlook(State state, String cause) {
+      this(state, Optional.empty(), cause);
+    }
+  }
+
+  /** Returns the row of a guest. */
+  static Guest of(GuestRecord record, Known known) {
+    Outlook outlook = outlook(record, known);
+    Ha ha = !known.hasHa() ? Ha.OFF : known.obstacle().isPresent() ? Ha.BLOCKED : Ha.ON;
+    return row(record, ha, outlook);
+  }
+
+  /** Returns the row of a guest while this host cannot read the records. */
+  static Guest unknown(GuestRecord record, boolean hasHa) {
+    State state = record.run().end() == End.ON_PURPOSE ? State.STOPPED : State.UNKNOWN;
+    return row(record, hasHa ? Ha.ON : Ha.OFF, new Outlook(state, ""));
+  }
+
+  private static Guest row(GuestRecord record, Ha ha, Outlook outlook) {
+    return new Guest(
+        record.guest().name(),
+        outlook.state(),
+        record.run().host(),
+        record.isProtected(),
+        ha,
+        outlook.failoverAt(),
+        outlook.cause());
+  }
+
+  private static Outlook outlook(GuestRecord record, Known known) {
+    End end = record.run().end();
+    if (known.lost().isPresent()) {
+      return ofLost(record, known.life(), known.lost().get());
+    }
+    if (end == End.NONE && !record.tried()) {
+      if (known.life() == Life.LIVES) {
+        State state = record.run().paused() ? State.PAUSED : State.RUNNING;
+        return new Outlook(state, known.obstacle().orElse(""));
+      }
+      if (known.life() == Life.SILENT) {
+        return onUnresponsiveHost(record, known);
+      }
+    }
+    if (record.guest().wanted() || end == End.ON_PURPOSE || end.isMaintenance()) {
+      return new Outlook(State.STOPPED, "");
+    }
+    String loss = end == End.CRASHED ? "its QEMU has crashed" : "it was lost with its host";
+    return new Outlook(
+        State.FAILED, loss + (known.hasHa() ? " without failover" : "") + "; start it by hand");
+  }
+
+  private static Outlook onUnresponsiveHost(GuestRecord record, Known known) {
+    if (record.wantsFailover() && known.obstacle().isEmpty() && record.run().watchdog()) {
+      return new Outlook(State.FAILING_OVER, known.freeAt(), "its host is unresponsive");
+    }
+    if (record.wantsFailover() && !record.run().watchdog()) {
+      return needsFencing(record);
+    }
+    return new Outlook(
+        State.UNKNOWN,
+        "its host is unresponsive" + known.obstacle().map(cause -> "; " + cause).orElse(""));
+  }
+
+  private static Outlook ofLost(GuestRecord record, Life life, Restarter.Lost lost) {
+    if (life == Life.DEAD
+        && record.run().end() == End.NONE
+        && !record.run().watchdog()
+        && !record.tried()) {
+      return needsFencing(record);
+    }
+    if (lost.obstacle().isPresent()) {
+      return new Outlook(State.FAILED, lost.obstacle().get());
+    }
+    return lost.waitsUntil().isPresent()
+        ? new Outlook(State.WAITING_FOR_HOST, lost.waitsUntil(), "its host was shut down")
+        : new Outlook(State.FAILING_OVER, "");
+  }
+
+  private static Outlook needsFencing(GuestRecord record) {
+    GuestRecord.Run run = record.run();
+    return new Outlook(
+        State.WAITING_FOR_FENCING,
+        "%s has no watchdog. Once its power is off, run: leasehold fenced %s"
+            .formatted(run.host(), ShellWord.ofHost(run.host(), run.member().hostId())));
+  }
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * The wanted and the real states of guests on two libvirt hosts: crashes, a migration, an older
+ * definition, a power cut, and a host that goes offline. The status page at each of those moments
+ * is left in {@code target/pages}, for a person to look at.
+ */
+@Tag("lab")
+class GuestStatesRuns {
+  private static final Duration LONG = Duration.ofMinutes(3);
+  private static final String CONF =
+      """
+      restart_guests = "autostart"
+      restart_reserve = 0
+      io_timeout = 4
+      watchdog_fire_timeout = 30
+      grace_period = 20
+      metrics_listen = "127.0.0.1:9654"
+      """;
+
+  @Test
+  void theClusterKnowsWhichGuestsShouldRun() throws Exception {
+    LibvirtLab.require();
+    try (LibvirtLab lab = LibvirtLab.up(Map.of("CONF_LINES", CONF, "WDMD_FIRE", "30"))) {
+      lab.explained(
+          () -> {
+            setUp(lab);
+            crashes(lab);
+            migration(lab);
+            powerCut(lab);
+          });
+    }
+  }
+
+  private static void setUp(LibvirtLab lab) {
+    lab.leasehold("a", "key", "new").succeeded();
+    String key = lab.leasehold("a", "key", "export").succeeded().output();
+    shell(lab, "b", "echo '%s' | %s key import".formatted(key, lab.leasehold()));
+    int number = 0;
+    for (String name : List.of("web", "plain", "chosen", "exempt")) {
+      number++;
+      lab.define(Map.of("DOMUUID", new UUID(1, number) + ""), "a", name, lab.disk(name + ".raw"));
+    }
+    lab.leasehold("a", "ha", "chosen", "on").succeeded();
+    virsh(lab, "a", "autostart web; autostart exempt; start web; start plain; start chosen");
+    virsh(lab, "a", "start exempt");
+    awaitRow(lab, "b", "exempt +running +laba +protected +on\n");
+    lab.leasehold("b", "ha", "exempt", "off").succeeded();
+    awaitRow(lab, "b", "exempt +running +laba +protected +off\n");
+    awaitRow(lab, "b", "chosen +running +laba +protected +on\n");
+    awaitRow(lab, "b", "plain +running +laba +protected +off\n");
+    virsh(lab, "a", "suspend plain");
+    awaitRow(lab, "b", "plain +paused +laba");
+    virsh(lab, "a", "resume plain");
+  }
+
+  private static void crashes(LibvirtLab lab) throws IOException {
+    virsh(lab, "a", "destroy chosen");
+    shell(lab, "a", "cd /run/libvirt/qemu; kill -9 $(cat web.pid) $(cat plain.pid)");
+    awaitLog(lab, "a", "the QEMU of guest web has crashed or was killed");
+    awaitLog(lab, "a", "guest web runs again");
+    awaitRow(lab, "b", "plain +failed +laba +protected +off +\\(its QEMU has crashed");
+    awaitRow(lab, "b", "chosen +stopped +laba");
+    assertThat(lab.state("a", "web")).isEqualTo("running");
+    assertThat(lab.state("a", "plain")).isEqualTo("shut off");
+    assertThat(lab.state("a", "chosen")).isEqualTo("shut off");
+    keepPage(lab, "crash");
+    virsh(lab, "a", "start chosen");
+  }
+
+  private static void migration(LibvirtLab lab) {
+    lab.run("migrate", "a", "web", "--persistent").succeeded();
+    awaitRow(lab, "a", "web +running +labb +protected +on\n");
+    await("web has autostart on b", () -> virsh(lab, "b", "dominfo web").contains("enable"));
+
+    virsh(lab, "b", "setmaxmem web 96M --config");
+    await(
+        "the record has the edit",
+        () -> lab.leasehold("a", "guests", "web", "--xml").output().contains(">98304<"));
+    lab.destroy("b", "web");
+    assertThat(lab.start("a", "web").failed().output())
+        .contains("is OLDER than the cluster's", "now has 96 MiB of memory");
+    shell(lab, "a", lab.leasehold() + " guests web --xml | virsh define /dev/stdin");
+    lab.startSoon("a", "web");
+    awaitRow(lab, "b", "web +running +laba +protected +on\n");
+  }
+
+  private static void powerCut(LibvirtLab lab) throws IOException {
+    lab.run("cut", "a").succeeded();
+    awaitRow(lab, "b", "web +failing over at [0-9:]+ +laba");
+    keepPage(lab, "failover");
+    assertThat(lab.leasehold("b", "status").output())
+        .contains("the failover of guests chosen and web begins at");
+    awaitLog(lab, "b", "event=host_silent");
+    awaitRow(lab, "b", "web +running +labb");
+    awaitRow(lab, "b", "chosen +running +labb");
+    awaitRow(lab, "b", "exempt +failed +laba");
+    assertThat(virsh(lab, "b", "list --name")).doesNotContain("exempt", "plain");
+    assertThat(lab.leasehold("b", "status").output()).contains("host laba is offline since");
+    keepPage(lab, "offline");
+  }
+
+  private static void keepPage(LibvirtLab lab, String name) throws IOException {
+    String fetch =
+        "import urllib.request as u; print(u.urlopen('http://127.0.0.1:9654/').read().decode())";
+    Path pages = Files.createDirectories(Path.of("target", "pages"));
+    Files.writeString(
+        pages.resolve(name + ".html"), lab.on("b", "python3", "-c", fetch).succeeded().output());
+    Files.writeString(pages.resolve(name + ".txt"), lab.leasehold("b", "status").output());
+  }
+
+  private static void shell(LibvirtLab lab, String host, String script) {
+    lab.on(host, "sh", "-ec", script).succeeded();
+  }
+
+  private static String virsh(LibvirtLab lab, String host, String commands) {
+    String said = lab.virsh(host, commands).succeeded().output();
+    assertThat(said).doesNotContain("error:");
+    return said;
+  }
+
+  private static void awaitRow(LibvirtLab lab, String host, String row) {
+    Pattern pattern = Pattern.compile(row);
+    await(
+        "host " + host + " shows: " + row,
+        () -> pattern.matcher(lab.leasehold(host, "guests").output()).find());
+  }
+
+  private static void awaitLog(LibvirtLab lab, String host, String words) {
+    await("host " + host + " says: " + words, () -> lab.log(host).contains(words));
+  }
+
+  private static void await(String what, BooleanSupplier condition) {
+    eventually(
+        what,
+        LONG,
+        () -> {
+          LibvirtLab.pause(1500);
+          return condition.getAsBoolean();
+        });
+  }
+}
