@@ -191,6 +191,7 @@ class HttpServiceTest {
         .forEach(line -> real.add(line.split(" ")[2]));
     real.add("leasehold_renewals_total");
     real.add("leasehold_host_missing"); // there only if one is
+    real.add("leasehold_host_offline"); // likewise
     // These are there only for the stores of guests; StorageOutageRuns sees their values.
     real.addAll(
         List.of(

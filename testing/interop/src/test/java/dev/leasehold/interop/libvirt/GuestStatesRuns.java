@@ -57,8 +57,8 @@ class GuestStatesRuns {
       number++;
       lab.define(Map.of("DOMUUID", new UUID(1, number) + ""), "a", name, lab.disk(name + ".raw"));
     }
-    lab.leasehold("a", "ha", "chosen", "on").succeeded();
     virsh(lab, "a", "autostart web; autostart exempt; start web; start plain; start chosen");
+    lab.leasehold("a", "ha", "chosen", "on").succeeded();
     virsh(lab, "a", "start exempt");
     awaitRow(lab, "b", "exempt +running +laba +protected +on\n");
     lab.leasehold("b", "ha", "exempt", "off").succeeded();
