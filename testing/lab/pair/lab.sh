@@ -23,6 +23,7 @@
 #
 # Environment (all optional):
 #   LAB            state directory             (default /tmp/libvirt-lab)
+#   LAB_HOSTS      "a b c" adds a third host like b, which has no network (default "a b")
 #   LOCKD_CMD      lock daemon for lockd mode, run by sh inside the host; it must
 #                  create /run/libvirt/virtlockd-sock and stay in the foreground
 #                  (default /usr/sbin/virtlockd). LOCKD_CMD_A / LOCKD_CMD_B: per host
@@ -59,6 +60,7 @@ LAB=${LAB:-/tmp/libvirt-lab}
 SHARED=$LAB/shared
 VIRSH_TIMEOUT=${VIRSH_TIMEOUT:-600}
 DOMTYPE=${DOMTYPE:-qemu}
+HOSTS=${LAB_HOSTS:-a b}
 
 die() { echo "lab: $*" >&2; exit 1; }
 now() { date +%s.%N; }
@@ -84,8 +86,8 @@ deps() {
         procps strace
 }
 
-host_uuid() { case $1 in a) echo 11111111-aaaa-4aaa-8aaa-0000000000a1;; *) echo 22222222-bbbb-4bbb-8bbb-0000000000b2;; esac; }
-host_id()   { case $1 in a) echo 1;; *) echo 2;; esac; }
+host_uuid() { case $1 in a) echo 11111111-aaaa-4aaa-8aaa-0000000000a1;; c) echo 33333333-cccc-4ccc-8ccc-0000000000c3;; *) echo 22222222-bbbb-4bbb-8bbb-0000000000b2;; esac; }
+host_id()   { case $1 in a) echo 1;; c) echo 3;; *) echo 2;; esac; }
 
 mkhost() { # mkhost HOST MODE
     local h=$1 mode=$2 H=$LAB/$1 d
@@ -250,9 +252,9 @@ up() {
     mkdir -p "$LAB" && : > "$LAB/.libvirt-lab"
     mkdir -p "$SHARED/leases" "$SHARED/images" "$SHARED/lockd" "$SHARED/sockets"
     chmod 755 "$LAB" "$SHARED" "$SHARED/images"
-    mkhost a "$ma"; mkhost b "$mb"
-    for h in a b; do boot $h; done
-    for h in a b; do start_locks $h; done
+    mkhost a "$ma"; for h in ${HOSTS#a }; do mkhost $h "$mb"; done
+    for h in $HOSTS; do boot $h; done
+    for h in $HOSTS; do start_locks $h; done
     # Both in parallel, because with sanlock each blocks for the lockspace join.
     # Host b waits until host a has created and initialised the lockspace file:
     # the plugin's own creation is racy (set LAB_RACE=1 to see it).
@@ -263,7 +265,7 @@ up() {
             sleep 0.1
         done
     fi
-    ( start_svc b libvirtd ) || die "host b failed"
+    for m in ${HOSTS#a }; do ( start_svc $m libvirtd ) || die "host $m failed"; done
     wait $h || die "host a failed"
     echo "lab: up ($1), domain type $DOMTYPE"
 }
@@ -297,7 +299,7 @@ power_cut() { # power_cut HOST...
     for h in "$@"; do rm -f "$LAB/$h/pid" "$LAB/$h/unshare.pid"; done
 }
 down() {
-    power_cut a b
+    power_cut a b c
     [ -e "$LAB/.libvirt-lab" ] && rm -rf --one-file-system "$LAB"
     echo "lab: down"
 }

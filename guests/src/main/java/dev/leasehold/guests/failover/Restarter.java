@@ -40,8 +40,11 @@ import java.util.stream.Stream;
  * guest calls {@link #attempt}.
  */
 public final class Restarter {
-  /** The most guests that this host starts at the same time. */
-  static final int AT_ONCE = 3;
+  /**
+   * The most guests that this host starts at the same time. Each start occupies one of libvirt's 20
+   * worker threads, and waits more than it computes.
+   */
+  static final int AT_ONCE = 8;
 
   /** The most restarts of one guest within an hour. */
   public static final int MOST_RESTARTS = 3;

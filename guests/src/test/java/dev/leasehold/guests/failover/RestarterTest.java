@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** One rule each, as kvm2 sees the guests of kvm1. */
@@ -66,9 +67,11 @@ class RestarterTest implements Restarter.Site {
   @Test
   void aFewAtATimeInTheOrderThatIsSet() throws IOException {
     List.of("app", "db2", "web", "dns", "db1").forEach(name -> ran(SampleRecords.of(name)));
+    IntStream.range(0, Restarter.AT_ONCE).forEach(i -> ran(SampleRecords.of("worker" + i)));
     assertThat(look(Life.OFF))
         .extracting(it -> it.guest().name())
-        .containsExactly("dns", "db1", "db2");
+        .hasSize(Restarter.AT_ONCE)
+        .startsWith("dns", "db1", "db2", "app", "web");
     assertThat(look(Life.OFF)).isEmpty();
   }
 
@@ -315,10 +318,12 @@ class RestarterTest implements Restarter.Site {
 
   @Test
   void peopleAreToldIfLibvirtHangs() throws IOException {
-    List.of("a", "b", "c", "d").forEach(name -> ran(SampleRecords.of(name)));
-    assertThat(look(Life.OFF)).hasSize(3);
+    IntStream.rangeClosed(0, Restarter.AT_ONCE).forEach(i -> ran(SampleRecords.of("web" + i)));
+    assertThat(look(Life.OFF)).hasSize(Restarter.AT_ONCE);
     pass(140, Life.OFF);
-    assertThat(told).hasSize(4).allMatch(words -> words.contains("whether libvirt answers"));
+    assertThat(told)
+        .hasSize(Restarter.AT_ONCE + 1)
+        .allMatch(words -> words.contains("whether libvirt answers"));
   }
 
   @Test

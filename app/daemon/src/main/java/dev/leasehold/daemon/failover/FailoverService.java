@@ -22,6 +22,7 @@ import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
@@ -207,11 +208,17 @@ public final class FailoverService implements Service {
   }
 
   private void repeat(String name, Step step) {
+    repeat(name, step, context.tasks().newSignal());
+  }
+
+  /** Takes a step twice a second, and also whenever a signal is raised. */
+  private void repeat(String name, Step step, Tasks.Signal hurry) {
     Threads.start(
         "leasehold-" + name,
         () -> {
           boolean again = true;
           while (again && !closed) {
+            long seen = hurry.version();
             try {
               again = step.take();
               faults.remove(name);
@@ -220,7 +227,7 @@ public final class FailoverService implements Service {
             } catch (IOException | RuntimeException e) {
               fault(name, config.diskLeaseDir() + ": " + Reason.of(e));
             }
-            context.tasks().sleep(LOOK);
+            boolean _ = hurry.await(seen, LOOK);
           }
         });
   }
@@ -235,6 +242,11 @@ public final class FailoverService implements Service {
     private final Restarter restarter;
     private final FailoverOutlook outlook;
     private final ClusterOverview overview;
+
+    /**
+     * Lets the next start begin as soon as an earlier one has ended, or has gone to another host.
+     */
+    private final Tasks.Signal attemptEnded = context.tasks().newSignal();
 
     /** When each machine made its last offer before this daemon was started. */
     private final Map<String, Instant> lastOffer = new ConcurrentHashMap<>();
@@ -272,7 +284,7 @@ public final class FailoverService implements Service {
     void start() throws IOException {
       repeat("guests", this::lookHere);
       repeat("records", this::keepRecords);
-      repeat("restarts", this::restart);
+      repeat("restarts", this::restart, attemptEnded);
       List<String> marked = new ArrayList<>(virsh.takeAutostart());
       marked.sort(Comparator.comparingInt(config.restarts()::rank));
       Set<String> ran = ConcurrentHashMap.newKeySet();
@@ -428,7 +440,12 @@ public final class FailoverService implements Service {
       Optional<Cluster> hosts = lives.cluster();
       if (hosts.isPresent() && !retired) {
         for (GuestRecord guest : restarter.look(hosts.get())) {
-          Threads.start("leasehold-restart", () -> restarter.attempt(guest));
+          Threads.start(
+              "leasehold-restart",
+              () -> {
+                restarter.attempt(guest);
+                attemptEnded.raise();
+              });
         }
         if (isDue(surveyedAt, SURVEY)) {
           surveyedAt = Optional.of(nanos());

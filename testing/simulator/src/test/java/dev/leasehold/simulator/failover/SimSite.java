@@ -167,7 +167,9 @@ record SimSite(FailoverRun run, SimDaemon daemon) implements Restarter.Site {
         return Optional.empty();
       } catch (IOException | LeaseException e) {
         daemon.host().say("the restart of " + guest + " has failed: " + e.getMessage());
+        guest.awaitsPutBack(true);
         daemon.keeper().putBack(begun);
+        guest.awaitsPutBack(false);
         return Optional.of(String.valueOf(e.getMessage()));
       }
     }

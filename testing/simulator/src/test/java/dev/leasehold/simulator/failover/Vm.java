@@ -51,7 +51,7 @@ final class Vm {
   private int restarts;
   private Intent intent = Intent.STOPPED;
   private Optional<Qemu> last = Optional.empty();
-  private Optional<String> mishap = Optional.empty();
+  private boolean awaitsPutBack;
 
   /** How many hosts hold, or have held and still use, the claim to restart this guest. */
   private int claims;
@@ -104,7 +104,7 @@ final class Vm {
     }
     last = Optional.of(qemu);
     intent = Intent.RUNS;
-    mishap = Optional.empty();
+    awaitsPutBack = false;
   }
 
   /** A person begins to start or to migrate the guest. */
@@ -120,9 +120,9 @@ final class Vm {
     intent = running().isPresent() ? intent : Intent.OPEN;
   }
 
-  /** A fault has hit a failover at a moment for which the documents promise nothing. */
-  void suffers(String what) {
-    mishap = Optional.of(what);
+  /** A failed start may have replaced the record, which its host must then put back. */
+  void awaitsPutBack(boolean awaits) {
+    awaitsPutBack = awaits;
   }
 
   void claimed(int change) {
@@ -173,7 +173,7 @@ final class Vm {
     return intent == Intent.RUNS && running().isEmpty();
   }
 
-  /** Says which documented limit keeps a guest down that should run. */
+  /** Says which known limit keeps a guest down that should run. */
   Optional<String> excuse() {
     GuestRecord record = stored().orElseThrow();
     Qemu qemu = last.orElseThrow();
@@ -183,8 +183,8 @@ final class Vm {
     if (!record.guest().unfit().isEmpty()) {
       return Optional.of("its record was withdrawn");
     }
-    if (mishap.isPresent()) {
-      return mishap;
+    if (!qemu.isOf(record) && awaitsPutBack) {
+      return Optional.of("a start failed, and its host could not put the record back");
     }
     if (!qemu.isOf(record) && run.records().wasSetBack(uuid)) {
       return Optional.of("a late write has replaced its record");

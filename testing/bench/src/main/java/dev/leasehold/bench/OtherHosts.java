@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.bench;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.PromiseNetwork;
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestRecord.Run;
+import dev.leasehold.guests.failover.GuestRecord.Traits;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.Room;
+import dev.leasehold.guests.failover.Verdicts;
+import dev.leasehold.lease.Member;
+import dev.leasehold.linux.LinuxPorts;
+import dev.leasehold.linux.NoWatchdog;
+import dev.leasehold.ondisk.Name;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * Plays the other hosts of a large cluster for {@code testing/bench/ha}, in one process. Each joins
+ * with the real engine, publishes its record, and renews its offer once a minute. Their guests
+ * exist only as records, which are copies of the record of one real guest.
+ */
+public final class OtherHosts {
+  private static final Duration OFFER = Duration.ofMinutes(1);
+  private static final long ROOM_MIB = 256 << 10;
+
+  private final LinuxPorts ports = new LinuxPorts((_, failure) -> failure.printStackTrace());
+  private final String leases;
+  private final Path states;
+  private final GuestStore store;
+  private final List<Member> hosts = new ArrayList<>();
+
+  private OtherHosts(String leases, Path states) {
+    this.leases = leases;
+    this.states = states;
+    this.store = GuestStore.of(HostPorts.system(), StateDirectory.path(), leases);
+  }
+
+  /**
+   * Runs until it is killed, on a host that has joined and has the cluster key. Arguments: the
+   * lease directory, the first and the last host id, the number of guests, and a directory for the
+   * state of the hosts.
+   */
+  public static void main(String[] args) throws Exception {
+    OtherHosts others = new OtherHosts(args[0], Path.of(args[4]));
+    others.join(Integer.parseInt(args[1]), Integer.parseInt(args[2]));
+    others.addGuests(Integer.parseInt(args[3]));
+    System.out.println("ready");
+    others.offerForEver();
+  }
+
+  private void join(int firstId, int lastId) throws Exception {
+    List<Cluster> clusters = new ArrayList<>();
+    for (int id = firstId; id <= lastId; id++) {
+      String text =
+          """
+          disk_lease_dir = "%s"
+          host_id = %d
+          host_name = "%s"
+          restart_guests = "all"
+          watchdog_fire_timeout = %s
+          """
+              .formatted(leases, id, nameOf(id), System.getenv("WDMD_FIRE"));
+      LeaseholdConfig config =
+          ConfigFiles.of(
+                  ConfFile.parse("leasehold.conf", text.getBytes(StandardCharsets.UTF_8)),
+                  ConfFile.empty("qemu-sanlock.conf"))
+              .config();
+      Cluster cluster =
+          new Cluster(
+              ports.engine(EngineConfig.of(Name.of(nameOf(id))), new NoWatchdog()),
+              HostPorts.system(states.resolve(nameOf(id))),
+              ports.tasks(),
+              config,
+              () -> new HostFacts("bench", true, ROOM_MIB),
+              PromiseNetwork.NONE,
+              (_, line) -> System.out.println(line));
+      cluster.start();
+      clusters.add(cluster);
+      hosts.add(new Member(id, 1));
+    }
+    for (Cluster cluster : clusters) {
+      cluster.awaitPrimary();
+    }
+  }
+
+  private static String nameOf(long hostId) {
+    return "kvm" + hostId;
+  }
+
+  private void addGuests(int count) throws IOException {
+    GuestStore.Kept real = store.kept(store.records().getFirst().uuid()).orElseThrow();
+    for (int i = 0; i < count; i++) {
+      store.keep(copy(real.record(), "copy" + i, hosts.get(i % hosts.size())), real.archive());
+    }
+  }
+
+  private static GuestRecord copy(GuestRecord real, String name, Member host) {
+    Traits guest = real.guest();
+    Run run = real.run();
+    return new GuestRecord(
+        new Traits(
+            UUID.randomUUID(),
+            name,
+            guest.wanted(),
+            guest.definition(),
+            guest.memory(),
+            guest.disks(),
+            guest.network(),
+            guest.below(),
+            guest.former(),
+            guest.identities(),
+            guest.paths(),
+            guest.bound(),
+            guest.unfit(),
+            guest.digest()),
+        new Run(
+            nameOf(host.hostId()),
+            nameOf(host.hostId()),
+            host,
+            run.watchdog(),
+            run.fireTimeout(),
+            run.pid(),
+            run.since(),
+            run.noted(),
+            run.paused(),
+            run.end()),
+        real.leases(),
+        List.of(),
+        false,
+        Optional.empty());
+  }
+
+  private void offerForEver() throws IOException, InterruptedException {
+    Verdicts verdicts =
+        Verdicts.of(
+            store.records().stream()
+                .map(guest -> Verdicts.Verdict.on(guest, Optional.empty()))
+                .toList());
+    for (int turn = 0; ; turn++) {
+      Member host = hosts.get(turn % hosts.size());
+      String name = nameOf(host.hostId());
+      store.offer(
+          new GuestStore.Offer(
+              name, name, host, Instant.now(), Room.of(ROOM_MIB), false, verdicts, store.keyIds()));
+      Thread.sleep(OFFER.dividedBy(hosts.size()));
+    }
+  }
+}
