@@ -73,10 +73,13 @@ public final class EventLog implements LeaseListener {
   /** The last event of each condition that is not over, by {@link DaemonEvent#about}. */
   private final SequencedMap<String, DaemonEvent> open = new LinkedHashMap<>();
 
-  /** The first and the last of this host's renewals without a gap, by the boot-time clock. */
-  private record OwnRenewals(long first, long last) {}
+  /**
+   * The time in which this host judges the heartbeats of others, by the boot-time clock. After a
+   * gap in its own renewals they get time to renew, because the storage may have been away for all.
+   */
+  private record SteadyRenewals(long from, long until) {}
 
-  private final Map<Name, OwnRenewals> renewals = new ConcurrentHashMap<>();
+  private final Map<Name, SteadyRenewals> renewals = new ConcurrentHashMap<>();
   private final List<SlowQueue<DaemonEvent>> queues = new CopyOnWriteArrayList<>();
   private volatile Optional<LeaseManager> engine = Optional.empty();
   private int ofHosts;
@@ -256,23 +259,21 @@ public final class EventLog implements LeaseListener {
   }
 
   /**
-   * Tells of the hosts that are unresponsive, which the engine does only when their leases are
-   * lost. After a gap in this host's own renewals the others get time to renew, because the storage
-   * may have been away for all.
+   * Tells of the hosts that are unresponsive. The engine does so only when their leases are lost.
    */
   private void noteUnresponsiveHosts(Lockspaces lockspaces, Name lockspace) {
     int ioTimeout = lockspaces.find(lockspace).map(LockspaceView::ioTimeout).orElse(1);
     long now = clock.bootNanos();
     long longestPause = Timing.longestPause(ioTimeout).toNanos();
-    OwnRenewals own =
-        renewals.merge(
-            lockspace,
-            new OwnRenewals(now, now),
-            (before, next) ->
-                now - before.last() > longestPause ? next : new OwnRenewals(before.first(), now));
+    renewals.merge(
+        lockspace,
+        new SteadyRenewals(now, now + longestPause),
+        (before, next) ->
+            new SteadyRenewals(
+                now > before.until() ? now + longestPause : before.from(), next.until()));
     for (HostView host : lockspaces.hostsIfKnown(lockspace)) {
       Liveness liveness = Heartbeat.of(host, ioTimeout, now).liveness();
-      if (liveness == Liveness.UNRESPONSIVE && now - own.first() > longestPause) {
+      if (liveness == Liveness.UNRESPONSIVE) {
         gone(lockspace, host);
       } else if (liveness == Liveness.ALIVE && isOpen(EventName.HOST_SILENT, lockspace, host)) {
         hostChanged(lockspace, host); // The engine has not seen it fail, and tells of no change.
@@ -448,7 +449,7 @@ public final class EventLog implements LeaseListener {
   public void hostChanged(Name lockspace, HostView host) {
     String about = DaemonEvent.host(lockspace.toString(), Long.toString(host.hostId()));
     switch (host.state()) {
-      case DEAD -> gone(lockspace, host);
+      case FAIL, DEAD -> gone(lockspace, host);
       case FREE -> {
         if (HostNames.fencer(host.ownerName())
             .isPresent()) { // the old format marks a fenced host as free
@@ -464,8 +465,8 @@ public final class EventLog implements LeaseListener {
         }
         forget(about);
       }
-      case UNKNOWN, FAIL -> {
-        // The renewals of this host find out which hosts are unresponsive.
+      case UNKNOWN -> {
+        // The host has not been watched long enough.
       }
     }
   }
@@ -516,11 +517,18 @@ public final class EventLog implements LeaseListener {
                   + " started elsewhere")
               .formatted(Facts.name(host), successor(lockspace, host));
       addOfHost(EventName.HOST_DEAD, lockspace, Facts.host(host), words);
-    } else if (before.filter(event -> event.name() != EventName.HOST_OFFLINE).isEmpty()) {
+    } else if (before.filter(event -> event.name() != EventName.HOST_OFFLINE).isEmpty()
+        && renewsSteadily(lockspace)) {
       String words =
           Facts.name(host) + " is unresponsive: its heartbeat on the storage has stopped";
       addOfHost(EventName.HOST_SILENT, lockspace, Facts.host(host), words);
     }
+  }
+
+  private boolean renewsSteadily(Name lockspace) {
+    SteadyRenewals steady = renewals.get(lockspace);
+    long now = clock.bootNanos();
+    return steady == null || (now >= steady.from() && now <= steady.until());
   }
 
   /** Records once that a host has left in order, and has not come back. */

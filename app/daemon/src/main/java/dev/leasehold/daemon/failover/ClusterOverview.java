@@ -47,6 +47,10 @@ final class ClusterOverview {
   private final HaChoice ha;
   private final Restarter restarter;
   private volatile Optional<Seen> last = Optional.empty();
+  private Optional<Forecast> lastForecast = Optional.empty();
+
+  /** The forecast for the facts of one moment. */
+  private record Forecast(Instant at, FailoverForecast result) {}
 
   /**
    * The cluster at one moment.
@@ -121,7 +125,7 @@ final class ClusterOverview {
       records.forEach(record -> report.addGuest(GuestStates.unknown(record, hasHa(record))));
       return;
     }
-    FailoverForecast forecast = new FailoverForecast(facts);
+    FailoverForecast forecast = forecastOf(facts);
     List<Guest> guests =
         records.stream()
             .map(record -> GuestStates.of(record, known(record, seen.hosts(), forecast)))
@@ -134,6 +138,16 @@ final class ClusterOverview {
         report.addProblem(problemOf(host));
       }
     }
+  }
+
+  /** A forecast is costly in a large cluster, so it is made only for a report, and then kept. */
+  private synchronized FailoverForecast forecastOf(FailoverFacts facts) {
+    Forecast made =
+        lastForecast
+            .filter(it -> it.at().equals(facts.now()))
+            .orElseGet(() -> new Forecast(facts.now(), new FailoverForecast(facts)));
+    lastForecast = Optional.of(made);
+    return made.result();
   }
 
   private boolean hasHa(GuestRecord record) {

@@ -261,13 +261,21 @@ class EventLogTest {
     events.hostChanged(LS, host(HostState.LIVE));
     String host =
         " lockspace=\"LS\" host_id=2 generation=7 host=\"kvm2\" msg=\"host kvm2 (host id 2) ";
+    String silent =
+        "WARNING event=host_silent"
+            + host
+            + "is unresponsive: its heartbeat on the storage has stopped\"";
+    String back = "WARNING event=host_back" + host + "is back\"";
     assertThat(lines())
         .containsExactly(
+            silent,
+            back,
+            silent,
             "WARNING event=host_dead"
                 + host
                 + "is dead, and its disks are free; make sure that it is off before its guests are"
                 + " started elsewhere\"",
-            "WARNING event=host_back" + host + "is back\"");
+            back);
   }
 
   /** A switch has failed, or somebody has written them into the lockspace. */
