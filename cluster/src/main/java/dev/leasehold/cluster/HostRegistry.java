@@ -303,18 +303,21 @@ final class HostRegistry implements HostPublications {
    * the same time, so that nobody needs to be told.
    */
   private List<ExpiredRenewal> foundDead() {
-    return services.manager().lockspaces().hostsIfKnown(lockspace()).stream()
-        .filter(host -> host.state() == HostState.DEAD && !host.declaredDead())
-        .filter(
-            _ ->
-                services
-                    .manager()
-                    .outages()
-                    .view(lockspace())
-                    .filter(OutageView::hasLeaseholdFormat)
-                    .isPresent())
-        .map(ExpiredRenewal::of)
-        .toList();
+    List<ExpiredRenewal> dead =
+        services.manager().lockspaces().hostsIfKnown(lockspace()).stream()
+            .filter(host -> host.state() == HostState.DEAD && !host.declaredDead())
+            .map(ExpiredRenewal::of)
+            .toList();
+    return dead.isEmpty() || hasLeaseholdFormat() ? dead : List.of();
+  }
+
+  private boolean hasLeaseholdFormat() {
+    return services
+        .manager()
+        .outages()
+        .view(lockspace())
+        .filter(OutageView::hasLeaseholdFormat)
+        .isPresent();
   }
 
   /**

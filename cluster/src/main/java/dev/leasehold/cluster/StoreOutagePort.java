@@ -155,7 +155,11 @@ final class StoreOutagePort implements OutagePort {
                   fields.get("long_time", Integer::parseInt),
                   Set.copyOf(fields.all("witness", Long::parseLong))));
     }
-    return new WitnessNotes(member, terms, Set.copyOf(fields.all("doubted", Long::parseLong)));
+    return new WitnessNotes(
+        member,
+        terms,
+        Set.copyOf(fields.all("doubted", Long::parseLong)),
+        fields.find("reconnecting").isPresent());
   }
 
   @Override
@@ -167,6 +171,9 @@ final class StoreOutagePort implements OutagePort {
             .put("boot_id", bootId())
             .putAll("network_card", services.host().networkCards())
             .putAll("doubted", notes.doubted());
+    if (notes.isReconnecting()) {
+      fields.put("reconnecting", "yes");
+    }
     notes
         .terms()
         .ifPresent(

@@ -401,7 +401,7 @@ class StoreMembershipTest {
     LeaseholdConfig config = config("disk_lease_dir = \"" + directory + "\"\n");
     StoreOutagePort first = membership(engineIn("first", noLockspaces()), config).outages();
     StoreOutagePort second = membership(engineIn("second", noLockspaces()), config).outages();
-    WitnessNotes notes = new WitnessNotes(new Member(3, 7), Optional.empty(), Set.of());
+    WitnessNotes notes = new WitnessNotes(new Member(3, 7), Optional.empty(), Set.of(), true);
     first.saveNotes(notes);
     assertThat(first.loadNotes()).contains(notes);
     assertThat(second.loadNotes()).isEmpty();

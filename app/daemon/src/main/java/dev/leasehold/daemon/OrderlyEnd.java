@@ -8,6 +8,8 @@ import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.outage.PromiseMessage.Verdict;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.linux.ServiceManager;
 import dev.leasehold.ondisk.ErrorCode;
@@ -63,7 +65,7 @@ final class OrderlyEnd {
     String signal = "signal " + number + ": ";
     if (ServiceJob.now(context.environment().variables()) == ServiceJob.RESTART
         && !isMissing()
-        && !hangsInOutage()) {
+        && !mustOutlastOutage()) {
       context.log().info(signal + "ending, to be started again; all leases stay");
       context.end().run();
     } else if (!begun) {
@@ -153,21 +155,35 @@ final class OrderlyEnd {
   }
 
   private boolean isReplaced(ServiceJob job) {
-    return !hangsInOutage()
+    return !mustOutlastOutage()
         && (directory.isWanted() || (job == ServiceJob.RESTART && !isMissing()));
   }
 
   /**
-   * Whether a transfer hangs while promises keep the leases. On a SAN or a cluster file system this
-   * process could then not exit, and no other daemon could start. Its promises would end meanwhile,
-   * and with them the guests of all hosts.
+   * Whether a restart has to wait for the end of an outage. While a transfer hangs on a SAN or a
+   * cluster file system, this process could not exit, and no other daemon could start. Its promises
+   * would end meanwhile, and with them the guests of all hosts.
    */
-  private boolean hangsInOutage() {
+  private boolean mustOutlastOutage() {
     long now = context.clock().monotonicSeconds();
     return context.manager().lockspaces().all().stream()
         .filter(space -> space.goodUntil().isPresent() && !space.dead())
         .anyMatch(
-            space -> hangs(space.lastResult(), space.lastSuccess(), space.lastAttempt(), now));
+            space ->
+                hangs(space.lastResult(), space.lastSuccess(), space.lastAttempt(), now)
+                    || context
+                        .manager()
+                        .outages()
+                        .view(space.spec().name())
+                        .filter(OrderlyEnd::reliesOnFarewell)
+                        .isPresent());
+  }
+
+  /** Whether the leases are being kept by a farewell, of which the next daemon would not know. */
+  static boolean reliesOnFarewell(OutageView view) {
+    return view.isOverdue()
+        && view.witnesses().stream()
+            .anyMatch(it -> it.answer().equals(Optional.of(Verdict.FAREWELL)));
   }
 
   /**

@@ -3,7 +3,11 @@ package dev.leasehold.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.outage.PromiseMessage.Verdict;
 import dev.leasehold.ondisk.ErrorCode;
+import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
@@ -21,5 +25,27 @@ class OrderlyEndTest {
     assertThat(OrderlyEnd.hangs(Optional.of(ErrorCode.EIO), 100, 200, 201)).isFalse();
     assertThat(OrderlyEnd.hangs(Optional.of(ErrorCode.AIO_TIMEOUT), 100, 200, 201)).isTrue();
     assertThat(OrderlyEnd.hangs(Optional.of(ErrorCode.EAGAIN), 100, 200, 201)).isTrue();
+  }
+
+  private static OutageView view(boolean isOverdue, Verdict answer) {
+    return new OutageView(
+        true,
+        List.of(),
+        Optional.empty(),
+        Duration.ZERO,
+        isOverdue,
+        isOverdue,
+        false,
+        Duration.ZERO,
+        Duration.ZERO,
+        List.of(new OutageView.WitnessView(2, Optional.of(answer))),
+        Optional.empty());
+  }
+
+  @Test
+  void aFarewellIsReliedOnOnlyInAnOutage() {
+    assertThat(OrderlyEnd.reliesOnFarewell(view(true, Verdict.FAREWELL))).isTrue();
+    assertThat(OrderlyEnd.reliesOnFarewell(view(false, Verdict.FAREWELL))).isFalse();
+    assertThat(OrderlyEnd.reliesOnFarewell(view(true, Verdict.PROMISED))).isFalse();
   }
 }

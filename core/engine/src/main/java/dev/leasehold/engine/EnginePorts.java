@@ -20,7 +20,8 @@ import java.util.random.RandomGenerator;
  * @param storage shared storage
  * @param processes processes of this host
  * @param watchdog what resets this host
- * @param random for back-offs; need not be secure
+ * @param random for back-offs and the numbers of questions; must be thread-safe, and need not be
+ *     secure
  */
 public record EnginePorts(
     Clock clock,

@@ -17,6 +17,7 @@ public final class Lease {
   private final HolderId holder;
   private final MemberLockspace lockspace;
   private volatile GrantedLease held;
+  private volatile HoldMode currentMode;
   private volatile boolean released;
 
   Lease(Leases leases, HolderId holder, MemberLockspace lockspace, GrantedLease held) {
@@ -24,6 +25,7 @@ public final class Lease {
     this.holder = holder;
     this.lockspace = lockspace;
     this.held = held;
+    this.currentMode = held.mode();
   }
 
   /** The resource that this lease protects. */
@@ -31,9 +33,9 @@ public final class Lease {
     return held.where().id();
   }
 
-  /** The mode in which the lease is held now. */
+  /** The mode in which the lease is held now. A failed {@link #convert} may have changed it. */
   public HoldMode mode() {
-    return held.mode();
+    return currentMode;
   }
 
   /**
@@ -68,7 +70,12 @@ public final class Lease {
    *     other errors of an acquisition
    */
   public void convert(HoldMode mode) throws LeaseException {
-    held = leases.convert(holder, resource(), mode, /* ownerNowait= */ false);
+    try {
+      held = leases.convert(holder, resource(), mode, /* ownerNowait= */ false);
+    } finally {
+      // A lease that the engine no longer knows must not count as exclusive either.
+      currentMode = leases.modeOf(holder, resource()).orElse(HoldMode.SHARED);
+    }
   }
 
   /**

@@ -135,6 +135,59 @@ class EngineTest {
         });
   }
 
+  /** The write that failed may have landed, and other hosts may then share the lease. */
+  @Test
+  void aLeaseIsSharedAfterItsConversionToSharedHasFailed() throws Exception {
+    run(
+        () -> {
+          LeaseManager manager = manager("kvm1");
+          format(manager);
+          manager.lockspaces().addLockspace(LS, AREA, 0, AutoHostId.ANY, N1);
+          Lease lease =
+              manager.session(HolderLabel.command("billing")).acquire(web1(HoldMode.EXCLUSIVE));
+          storage.always(op -> op.kind() == Op.Kind.WRITE && op.path().equals(DISK), Fault.EIO);
+          assertThatThrownBy(() -> lease.convert(HoldMode.SHARED))
+              .isInstanceOf(LeaseException.class);
+          assertThat(lease.mode()).isEqualTo(HoldMode.SHARED);
+        });
+  }
+
+  /** The file seems to be removed, but other hosts still see it, and see this host as its owner. */
+  @Test
+  void aLeaseWhoseDirectoryIsUnmountedDuringItsBallotIsReleased() throws Exception {
+    run(
+        () -> {
+          LeaseManager one = manager("kvm1");
+          LeaseManager two = manager("kvm2");
+          format(one);
+          one.lockspaces().addLockspace(LS, AREA, 0, AutoHostId.ANY, N1);
+          two.lockspaces().addLockspace(LS, AREA, 0, AutoHostId.ANY, N1);
+          LeaseSession other = two.session(HolderLabel.command("other"));
+          other.acquire(web1(HoldMode.EXCLUSIVE)).release();
+          int[] writes = {0};
+          storage.faults(
+              op -> {
+                if (op.kind() != Op.Kind.WRITE || !op.path().equals(DISK)) {
+                  return Fault.NONE;
+                }
+                if (++writes[0] == 3) { // the leader record
+                  storage.move(AREA, "/unmounted/LS");
+                  storage.move(DISK, "/unmounted/web1");
+                }
+                return writes[0] > 3 ? Fault.EIO : Fault.NONE;
+              });
+          LeaseSession session = one.session(HolderLabel.command("billing"));
+          assertThatThrownBy(() -> session.acquire(web1(HoldMode.EXCLUSIVE)))
+              .isInstanceOf(LeaseException.class);
+          assertThat(writes[0]).isGreaterThan(3);
+          storage.move("/unmounted/web1", DISK);
+          storage.move("/unmounted/LS", AREA);
+          storage.heal();
+          time.sleep(Duration.ofSeconds(5));
+          other.acquire(web1(HoldMode.EXCLUSIVE)).ensureValid();
+        });
+  }
+
   @Test
   void whatOneHostHoldsTheOtherIsRefusedAndToldByWhom() throws Exception {
     run(

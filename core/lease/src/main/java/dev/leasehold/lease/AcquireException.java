@@ -19,7 +19,11 @@ public final class AcquireException extends LeaseException {
     this.retract = Optional.empty();
   }
 
-  AcquireException(LeaseException cause, Optional<PendingRelease> retract) {
+  /**
+   * Creates a failure after which {@code retract}, if present, must be attempted until it is
+   * settled.
+   */
+  public AcquireException(LeaseException cause, Optional<PendingRelease> retract) {
     super(cause.code(), cause.detail(), cause);
     this.leader = cause instanceof AcquireException refused ? refused.leader : Optional.empty();
     this.retract = retract;

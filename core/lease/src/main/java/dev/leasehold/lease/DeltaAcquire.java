@@ -29,6 +29,7 @@ final class DeltaAcquire {
   private final Consumer<DeltaHold> left;
   private long lastObserved;
   private boolean observed;
+  private boolean followsOwnClaim;
 
   DeltaAcquire(
       OwnRecord own,
@@ -83,6 +84,11 @@ final class DeltaAcquire {
     // This process may have been paused for so long that the new lease has run out.
     own.validity(written).ensureValid();
     return written;
+  }
+
+  /** See {@link DeltaLease#followsOwnClaim}. */
+  boolean followsOwnClaim() {
+    return followsOwnClaim;
   }
 
   private boolean isOurs(LeaderRecord record) {
@@ -186,6 +192,9 @@ final class DeltaAcquire {
   // --- taking it -------------------------------------------------------------------------------
 
   private Written take(Found found) throws LeaseException {
+    followsOwnClaim =
+        found.record().isClaim()
+            && predecessor.filter(member -> member.holds(found.record())).isPresent();
     long now = clock.monotonicSeconds();
     return write(
         found, found.record().deltaAcquired(own.hostId(), own.name(), now, timing.ioTimeout()));

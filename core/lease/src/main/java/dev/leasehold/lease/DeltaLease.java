@@ -26,6 +26,7 @@ public final class DeltaLease {
 
   private Optional<Written> last = Optional.empty();
   private boolean lastAttemptSucceeded;
+  private boolean followsOwnClaim;
 
   /**
    * A record of ours that is on the disk.
@@ -92,7 +93,9 @@ public final class DeltaLease {
       AreaObserver observer,
       Consumer<DeltaHold> left)
       throws LeaseException {
-    last = Optional.of(new DeltaAcquire(own, policy, predecessor, pause, observer, left).run());
+    DeltaAcquire join = new DeltaAcquire(own, policy, predecessor, pause, observer, left);
+    last = Optional.of(join.run());
+    followsOwnClaim = join.followsOwnClaim();
     lastAttemptSucceeded = true;
     return hold();
   }
@@ -287,6 +290,14 @@ public final class DeltaLease {
     } catch (ValidityDeadline.Passed e) {
       return false;
     }
+  }
+
+  /**
+   * Whether the join has replaced a claim that the proven predecessor wrote in time. No other
+   * machine has then been a member in the generation before ours.
+   */
+  public boolean followsOwnClaim() {
+    return followsOwnClaim;
   }
 
   /** What was last written with success; throws IllegalStateException before the join. */

@@ -76,7 +76,8 @@ public record FencedHost(
    * @param watched for how long the records are already known to be unchanged
    * @param told receives each step
    * @throws LeaseException HOSTID_BUSY if the host is alive (nothing is freed before {@link
-   *     Step#FREE}); ERROR if the pause was called off; a failed check of a record; an I/O error
+   *     Step#FREE}); EPERM if a record is a claim; ERROR if the pause was called off; a failed
+   *     check of a record; an I/O error
    */
   public void run(List<LeaderRecord> shown, Duration watched, Consumer<Step> told)
       throws LeaseException {
@@ -94,6 +95,9 @@ public record FencedHost(
   private void run(
       List<LeaderRecord> shown, Duration watched, Optional<Duration> off, Consumer<Step> told)
       throws LeaseException {
+    for (LeaderRecord record : shown) {
+      requireNoClaim(record);
+    }
     Duration interval =
         shown.stream()
             .map(record -> interval(record.ioTimeout()))
@@ -121,6 +125,19 @@ public record FencedHost(
         told.accept(Step.FREE);
         watch(free, interval, told);
       }
+    }
+  }
+
+  /**
+   * Refuses the record of a join that has not ended. It may have landed late on the delta lease of
+   * another host, whose leases would be freed while its guests run.
+   */
+  private void requireNoClaim(LeaderRecord record) throws LeaseException {
+    if (record.isClaim()) {
+      throw ErrorCode.EPERM.fault(
+          "%s: host id %s cannot be freed, because host %s has not finished its join"
+              .formatted(
+                  area.store().path(), record.ownerId(), HostNames.shown(record.resourceName())));
     }
   }
 

@@ -11,7 +11,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ModeBlock;
 import dev.leasehold.ondisk.Name;
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
@@ -25,7 +24,6 @@ import java.util.Optional;
  */
 public final class PaxosLease {
   private static final int MAX_DISKS = 4;
-  private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
 
   private final LeaseEnvironment env;
   private final DiskSet disks;
@@ -90,35 +88,13 @@ public final class PaxosLease {
               own.mode().isShared() && own.mode().generation() == env.member().generation();
         };
     if (held) {
-      LeaderRecord now = mode == HoldMode.SHARED ? besideOurMark(leader, pause) : leader;
+      LeaderRecord now =
+          mode == HoldMode.SHARED ? new RivalOwner(disks, env, pause).settle(leader) : leader;
       hold =
           Optional.of(
               new PaxosHold(mode, now, own.dblock(), disks.geometry(), own.dblock().mbal()));
     }
     return hold;
-  }
-
-  /**
-   * Finds out whether another host owns the lease exclusively in spite of our shared mark. A host
-   * that is only trying to acquire it gives up as soon as it sees the mark of a live host, so the
-   * leader record is polled for N.
-   */
-  private LeaderRecord besideOurMark(LeaderRecord first, Pause pause) throws LeaseException {
-    long until = env.clock().bootNanos() + env.timing().io().toNanos();
-    LeaderRecord now = first;
-    while (!now.isFree() && now.ownerId() != env.member().hostId()) {
-      if (now.hasFlag(LeaderRecord.SHORT_HOLD)
-          || OwnerLiveness.isOver(
-              env.hosts().readDelta(now.ownerId()), now.ownerId(), now.ownerGeneration())
-          || OwnerLiveness.hasGivenUpUnasked(disks, now)) {
-        return Acquisition.asFreed(now, env);
-      }
-      if (env.clock().bootNanos() >= until || !pause.sleep(LOOK_EVERY)) {
-        return now;
-      }
-      now = disks.readLeader();
-    }
-    return now;
   }
 
   /**

@@ -73,10 +73,12 @@ record SharedHolders(DiskSet disks, LeaseEnvironment env) {
     long since =
         env.timing()
             .silentSince(hostId, generation, last, seen.lastLive().orElse(seen.firstCheck()));
-    boolean ended = age == 0 || last.timestamp() == 0;
-    Timing timing = env.timing().provenOf(hostId, since, last.ioTimeout());
-    boolean silent =
-        ended && !seen.neverExpires() && timing.isDead(since, before, last.ioTimeout());
+    // A late write of an older generation hides the sharer's io timeout, so the longest is assumed.
+    // In Leasehold's format silentSince has allowed for that.
+    boolean isHidden = age < 0 && !last.isFree() && !last.hasLeaseholdFormat();
+    int ioTimeout = isHidden ? Timing.recorded(Integer.MAX_VALUE) : last.ioTimeout();
+    Timing timing = env.timing().provenOf(hostId, since, ioTimeout);
+    boolean silent = !seen.neverExpires() && timing.isDead(since, before, ioTimeout);
     return (seenLeft || silent || age < 0) && provenOnDisk(hostId, generation, last, silent);
   }
 

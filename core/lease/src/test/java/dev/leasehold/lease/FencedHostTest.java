@@ -15,6 +15,7 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -138,5 +139,20 @@ class FencedHostTest {
     run(Duration.ofMinutes(5));
     assertThat(lockspace.record().hasFlag(LeaderRecord.DECLARED_DEAD)).isTrue();
     assertThat(lockspace.record().unused1()).isEqualTo(2 << 16 | 7);
+  }
+
+  /** It may have landed late on the delta lease of a host that is cut off and keeps its guests. */
+  @Test
+  void aClaimIsNotFreed() {
+    LeaderRecord claim =
+        lockspace
+            .record()
+            .inLeaseholdFormat(Optional.empty())
+            .deltaAcquired(1, Name.of("kvm1"), RENEWED, 10);
+    lockspace.record(_ -> claim.toBuilder());
+    assertThatThrownBy(() -> run(Duration.ofMinutes(5)))
+        .hasMessageContaining("not finished its join");
+    assertThat(lockspace.record().isClaim()).isTrue();
+    assertThat(steps).isEmpty();
   }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.leasehold.lease.fake.Bench;
+import dev.leasehold.lease.fake.FakePause;
 import dev.leasehold.lease.fake.Host;
 import dev.leasehold.lease.fake.Lockspace;
 import dev.leasehold.lease.fake.Lockspace.Joiner;
@@ -13,11 +14,14 @@ import dev.leasehold.ondisk.Dblock;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostBitmap;
 import dev.leasehold.ondisk.HostEvent;
+import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ModeBlock;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.OutageTerms;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -172,6 +176,35 @@ class ResumeTest {
     bench.sector(2, gaveUp ? proposal.released() : proposal, ModeBlock.NONE);
     PaxosHold found = successor(bench).lease().resume(HoldMode.SHARED, NO_WAIT).orElseThrow();
     assertThat(found.leader().isFree()).isEqualTo(gaveUp);
+  }
+
+  /** The other host has won a ballot, and lost the storage before it could give up. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aSharerWaitsForARivalThatOutlivesAnOutage(boolean givesUp) throws Exception {
+    Bench bench = new Bench();
+    long next = bench.acquire(HoldMode.SHARED).leader().lver() + 1;
+    bench.hosts.record(2, 1, 1000, 10);
+    LeaderRecord silent =
+        bench.hosts.readDelta(2).inLeaseholdFormat(Optional.of(new OutageTerms(80, 980, Set.of())));
+    bench.hosts.record(2, silent);
+    bench.hosts.look(2, 5);
+    bench.owned(2, 1, next);
+    long begun = bench.world.now();
+    FakePause pause = new FakePause(bench.world);
+    pause.during(
+        () -> {
+          long seconds = Duration.ofNanos(bench.world.now() - begun).toSeconds();
+          if (seconds >= 300) {
+            bench.hosts.record(2, silent.toBuilder().timestamp(1000 + seconds).build());
+          }
+          if (seconds >= 320 && givesUp) {
+            bench.leader(l -> l.timestamp(0));
+          }
+        });
+    PaxosHold found = successor(bench).lease().resume(HoldMode.SHARED, pause).orElseThrow();
+    assertThat(found.leader().isFree()).isEqualTo(givesUp);
+    assertThat(Duration.ofNanos(bench.world.now() - begun).toSeconds()).isBetween(320L, 370L);
   }
 
   // --- the host lease --------------------------------------------------------------------------

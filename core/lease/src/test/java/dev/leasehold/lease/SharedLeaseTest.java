@@ -88,6 +88,8 @@ class SharedLeaseTest {
     "5, 77, 1, 5, 77, true", // that generation is over
     "3, 77, 500, 3, 77, false", // generation 4 was never seen: in doubt it lives
     "3, 77, 500, 4, 80, false", // it does
+    "3, 77, 2100, 3, 77, false", // it may have the longest io timeout
+    "3, 77, 2101, 3, 77, true", // even then it has been reset by now
     "3, 0, 500, 3, 0, true", // nobody of that host id has lived for long enough
     "3, 0, 140, 3, 0, false", // an older generation's late write set it free: 4 may live
     "4, 77, 0, 4, 77, false" // never seen alive, first looked at just now

@@ -3,13 +3,8 @@ package dev.leasehold.linux;
 
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.ffi.ProcessCalls;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * The clocks of this host by clock_gettime(2). Thread-safe; takes well under a microsecond and
@@ -19,7 +14,7 @@ public final class LinuxClock implements Clock {
 
   private static final long NANOS_PER_SECOND = 1_000_000_000L;
 
-  private static final boolean MAY_STAND_STILL = mayBeVirtual(Path.of("/proc/cpuinfo"));
+  private static final boolean MAY_STAND_STILL = new MachineKind(Path.of("/")).mayBeVirtual();
 
   /** Creates a clock; it has no state. */
   public LinuxClock() {}
@@ -42,17 +37,5 @@ public final class LinuxClock implements Clock {
   @Override
   public Instant wallTime() {
     return Instant.now();
-  }
-
-  /**
-   * Whether this may be a virtual machine. Only x86 processors tell; elsewhere the answer is true.
-   */
-  static boolean mayBeVirtual(Path cpuinfo) {
-    try (Stream<String> lines = Files.lines(cpuinfo)) {
-      Optional<String> flags = lines.filter(line -> line.startsWith("flags")).findFirst();
-      return flags.isEmpty() || (flags.get() + " ").contains(" hypervisor ");
-    } catch (IOException | UncheckedIOException e) {
-      return true;
-    }
   }
 }

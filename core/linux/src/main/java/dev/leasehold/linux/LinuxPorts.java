@@ -12,7 +12,7 @@ import dev.leasehold.linux.io.IoCounts;
 import dev.leasehold.linux.io.LinuxStorage;
 import dev.leasehold.linux.process.LinuxProcesses;
 import dev.leasehold.storage.Storage;
-import java.util.SplittableRandom;
+import java.util.Random;
 import java.util.function.BiConsumer;
 
 /**
@@ -54,8 +54,7 @@ public record LinuxPorts(
   /** Starts an engine on these ports that tells a journal of its holders. */
   public LeaseManager engine(EngineConfig config, Watchdog watchdog, LeaseJournal journal) {
     return Engine.start(
-        new EnginePorts(
-            clock, tasks.ofRequests(), storage, processes, watchdog, new SplittableRandom()),
+        new EnginePorts(clock, tasks.ofRequests(), storage, processes, watchdog, new Random()),
         config,
         journal);
   }

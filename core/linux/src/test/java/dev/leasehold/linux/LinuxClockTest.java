@@ -9,7 +9,6 @@ import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Scanner;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 class LinuxClockTest {
 
@@ -28,18 +27,6 @@ class LinuxClockTest {
     double now = clock.bootNanos() / 1e9;
     double after = uptimeSeconds();
     assertThat(now).isBetween(before - 0.01, after + 0.02);
-  }
-
-  @Test
-  void knowsWhetherAHypervisorMayPauseThisMachine(@TempDir Path directory) throws IOException {
-    Path cpuinfo = directory.resolve("cpuinfo");
-    assertThat(LinuxClock.mayBeVirtual(cpuinfo)).as("not known").isTrue();
-    Files.writeString(cpuinfo, "processor\t: 0\nflags\t\t: fpu vme hypervisor lahf_lm\n");
-    assertThat(LinuxClock.mayBeVirtual(cpuinfo)).isTrue();
-    Files.writeString(cpuinfo, "processor\t: 0\nflags\t\t: fpu vme lahf_lm\n");
-    assertThat(LinuxClock.mayBeVirtual(cpuinfo)).isFalse();
-    Files.writeString(cpuinfo, "processor\t: 0\nFeatures\t: fp asimd\n");
-    assertThat(LinuxClock.mayBeVirtual(cpuinfo)).as("not x86").isTrue();
   }
 
   @Test

@@ -62,6 +62,7 @@ final class GuestHolder {
    */
   record Outcome(boolean runs, List<Wanted> late, List<LeaseFailure> failures, boolean isSettled) {
     static final Outcome NOTHING_TO_DO = new Outcome(false, List.of(), List.of(), true);
+    static final Outcome NOT_KNOWN_YET = new Outcome(false, List.of(), List.of(), false);
   }
 
   private final GuestServices services;
@@ -447,6 +448,9 @@ final class GuestHolder {
     turn.lock();
     try {
       handover.statusWritten(statusWritten());
+      if (held.areUnknown()) {
+        return Outcome.NOT_KNOWN_YET; // in an outage of the storage that may take many minutes
+      }
       Optional<DomainStatus> status = status().filter(it -> !it.hasEnded());
       // A start takes its leases by itself, with the checks that a start needs.
       if (status.isEmpty() || (status.get().isStarting() && held.all().isEmpty())) {

@@ -91,6 +91,16 @@ final class HeldLeases {
     }
   }
 
+  /** Whether the daemon was restarted, and has not yet read the guest's leases from the storage. */
+  boolean areUnknown() {
+    try {
+      List<GrantedLease> _ = manager.leases().inquire(id);
+      return false;
+    } catch (LeaseException e) {
+      return e.code() == ErrorCode.EBUSY;
+    }
+  }
+
   /** How the guest holds a lease; empty if it does not. */
   Optional<HoldMode> mode(ResourceId lease) {
     return manager.leases().modeOf(id, lease);

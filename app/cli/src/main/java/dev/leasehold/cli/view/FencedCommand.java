@@ -114,7 +114,13 @@ public final class FencedCommand implements Command {
     for (View place : views) {
       all.put(place, place.equals(view) ? hosts : silent(place, hosts));
     }
+    for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {
+      store.setValue(withoutClaims(store.getKey(), store.getValue(), terminal));
+    }
     all.values().removeIf(List::isEmpty);
+    if (all.isEmpty()) {
+      throw new Failure(ExitCode.LEASE_BUSY, "nothing was changed");
+    }
     requireNoPromise(all);
     all.forEach((where, those) -> show(where, name, those, terminal));
     if (!yes) {
@@ -125,6 +131,24 @@ public final class FencedCommand implements Command {
       String which = views.size() == 1 ? name : name + " in " + one.getKey().directory().shown();
       free(one.getKey(), which, one.getValue(), terminal);
     }
+  }
+
+  /** Leaves out the records of joins that have not ended, which {@link FencedHost} refuses. */
+  private static List<SeenHost> withoutClaims(View view, List<SeenHost> hosts, Terminal terminal)
+      throws Failure {
+    List<SeenHost> joined = new ArrayList<>();
+    for (SeenHost host : hosts) {
+      if (view.lockspace().orElseThrow().read().slot(host.hostId()).record().isClaim()) {
+        terminal.say(
+            ("%s failed while it joined %s, and has no leases under that host id. The host id stays"
+                    + " in use for up to 35 minutes, because another host that has lost the storage"
+                    + " may have it and still run guests")
+                .formatted(described(host), view.directory().shown()));
+      } else {
+        joined.add(host);
+      }
+    }
+    return joined;
   }
 
   /**

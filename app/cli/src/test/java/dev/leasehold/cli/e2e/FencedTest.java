@@ -4,8 +4,15 @@ package dev.leasehold.cli.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.Name;
+import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -62,6 +69,28 @@ class FencedTest {
               .expect(64);
       assertThat(refused.err()).contains("has the name of this host");
       assertThat(run.isAlive()).isTrue();
+    }
+  }
+
+  /** The claim may have landed on the delta lease of a host that has lost the storage. */
+  @Test
+  void theClaimOfAJoinIsNotFreed() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      box.run("--disk", box.disk("a.img").toString(), "--", "true").expect(0);
+      byte[] sector = new byte[512];
+      Lockspace.record(box.lockspace(), 7)
+          .inLeaseholdFormat(Optional.empty())
+          .deltaAcquired(7, Name.ofOwner("kvm7"), 5, 1)
+          .encode(MemorySegment.ofArray(sector), 0);
+      try (FileChannel file = FileChannel.open(box.lockspace(), StandardOpenOption.WRITE)) {
+        file.write(ByteBuffer.wrap(sector), Geometry.SECTOR_512.deltaOffset(7));
+      }
+
+      Cli refused =
+          box.start("fenced", "7", "--yes", "--lease-dir", box.leases().toString()).expect(75);
+
+      assertThat(refused.err()).contains("failed while it joined", "35 minutes");
+      assertThat(Lockspace.record(box.lockspace(), 7).isClaim()).isTrue();
     }
   }
 }

@@ -14,6 +14,7 @@ import dev.leasehold.daemon.Service;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceState;
@@ -270,7 +271,7 @@ public final class OutageRecovery implements Service, LeaseListener {
 
   /** Resumes the guests that an I/O error has paused, and returns whether there were any. */
   private boolean resumePaused() throws IOException {
-    if (context.clock().bootNanos() >= resumesUntil) {
+    if (context.clock().bootNanos() >= resumesUntil && !isRecovering()) {
       return false;
     }
     boolean hasTried = false;
@@ -296,6 +297,15 @@ public final class OutageRecovery implements Service, LeaseListener {
       }
     }
     return hasTried;
+  }
+
+  /** Whether an outage has just ended. The previous daemon may have been the one that saw it. */
+  private boolean isRecovering() {
+    return manager.lockspaces().all().stream()
+        .map(space -> space.spec().name())
+        .filter(this::hasLeaseholdFormat)
+        .anyMatch(
+            name -> manager.outages().view(name).filter(OutageView::isRecovering).isPresent());
   }
 
   /** Starts the stopped guests, and returns whether a start has failed. */
@@ -328,8 +338,9 @@ public final class OutageRecovery implements Service, LeaseListener {
         forget(guest);
         return true;
       }
-      fault = start(guest, stopped);
-      if (fault.isPresent() && isStillHeld(stopped)) {
+      ConfiguredCommand.Result result = virsh.virsh("start", guest);
+      fault = result.succeeded() ? Optional.empty() : Optional.of(result.failure());
+      if (fault.isPresent() && noteFailedStart(guest, stopped)) {
         return false; // no failure to count: the leases of this host's last boot have not run out
       }
     } catch (LeaseException e) {
@@ -353,46 +364,44 @@ public final class OutageRecovery implements Service, LeaseListener {
     return fault.isEmpty();
   }
 
-  /** Returns why the guest did not start, if it did not. */
-  private Optional<String> start(UUID guest, Stopped stopped) throws IOException, LeaseException {
-    ConfiguredCommand.Result result = virsh.virsh("start", guest);
-    if (result.succeeded()) {
-      return Optional.empty();
-    }
-    // The failed start may have had the leases. That must not look like a run on another host.
+  /**
+   * Notes the lease versions that a failed start has used up, so that they do not look like a run
+   * on another host.
+   *
+   * @return whether one of the leases {@link #isStillHeld}
+   */
+  private boolean noteFailedStart(UUID guest, Stopped stopped) throws IOException, LeaseException {
     List<Held> leases = new ArrayList<>();
+    boolean isAnyHeld = false;
     for (Held lease : stopped.leases()) {
+      Name lockspace = Name.of(lease.lockspace());
       LeaderRecord leader = manager.leases().readResource(lease.where());
       boolean isOurs =
           leader.lver() == lease.lver() + 1
-              && manager.lockspaces().find(Name.of(lease.lockspace())).stream()
+              && manager.lockspaces().find(lockspace).stream()
                   .anyMatch(own -> own.spec().hostId() == leader.ownerId());
       leases.add(
           isOurs ? new Held(lease.lockspace(), lease.name(), lease.path(), leader.lver()) : lease);
+      isAnyHeld |= isStillHeld(lease.lver(), leader, manager.lockspaces().hostsIfKnown(lockspace));
     }
     memory.replace(
         guest.toString(),
         KIND.encode(new Stopped(stopped.name(), stopped.disks(), leases).encode()));
-    return Optional.of(result.failure());
+    return isAnyHeld;
   }
 
-  /** Whether a lease of the guest still belongs to a former member that is not yet found dead. */
-  private boolean isStillHeld(Stopped stopped) throws LeaseException {
-    for (Held lease : stopped.leases()) {
-      LeaderRecord leader = manager.leases().readResource(lease.where());
-      boolean isOwnerAwaited =
-          manager.lockspaces().hostsIfKnown(Name.of(lease.lockspace())).stream()
-              .filter(
-                  host ->
-                      host.hostId() == leader.ownerId()
-                          && host.generation() == leader.ownerGeneration())
-              .anyMatch(
-                  host -> host.state() == HostState.UNKNOWN || host.state() == HostState.FAIL);
-      if (!leader.isFree() && leader.lver() == lease.lver() && isOwnerAwaited) {
-        return true;
-      }
-    }
-    return false;
+  /**
+   * Whether a lease still belongs to a former member that is not yet found dead.
+   *
+   * @param lver the version in which the guest had the lease
+   */
+  static boolean isStillHeld(long lver, LeaderRecord leader, List<HostView> hosts) {
+    return !leader.isFree()
+        && leader.lver() == lver
+        && hosts.stream()
+            .filter(host -> host.hostId() == leader.ownerId())
+            .filter(host -> host.generation() == leader.ownerGeneration())
+            .anyMatch(host -> host.state() == HostState.UNKNOWN || host.state() == HostState.FAIL);
   }
 
   private boolean isJoined(String lockspace) {

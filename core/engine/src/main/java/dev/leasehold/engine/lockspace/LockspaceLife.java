@@ -279,6 +279,9 @@ final class LockspaceLife {
             ? resume(delta, area, former.get())
             : delta.acquire(policy, predecessor, lockspace.stop(), observer, this::joining);
     lockspace.term().confirmed(hold);
+    if (delta.followsOwnClaim()) {
+      lockspace.outages().followsOwnClaim();
+    }
     lockspace.outages().hold(hold.member(), watchdog);
     Membership membership = new Membership(lockspace, Optional.of(area), seen, hold);
     membership.history().succeeded(hold.timestamp(), Duration.ZERO, Duration.ZERO);

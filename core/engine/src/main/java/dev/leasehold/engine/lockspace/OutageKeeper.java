@@ -99,11 +99,14 @@ final class OutageKeeper {
    */
   private volatile long overdueAskerAt = Long.MIN_VALUE;
 
-  /** When any host has last asked. It relies on this host, even if this host names no witness. */
-  private volatile long askedAt = Long.MIN_VALUE;
+  /** When each host has last asked. It relies on this host, even if this host names no witness. */
+  private final Map<Long, Long> askedAt = new ConcurrentHashMap<>();
 
-  /** Whether this host is leaving, and its host id is not known to be given back. */
-  private volatile boolean isUnreleased;
+  /** Whether this host has begun to give its host id back, or has given that up. */
+  private volatile boolean isGoing;
+
+  /** By how many generations the notes of this machine's last membership precede this one. */
+  private volatile int notesBehind = 1;
 
   private volatile boolean isDeparting;
   private volatile Optional<String> fault = Optional.empty();
@@ -127,6 +130,13 @@ final class OutageKeeper {
   void hold(Member own, WatchdogGuard guard) {
     watchdog = Optional.of(guard);
     member = Optional.of(own);
+  }
+
+  /**
+   * Records that the generation before this one was only a join of this machine that did not end.
+   */
+  void followsOwnClaim() {
+    notesBehind = 2;
   }
 
   /** Starts the two tasks, unless they are running. */
@@ -190,6 +200,14 @@ final class OutageKeeper {
     return List.copyOf(found);
   }
 
+  /**
+   * Updates the notes after a renewal. Only now may they have its terms alone, without which a
+   * restarted daemon could not prolong the lease.
+   */
+  void renewed() {
+    notesDue.raise();
+  }
+
   /** The pause between two renewals. */
   Duration renewalPause() {
     boolean isFast =
@@ -208,23 +226,34 @@ final class OutageKeeper {
    * the next owner of the id needs to join.
    */
   void releasing() {
-    isUnreleased = true;
+    isGoing = true;
     answersUntil = services.clock().bootNanos() + lockspace.timing().renewal().toNanos();
   }
 
   /**
-   * Stays for as long as the other hosts need to ask twice, and so to get their farewells. That is
-   * needless if they can read that the host id is given back. A host that has renewed later than
-   * this one is not overdue yet, and still asks at the calm pace.
+   * Stays until the other hosts have asked, and so have their farewells. They need those even if
+   * the host id is given back, because an outage may begin before they have read that. In an outage
+   * this host stays for two questions. A host that has renewed later than this one is not overdue
+   * yet, and still asks at the calm pace.
    */
   void sayFarewell(boolean isReleased) {
-    isUnreleased = !isReleased;
+    isGoing = true;
     boolean hasWitnesses = term.counted().filter(terms -> !terms.witnesses().isEmpty()).isPresent();
     long lately = services.clock().bootNanos() - MISSED_ROUNDS * calmRound().toNanos();
-    if ((hasWitnesses || askedAt > lately)
-        && (!isReleased || overdueAskerAt > lately)
-        && mayAnswer()) {
-      boolean _ = stop.sleep(calmRound().multipliedBy(5).dividedBy(2));
+    List<Long> askers =
+        askedAt.keySet().stream().filter(id -> askedAt.getOrDefault(id, lately) > lately).toList();
+    if (!mayAnswer()) {
+      return;
+    }
+    if (!isReleased || overdueAskerAt > lately) {
+      if (hasWitnesses || !askers.isEmpty()) {
+        boolean _ = stop.sleep(calmRound().multipliedBy(5).dividedBy(2));
+      }
+    } else if (!askers.isEmpty()) {
+      // The farewells are noted at once, so that the first answer to each host is one.
+      askers.forEach(witness::partFrom);
+      notesDue.raise();
+      boolean _ = stop.sleep(calmRound().multipliedBy(5).dividedBy(4));
     }
   }
 
@@ -302,7 +331,11 @@ final class OutageKeeper {
 
   private void noticeTrouble() {
     if (isTroubled()) {
+      boolean isNews = !witness.isReconnecting(services.clock().bootNanos());
       witness.troubled();
+      if (isNews) {
+        notesDue.raise();
+      }
     }
   }
 
@@ -351,16 +384,20 @@ final class OutageKeeper {
       return Optional.empty();
     }
     noticeTrouble();
-    askedAt = services.clock().bootNanos();
+    askedAt.put(hostId, services.clock().bootNanos());
     if (question.isOverdue()) {
       overdueAskerAt = services.clock().bootNanos();
     }
     boolean isLeaving = isDeparting || term.isFrozen() || lockspace.leaving().isPresent();
-    boolean isOutage = question.isOverdue() || term.isOverdue() || isUnreleased;
-    if (isLeaving && isOutage && witness.partFrom(hostId)) {
+    boolean isOutage = question.isOverdue() || term.isOverdue() || isGoing;
+    Optional<Witness.Seen> seen = seen(hostId);
+    if (isLeaving
+        && isOutage
+        && !witness.isNearItsLimit(question, seen)
+        && witness.partFrom(hostId)) {
       notesDue.raise();
     }
-    Optional<Answer> answer = witness.answer(question, seen(hostId), lockspace.timing());
+    Optional<Answer> answer = witness.answer(question, seen, lockspace.timing());
     // Check again: this process may have been paused since the check above.
     return answer.filter(_ -> mayAnswer());
   }
@@ -387,6 +424,7 @@ final class OutageKeeper {
                 new Witness.Seen(
                     sighting.record(),
                     sighting.lastLive().orElseThrow(),
+                    sighting.lastCheck(),
                     isGone(hosts.orElseThrow().view(hostId, services.clock().bootNanos()))));
   }
 
@@ -432,7 +470,9 @@ final class OutageKeeper {
     Optional<OutageTerms> terms =
         offer.map(next -> OutageTerms.strictest(possible, next.terms())).orElse(possible);
     Set<Long> parting = witness.parting();
-    WitnessNotes notes = new WitnessNotes(own, terms, witness.doubted());
+    WitnessNotes notes =
+        new WitnessNotes(
+            own, terms, witness.doubted(), witness.isReconnecting(services.clock().bootNanos()));
     try {
       if (!saved.equals(Optional.of(notes))) {
         saved = Optional.empty();
@@ -457,13 +497,14 @@ final class OutageKeeper {
     Optional<WitnessNotes> notes =
         port.loadNotes()
             .filter(it -> it.member().hostId() == own.hostId())
-            .filter(
-                it -> it.member().equals(own) || it.member().generation() + 1 == own.generation());
+            .filter(it -> isLastOfThisHostId(it.member(), own));
     if (notes.isPresent()) {
-      notes
-          .filter(it -> it.member().equals(own))
-          .flatMap(WitnessNotes::terms)
-          .ifPresent(term::recall);
+      if (notes.get().member().equals(own)) {
+        notes.get().terms().ifPresent(term::recall);
+        if (notes.get().isReconnecting()) {
+          witness.troubled();
+        }
+      }
       witness.doubt(notes.get().doubted());
     } else if (own.generation() == 1 && lockspace.options().former().isEmpty()) {
       witness.doubt(Set.of()); // nobody has had this host id before
@@ -475,6 +516,11 @@ final class OutageKeeper {
               .collect(Collectors.toSet()));
     }
     return witness.knowsDoubts();
+  }
+
+  private boolean isLastOfThisHostId(Member noted, Member own) {
+    long behind = own.generation() - noted.generation();
+    return behind >= 0 && behind <= notesBehind;
   }
 
   private Stream<HostView> others() {
@@ -536,6 +582,7 @@ final class OutageKeeper {
     return others()
         .filter(host -> takesNew || named.contains(host.hostId()))
         .filter(host -> !isGone(host) && !HostNames.isRun(host.ownerName().toString()))
+        .filter(host -> seen(host.hostId()).filter(it -> outlivesOutage(it.record())).isPresent())
         .filter(host -> host.lastLive() > host.firstCheck() || named.contains(host.hostId()))
         .filter(
             host ->
@@ -544,6 +591,15 @@ final class OutageKeeper {
                     || answerOf(host.hostId()).equals(Optional.of(Verdict.PROMISED)))
         .map(HostView::hostId)
         .collect(Collectors.toSet());
+  }
+
+  /**
+   * Whether the host with this record can answer throughout an outage. A host that is joining
+   * cannot, and neither can one that states no terms, for example because its own disk is full.
+   * This host's first terms name the latter all the same, since all hosts begin at about one time.
+   */
+  private boolean outlivesOutage(LeaderRecord record) {
+    return !record.isClaim() && (record.outageTerms().isPresent() || term.counted().isEmpty());
   }
 
   // ---- status ----
@@ -593,6 +649,7 @@ final class OutageKeeper {
             term.unrenewed(),
             term.isOverdue(),
             isSurviving(),
+            !term.isOverdue() && witness.isReconnecting(now),
             lockspace.view().remaining(),
             Duration.ofNanos(terms.isEmpty() ? 0 : Math.max(0, term.limit() - now)),
             terms.map(this::witnessesOf).orElse(List.of()),

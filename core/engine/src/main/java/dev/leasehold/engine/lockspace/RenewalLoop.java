@@ -67,6 +67,7 @@ record RenewalLoop(
         lease().renewed(renewed.hold(), renewed.late());
         membership.history().succeeded(renewed.hold().timestamp(), renewed.read(), renewed.write());
         feedWatchdog(renewed.hold());
+        lockspace.outages().renewed();
         services.tell(listener -> listener.renewed(membership.name(), renewed.hold().timestamp()));
         // The check task has a new deadline to wait for.
         lockspace.changed().raise();

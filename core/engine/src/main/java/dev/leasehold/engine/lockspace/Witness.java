@@ -41,9 +41,10 @@ final class Witness implements Promises {
    * What was last read of the asker.
    *
    * @param since when its record was first seen as it is
+   * @param lastRead when its record was last read
    * @param isGone whether it has left, is fenced, or has been found dead
    */
-  record Seen(LeaderRecord record, long since, boolean isGone) {}
+  record Seen(LeaderRecord record, long since, long lastRead, boolean isGone) {}
 
   /**
    * A host that may rely on a farewell which was given under this host id.
@@ -75,6 +76,9 @@ final class Witness implements Promises {
 
   /** For each host whose disks are wanted, its record at that time. A renewal ends the wish. */
   private final Map<Long, LeaderRecord> wanted = new TreeMap<>();
+
+  /** For each host whose renewal is overdue, when it first said so. */
+  private final Map<Long, Long> overdueSince = new TreeMap<>();
 
   /** The hosts that are due a farewell. They stay doubted for as long as this membership lasts. */
   private final Set<Long> parting = new TreeSet<>();
@@ -153,6 +157,20 @@ final class Witness implements Promises {
     return knowsDoubts && parting.add(hostId);
   }
 
+  /**
+   * Whether one more promise lasts until the asker's long time is over. A farewell would then gain
+   * nothing, and would delay the failover if the asker stays off.
+   */
+  synchronized boolean isNearItsLimit(Question question, Optional<Seen> seen) {
+    Long since = overdueSince.get(question.asker().hostId());
+    long promiseEnds = clock.bootNanos() + question.length().toNanos();
+    return since != null
+        && question.isOverdue()
+        && seen.flatMap(it -> it.record().outageTerms())
+            .filter(terms -> since + Duration.ofSeconds(terms.longTime()).toNanos() <= promiseEnds)
+            .isPresent();
+  }
+
   synchronized Set<Long> parting() {
     return Set.copyOf(parting);
   }
@@ -178,7 +196,8 @@ final class Witness implements Promises {
     wanted.put(hostId, record);
   }
 
-  private boolean isReconnecting(long now) {
+  /** Whether this host has missed the storage so lately that others may not have it back yet. */
+  synchronized boolean isReconnecting(long now) {
     return lastTrouble.isPresent() && now - lastTrouble.getAsLong() < RECONNECT.toNanos();
   }
 
@@ -202,6 +221,11 @@ final class Witness implements Promises {
       return Optional.empty();
     }
     long hostId = question.asker().hostId();
+    if (question.isOverdue()) {
+      overdueSince.putIfAbsent(hostId, now);
+    } else {
+      overdueSince.remove(hostId);
+    }
     if (notedParting.contains(hostId)) {
       return Optional.of(answer(question, Verdict.FAREWELL, 0));
     }
@@ -210,7 +234,11 @@ final class Witness implements Promises {
     if (current.isPresent() && !isReconnecting(now)) {
       long io = Duration.ofSeconds(timing.orOwn(current.get().record().ioTimeout())).toNanos();
       long silence = now - current.get().since();
-      boolean isWanted = current.get().record().equals(wanted.get(hostId));
+      // Until a read shows that the asker has missed a renewal, the outage may be one for all. A
+      // host with a longer io timeout than the asker's notices that late.
+      boolean isWanted =
+          current.get().record().equals(wanted.get(hostId))
+              && current.get().lastRead() - current.get().since() >= 3 * io;
       // A promise up to the usual time delays no failover. A longer one is given only when a
       // failover would have asked for the disks already.
       if (isWanted || silence < 5 * io) {

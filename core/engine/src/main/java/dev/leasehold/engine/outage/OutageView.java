@@ -17,6 +17,8 @@ import java.util.Optional;
  * @param unrenewed the time since the last renewal began
  * @param isOverdue whether a renewal is missing, so that the leases are being prolonged if they can
  * @param isSurviving whether they are being prolonged, and the limit is not near
+ * @param isRecovering whether the storage is back after an outage that ended in the last minutes,
+ *     perhaps under the previous daemon
  * @param remaining for how long the leases are good, whatever happens from now on
  * @param untilLimit for how long they can be prolonged at most; zero without terms
  * @param witnesses by rising host id
@@ -29,6 +31,7 @@ public record OutageView(
     Duration unrenewed,
     boolean isOverdue,
     boolean isSurviving,
+    boolean isRecovering,
     Duration remaining,
     Duration untilLimit,
     List<WitnessView> witnesses,

@@ -16,8 +16,11 @@ import java.util.TreeSet;
  * @param terms the strictest terms that its delta lease may state; empty if it may state none
  * @param doubted the host ids whose short time this host must not use, because they may rely on a
  *     farewell
+ * @param isReconnecting whether this host has lately missed the storage, so that other hosts may
+ *     not have it back yet
  */
-public record WitnessNotes(Member member, Optional<OutageTerms> terms, Set<Long> doubted) {
+public record WitnessNotes(
+    Member member, Optional<OutageTerms> terms, Set<Long> doubted, boolean isReconnecting) {
   /** Copies the set. */
   public WitnessNotes {
     doubted = Collections.unmodifiableSet(new TreeSet<>(doubted));

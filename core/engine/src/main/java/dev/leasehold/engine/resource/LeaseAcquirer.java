@@ -161,13 +161,18 @@ record LeaseAcquirer(
     if (files.namesLeadTo(open, resource)) {
       return;
     }
+    // If the directory was only unmounted, other hosts still see the file. The lease is then
+    // released like any other, with as many attempts as that takes.
+    resource.member().lookAtName();
     PendingRelease release = open.lease().release(ReleaseTerms.PLAIN);
     resource.opened(open);
     release.attempt();
     String path = resource.firstDisk().path();
     if (open.unsettled()) {
-      throw ErrorCode.AIO_TIMEOUT.fault(
-          path + " was removed by another host, and our last write to it is still in flight");
+      throw new AcquireException(
+          ErrorCode.AIO_TIMEOUT.fault(
+              path + " was removed by another host, and our last write to it is still in flight"),
+          Optional.of(release));
     }
     resource.closeDisks();
     throw new FileChanging(

@@ -72,8 +72,8 @@ class OutageTest {
           TestHost host = lab.host("kvm1");
           host.lockspaces.outages().use(Lab.NAME, Lab.PATH, new LonePort());
           host.join(1, 1);
-          lab.host("kvm2.0123456789ab").join(2, 1);
-          lab.host("kvm3").join(3, 1);
+          loneHost(lab, "kvm2.0123456789ab").join(2, 1);
+          loneHost(lab, "kvm3").join(3, 1);
           lab.sleep(10);
           assertThat(lab.record(1).outageTerms().orElseThrow().witnesses()).containsExactly(3L);
         });
@@ -316,7 +316,7 @@ class OutageTest {
           TestHost host = lab.host("kvm1");
           host.lockspaces.outages().use(Lab.NAME, Lab.PATH, new LonePort(true));
           host.join(1, 1);
-          lab.host("kvm2").join(2, 1);
+          loneHost(lab, "kvm2").join(2, 1);
           lab.sleep(10);
           lab.storage.always(Lab.writes("kvm1"), Fault.EIO);
           lab.sleep(10);

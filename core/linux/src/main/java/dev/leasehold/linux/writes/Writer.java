@@ -232,8 +232,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   private boolean isForgotten(Watched file) {
     file.missed++;
     if (file.missed > 1 && file.descriptor >= 0) {
-      // Closing may hang, and the scanning thread must not.
-      Threads.start("leasehold-writes-" + pid, () -> close(file.descriptor));
+      closeLater(file.descriptor); // closing may hang, and the scanning thread must not
     }
     return file.missed > 1;
   }

@@ -50,7 +50,7 @@ final class TestHost implements AutoCloseable {
   final Path socket;
   private final Path notes;
   final LeaseManager manager;
-  private final DiskLeases.World world;
+  final DiskLeases.World world;
   final HostSystem system;
   final Cluster cluster;
   final DiskLeases leases;

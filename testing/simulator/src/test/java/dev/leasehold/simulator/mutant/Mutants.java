@@ -86,8 +86,8 @@ final class Mutants {
             .patch(
                 "lease",
                 "SharedHolders",
-                "isDead(since, before, last.ioTimeout())",
-                "isDead(since - 1_000_000_000L, before, last.ioTimeout())")
+                "isDead(since, before, ioTimeout)",
+                "isDead(since - 1_000_000_000L, before, ioTimeout)")
             .inTheWorstCase(Way.SHARED, 10, 500)
             .causing("two-holders"),
         Mutant.of("a silent host's id is taken one second early")
