@@ -341,7 +341,11 @@ final class Mutants {
         Mutant.of("lease files are made where the lockspace's file is gone")
             .patch("engine", "resource.LeaseFiles", "resource.member().ensureNamed();", "")
             .patch("engine", "resource.LeaseFiles", "member.lookAtName();", "")
-            .patch("engine", "resource.LeaseAcquirer", "resource.member().lookAtName();", "")
+            .patch(
+                "engine",
+                "resource.LeaseAcquirer",
+                "resource.member().lookAtName(); if (born.isEmpty())",
+                "if (born.isEmpty())")
             .inScene(Scenes.LOST_MOUNT)
             .causing("not-on-disk"),
         Mutant.of("a lease file is removed unmarked, and nobody looks at its name again")
