@@ -52,7 +52,7 @@ outlives() { # BEGIN END [MIDDLE]: the commands that take the server away, that 
 unharmed() { # PROCESSES
   [ "$(processes)" = "$1" ] && not_reset kvm1 && not_reset kvm2 && both '! leasehold events | grep lease_lost'
 }
-add_volume() { # restart_guests does not work with several stores
+add_volume() { # without HA, so that a stopped guest is started by its own host
   both "modprobe dm_mod; echo 'devices { use_devicesfile = 0 } activation { monitoring = 0 }' > /etc/lvm/lvmlocal.conf
     sed -i /^restart_guests/d /etc/leasehold/leasehold.conf" && must kvm1 'leasehold settings restart_guests none' && both 'systemctl restart leasehold' &&
     must kvm1 'vgcreate vg /dev/ubdb && lvcreate -L 32M -n leases vg && lvcreate -L 32M -n mail vg' && must kvm2 'vgchange -ay vg' &&

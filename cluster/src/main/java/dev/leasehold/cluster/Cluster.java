@@ -204,9 +204,6 @@ public final class Cluster implements AutoCloseable {
             new ClusterFault.StoreUnavailable(member.store().address(), obstacle.get(), wasMember));
       }
     }
-    if (services.config().restarts().isOn() && !now.additional().isEmpty()) {
-      faults.add(new ClusterFault.FailoverWithSeveralStores());
-    }
     now.unremembered()
         .map(
             why ->

@@ -57,9 +57,6 @@ public record ClusterCheck(
     }
     try {
       List<StoreAddress> additional = StoreList.read(store).used();
-      if (!additional.isEmpty() && config.restarts().isOn()) {
-        found.warning(Topic.CONFIGURATION, LeaseholdConfig.NO_RESTARTS, "");
-      }
       for (StoreAddress address : additional) {
         Findings there = new Findings();
         if (answers.test(address)) {

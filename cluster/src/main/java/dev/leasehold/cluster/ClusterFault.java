@@ -20,9 +20,6 @@ public sealed interface ClusterFault {
   record StoreUnavailable(StoreAddress store, Obstacle obstacle, boolean wasMember)
       implements ClusterFault {}
 
-  /** This host has {@code restart_guests}, which does not work with additional stores. */
-  record FailoverWithSeveralStores() implements ClusterFault {}
-
   /**
    * A record cannot be read or written, in a store or on this host's own disk.
    *

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
@@ -57,9 +56,6 @@ final class LeaseLocator {
     Optional<String> disagreement = stores.picture().disagreement();
     if (disagreement.isPresent()) {
       throw LeaseFailure.unavailable(disagreement.get());
-    }
-    if (!found.equals(primary) && services.config().restarts().isOn()) {
-      throw LeaseFailure.unavailable("disk " + search.disk() + ": " + LeaseholdConfig.NO_RESTARTS);
     }
     found.await();
     return found.store().address();
@@ -185,9 +181,6 @@ final class LeaseLocator {
 
   /** The additional store on the disk's own storage, if this host can have leases there. */
   private Optional<StoreMembership> wished(Search search) {
-    if (services.config().restarts().isOn()) {
-      return Optional.empty();
-    }
     String disk = "disk " + search.disk();
     try {
       Optional<String> storage = disks.get(disk, () -> services.host().storageOf(search.disk()));

@@ -91,9 +91,6 @@ public record StoreChange(
    * @return false if it is a store of the cluster already
    */
   public boolean add(String path) throws LeaseFailure {
-    if (config.restarts().isOn()) {
-      throw LeaseFailure.unavailable(LeaseholdConfig.NO_RESTARTS);
-    }
     if (!StoreList.isPath(path)) {
       throw LeaseFailure.unavailable(
           "a store has an absolute path of less than 990 bytes, without control characters");

@@ -328,8 +328,6 @@ public final class LibvirtService implements Service {
               .with(Field.STORE, store.path())
               .because(obstacle.words())
               .withSeverity(wasMember ? Severity.CRITICAL : Severity.WARNING);
-      case ClusterFault.FailoverWithSeveralStores _ ->
-          ProblemKind.FAILOVER_WITH_SEVERAL_STORES.problem();
       case ClusterFault.RecordFails(String cause) ->
           ProblemKind.RECORD_FAILS.problem().because(cause);
       case ClusterFault.SettingsPending(ClusterSettings changed) ->

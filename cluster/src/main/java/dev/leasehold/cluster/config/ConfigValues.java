@@ -194,12 +194,6 @@ final class ConfigValues {
     if (Set.copyOf(stores).size() < stores.size()) {
       throw fault(Key.DISK_LEASE_DIR, "a list that names a store twice; name each once");
     }
-    if (stores.size() > 1 && !word(Key.RESTART_GUESTS, "none").equals("NONE")) {
-      throw fault(
-          Key.RESTART_GUESTS,
-          "\"%s\" does not work with several stores in disk_lease_dir; set it to \"none\", or keep to one store"
-              .formatted(text(Key.RESTART_GUESTS).orElse("")));
-    }
     return stores.isEmpty() ? List.of(LeaseholdConfig.USUAL_DIRECTORY) : stores;
   }
 

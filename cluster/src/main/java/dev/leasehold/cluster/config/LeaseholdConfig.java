@@ -90,12 +90,6 @@ public record LeaseholdConfig(
   /** The lease directory if none is named. */
   public static final String USUAL_DIRECTORY = "/var/lib/libvirt/sanlock";
 
-  /** Why a host with {@code restart_guests} has no leases in additional stores. */
-  public static final String NO_RESTARTS =
-      "restart_guests does not work with several stores, so a host that has it starts no guest"
-          + " with a lease in an additional store; set restart_guests to \"none\", or keep to one"
-          + " store";
-
   private static final int OWNER_ONLY = 0600;
   private static final int OWNER_AND_GROUP = 0660;
 

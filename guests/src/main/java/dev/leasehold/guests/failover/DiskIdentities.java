@@ -37,7 +37,7 @@ public final class DiskIdentities {
   /**
    * Reads the mount table of this host.
    *
-   * @param leases the lease directory
+   * @param leases the primary store
    */
   public DiskIdentities(Path leases) {
     this(new DiskFacts(), leases);
@@ -187,7 +187,12 @@ public final class DiskIdentities {
   private boolean isWithLeases(Mount mount) {
     Optional<Mount> store;
     try {
-      store = mounts.above(leases.toRealPath().toString());
+      // A lease device is in no file system, whatever /dev is.
+      Path real = leases.toRealPath();
+      store =
+          Target.of(real) instanceof Target.Block
+              ? Optional.empty()
+              : mounts.above(real.toString());
     } catch (IOException e) {
       return false;
     }

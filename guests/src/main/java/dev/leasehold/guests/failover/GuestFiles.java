@@ -171,7 +171,8 @@ public record GuestFiles(String name, DomainStatus status) {
     if (domain().has(Feature.EXTERNAL_VIRTIOFS)) {
       return "a directory from a virtiofsd that libvirt does not run";
     }
-    boolean isCluster = Sharing.ofFile(config.diskLeaseDir()) != Sharing.LOCAL;
+    boolean isCluster =
+        isDevice(config.diskLeaseDir()) || Sharing.ofFile(config.diskLeaseDir()) != Sharing.LOCAL;
     Optional<String> variables = domain().nvram().map(Path::toString);
     for (String disk : DiskIdentities.dataOf(domain())) {
       if (variables.equals(Optional.of(disk))) {

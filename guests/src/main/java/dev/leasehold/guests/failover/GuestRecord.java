@@ -2,6 +2,7 @@
 package dev.leasehold.guests.failover;
 
 import dev.leasehold.cluster.naming.GuestLease;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ShellWord;
@@ -110,6 +111,11 @@ public record GuestRecord(
     NONE,
     /** The guest was shut down, destroyed or saved, or it has migrated. No host restarts it. */
     ON_PURPOSE,
+    /**
+     * The host has stopped the guest because it lost an additional store, and has released the
+     * guest's leases in the other stores. The guest is lost once the host is dead in that store.
+     */
+    STORE_LOST,
     /** QEMU has crashed or was killed, for example because the host ran out of memory. */
     CRASHED,
     /** The guest was stopped only because its host was shut down. */
@@ -128,8 +134,51 @@ public record GuestRecord(
     }
   }
 
-  /** The lease of a disk, in the version that the guest had. */
-  public record RecordedLease(String name, String disk, long lver) {}
+  /**
+   * The lease of a disk, in the version that the guest had. Versions are comparable only within one
+   * store, because a lease that moves to another store starts to count anew.
+   *
+   * @param additional empty if the lease lies in the primary store
+   */
+  public record RecordedLease(String name, String disk, long lver, Optional<InStore> additional) {
+    /** A lease in the primary store. */
+    public RecordedLease(String name, String disk, long lver) {
+      this(name, disk, lver, Optional.empty());
+    }
+
+    /** The lockspace of the store in which the lease lies. */
+    public String lockspace() {
+      return additional.map(InStore::lockspace).orElse(LeaseholdConfig.LOCKSPACE);
+    }
+
+    /** This lease in another version, with the host that is about to take the next one, if any. */
+    RecordedLease with(long version, Optional<Member> starter) {
+      return new RecordedLease(
+          name,
+          disk,
+          version,
+          additional.map(it -> new InStore(it.lockspace(), it.owner(), starter)));
+    }
+  }
+
+  /**
+   * The additional store of a lease. A host has another host id and generation in each store, and
+   * {@link Run#member} and {@link GuestRecord#starter} are those of the primary store.
+   *
+   * @param owner the guest's host, as a member of this store
+   * @param starter the record's starter, as a member of this store
+   */
+  public record InStore(String lockspace, Member owner, Optional<Member> starter) {}
+
+  /** The guest's host, as a member of the store in which a lease lies. */
+  public Member ownerOf(RecordedLease lease) {
+    return lease.additional().map(InStore::owner).orElse(run.member());
+  }
+
+  /** The {@link #starter}, as a member of the store in which a lease lies. */
+  Optional<Member> starterOf(RecordedLease lease) {
+    return lease.additional().map(InStore::starter).orElse(starter);
+  }
 
   /** The UUID of the guest. */
   public UUID uuid() {

@@ -218,6 +218,11 @@ public final class GuestStore {
     return all.subMap(prefix, prefix + Character.MAX_VALUE);
   }
 
+  /** The record of a guest as {@link #records} has read it last. Does not touch the storage. */
+  public Optional<GuestRecord> lastRead(UUID guest) {
+    return guestCache.peek(GUEST + guest);
+  }
+
   /** Whether {@link #records} has this very record; false if the records cannot be listed. */
   public boolean isListed(GuestRecord record) {
     try {
@@ -379,10 +384,16 @@ public final class GuestStore {
   }
 
   private static Fields fields(RecordedLease lease) {
-    return new Fields()
-        .put("name", lease.name())
-        .put("disk", lease.disk())
-        .put("lver", lease.lver());
+    Fields fields =
+        new Fields().put("name", lease.name()).put("disk", lease.disk()).put("lver", lease.lver());
+    lease
+        .additional()
+        .ifPresent(
+            store -> {
+              fields.put("store", store.lockspace()).put("owner", text(store.owner()));
+              store.starter().ifPresent(starter -> fields.put("starter", text(starter)));
+            });
+    return fields;
   }
 
   private Optional<GuestRecord> readRecord(SealedFiles files, String name) throws IOException {
@@ -444,7 +455,8 @@ public final class GuestStore {
           new RecordedLease(
               lease.get("name", GuestStore::leaseName),
               lease.text("disk"),
-              lease.get("lver", Long::parseLong)));
+              lease.get("lver", Long::parseLong),
+              additionalStore(lease)));
     }
     List<PathLinks> paths = new ArrayList<>();
     for (Fields path : head.items("path")) {
@@ -486,6 +498,22 @@ public final class GuestStore {
   private static End endOf(Fields head) throws DamagedRecordException {
     boolean hasEnded = head.find("ended", Boolean::parseBoolean).orElse(false);
     return head.find("end", End::valueOf).orElse(hasEnded ? End.ON_PURPOSE : End.NONE);
+  }
+
+  private static Optional<GuestRecord.InStore> additionalStore(Fields lease)
+      throws DamagedRecordException {
+    Optional<String> store = lease.find("store");
+    if (store.isEmpty()) {
+      return Optional.empty();
+    }
+    if (!StoreAddress.isAdditional(store.get())) {
+      throw new DamagedRecordException("a lease names an impossible store");
+    }
+    return Optional.of(
+        new GuestRecord.InStore(
+            store.get(),
+            lease.get("owner", GuestStore::member),
+            lease.find("starter", GuestStore::member)));
   }
 
   private static String leaseName(String text) {

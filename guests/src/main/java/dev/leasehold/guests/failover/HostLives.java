@@ -140,7 +140,7 @@ public final class HostLives {
     return freeAt.find(host);
   }
 
-  /** Reads the leader record of a lease of this store; empty if the lease was removed. */
+  /** Reads the leader record of a lease of this store; empty if it was removed or has moved. */
   public Optional<Restarter.Leader> leader(String lease) throws IOException {
     return read(() -> Restarter.Leader.of(manager.leases().readResource(store.lease(lease))));
   }
@@ -160,7 +160,7 @@ public final class HostLives {
     try {
       return read.get();
     } catch (LeaseException e) {
-      if (e.code() == ErrorCode.ENOENT) {
+      if (e.code() == ErrorCode.ENOENT || e.code() == ErrorCode.LEADER_LOCKSPACE) {
         return Optional.empty();
       }
       throw new IOException("a lease of it cannot be read: " + e.detail(), e);

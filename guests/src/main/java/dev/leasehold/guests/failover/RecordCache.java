@@ -112,4 +112,9 @@ final class RecordCache<T> {
     entries.remove(name);
     return true;
   }
+
+  /** Returns the cached content of a record. Does not wait for an update that is under way. */
+  Optional<T> peek(String name) {
+    return Optional.ofNullable(entries.get(name)).map(Entry::content);
+  }
 }

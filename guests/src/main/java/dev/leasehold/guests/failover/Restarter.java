@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.MaintenanceSettings;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.lease.LeaseOwners;
@@ -14,6 +15,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -30,7 +32,8 @@ import java.util.stream.Stream;
  * <p><b>A guest is lost</b> if the generation of its host has ended, and its leases are still as
  * its record has them: the guest has not released them, and nobody has acquired them since. A guest
  * whose record says that it {@linkplain GuestRecord.End#isUnintended ended unintentionally} is lost
- * too, if nobody has acquired its leases since it released them. Hosts do not talk to each other.
+ * too, if nobody has acquired its leases since it released them. With several stores, only those
+ * count in which the guest has leases ({@link LeaseEvidence}). Hosts do not talk to each other.
  * Each goes through the lost guests in the same order, and takes the next guest for which it has
  * room and gets the claim, which is a lease too. It passes over a guest that does not fit its
  * {@link FailoverPlan}.
@@ -152,14 +155,16 @@ public final class Restarter {
     /** Replaces a record; returns false if the stored record is no longer {@code before}. */
     boolean replace(GuestRecord before, GuestRecord after) throws IOException;
 
-    /** Reads the leader record of a lease; empty if the lease was removed. */
-    Optional<Leader> leader(String lease) throws IOException;
+    /**
+     * Reads the leader record of a lease; empty if the lease was removed, or has left its store.
+     */
+    Optional<Leader> leader(RecordedLease lease) throws IOException;
 
     /**
      * Like {@link #leader}, but reads the whole lease, and counts the version for which a host has
      * begun a ballot. If that host has failed or died in it, the next start skips that version.
      */
-    Optional<Leader> leaderAfterBallot(String lease) throws IOException;
+    Optional<Leader> leaderAfterBallot(RecordedLease lease) throws IOException;
 
     /** Reads the policy of a guest, by its UUID, or of a host, by its machine id. */
     Policy policy(String guestOrMachine) throws IOException;
@@ -180,7 +185,7 @@ public final class Restarter {
     long room();
 
     /** Reports that guests of an unresponsive host wait, so {@code fence_command} may fence it. */
-    void wanted(Member silent);
+    void wanted(String lockspace, Member silent);
 
     /** Acquires the claim to start a guest; empty if another host has it. */
     Optional<Start> claim(GuestRecord guest) throws IOException;
@@ -213,11 +218,46 @@ public final class Restarter {
   /**
    * The state of the hosts at one moment.
    *
-   * @param me this host
-   * @param all the state of the last generation of each host id
+   * @param me this host, in the primary store
+   * @param all the state of the last generation of each host id, in the primary store
+   * @param additional the same for each additional store that this host can use, by its lockspace
    */
-  public record Cluster(Member me, Map<Member, Life> all) {
-    /** Returns what has become of one generation of a host. */
+  public record Cluster(Member me, Map<Member, Life> all, Map<String, Cluster> additional) {
+    /** The states by what they prove about the end of a guest, the weakest first. */
+    private static final List<Life> BY_PROOF =
+        List.of(Life.LIVES, Life.SILENT, Life.DEAD, Life.REPLACED, Life.LEFT, Life.OFF);
+
+    /** The hosts of one store. */
+    public Cluster(Member me, Map<Member, Life> all) {
+      this(me, all, Map.of());
+    }
+
+    /** The hosts of the store with this lockspace; empty if this host cannot use that store. */
+    Optional<Cluster> in(String lockspace) {
+      return lockspace.equals(LeaseholdConfig.LOCKSPACE)
+          ? Optional.of(this)
+          : Optional.ofNullable(additional.get(lockspace));
+    }
+
+    /**
+     * What has become of the host of a guest, in the stores in which that guest has leases. A guest
+     * survives the loss of any other store, and is stopped by the loss of any of its own. For a
+     * store that this host cannot use, the primary store stands in.
+     */
+    public Life life(GuestRecord guest) {
+      Life inPrimary = life(guest.run().member());
+      if (additional.isEmpty() || inPrimary == Life.OFF) {
+        return inPrimary;
+      }
+      return guest.leases().stream()
+          .map(
+              lease ->
+                  in(lease.lockspace()).map(it -> it.life(guest.ownerOf(lease))).orElse(inPrimary))
+          .max(Comparator.comparingInt(BY_PROOF::indexOf))
+          .orElse(inPrimary);
+    }
+
+    /** Returns what has become of one generation of a host in the primary store. */
     public Life life(Member member) {
       Life ofLastGeneration = all.get(member);
       if (ofLastGeneration != null) {
@@ -259,14 +299,6 @@ public final class Restarter {
     }
   }
 
-  /**
-   * What the leases say about a guest's record.
-   *
-   * @param untouched the leases that no guest has used since, in their present versions
-   * @param inUse whether a live host holds one of the guest's leases
-   */
-  private record Found(List<RecordedLease> untouched, boolean inUse) {}
-
   private final Site site;
   private final String machine;
   private final ToIntFunction<String> rank;
@@ -286,7 +318,11 @@ public final class Restarter {
 
   private long readAt;
   private long askedAt;
-  private long joinedAt;
+
+  /** When this host last joined each store, by its lockspace. */
+  private final Map<String, Joined> joined = new HashMap<>();
+
+  private record Joined(Member as, long at) {}
 
   /**
    * Creates the restarter of this host.
@@ -312,21 +348,19 @@ public final class Restarter {
       readAt = now;
       isOutdated =
           down.values().stream().anyMatch(guest -> guest.starting); // a start may still fail
-      if (cluster.filter(before -> before.me().equals(hosts.me())).isEmpty()) {
-        joinedAt = now;
-      }
+      noteJoin(LeaseholdConfig.LOCKSPACE, hosts, now);
+      hosts.additional().forEach((lockspace, there) -> noteJoin(lockspace, there, now));
       plan = plan.filter(_ -> cluster.equals(Optional.of(hosts)));
       cluster = Optional.of(hosts);
     }
     List<GuestRecord> next = new ArrayList<>();
     Set<UUID> lost = new HashSet<>();
-    Set<Member> wanted = new HashSet<>();
+    Set<Map.Entry<String, Member>> wanted = new HashSet<>();
     isRoomOpen = false;
     boolean asks = now - askedAt >= AGAIN.toNanos();
     askedAt = asks ? now : askedAt;
     for (GuestRecord record : records) {
-      Member host = record.run().member();
-      Life life = hosts.life(host);
+      Life life = hosts.life(record);
       try {
         if (!record.wantsFailover()
             || (life == Life.LIVES && !record.run().end().isUnintended())
@@ -337,11 +371,13 @@ public final class Restarter {
           if (isDown(record, hosts, next)) {
             lost.add(record.uuid());
           }
-        } else if (life == Life.SILENT && asks && !wanted.contains(host) && isWaitedFor(record)) {
-          wanted.add(host);
-          site.wanted(host);
-        } else if (life.isOver() && isDown(record, hosts, next)) {
+          continue;
+        }
+        if (life.isOver() && isDown(record, hosts, next)) {
           lost.add(record.uuid());
+        }
+        if (asks) {
+          want(record, hosts, wanted);
         }
       } catch (IOException | RuntimeException e) {
         // A fault in the record or the leases of one guest must not hold up the other guests.
@@ -357,6 +393,43 @@ public final class Restarter {
     plan.ifPresent(it -> it.retain(lost));
     down.values().removeIf(guest -> tell(guest, lost.contains(guest.first.uuid()), now));
     return next;
+  }
+
+  private void noteJoin(String lockspace, Cluster hosts, long now) {
+    joined.merge(
+        lockspace,
+        new Joined(hosts.me(), now),
+        (before, next) -> before.as().equals(next.as()) ? before : next);
+  }
+
+  /** Whether this host has only just joined the primary store, or a store of the guest. */
+  private boolean hasJustJoined(GuestRecord record, long now) {
+    return Stream.concat(
+            Stream.of(LeaseholdConfig.LOCKSPACE),
+            record.leases().stream().map(RecordedLease::lockspace))
+        .flatMap(lockspace -> Stream.ofNullable(joined.get(lockspace)))
+        .anyMatch(join -> now - join.at() < HOME_FIRST.toNanos());
+  }
+
+  /**
+   * Reports the guest's host in each store in which it is unresponsive.
+   *
+   * @param wanted the lockspaces and members that this poll has reported already
+   */
+  private void want(GuestRecord record, Cluster hosts, Set<Map.Entry<String, Member>> wanted)
+      throws IOException {
+    for (RecordedLease lease : record.leases()) {
+      Map.Entry<String, Member> owner = Map.entry(lease.lockspace(), record.ownerOf(lease));
+      if (hosts
+              .in(owner.getKey())
+              .filter(it -> it.life(owner.getValue()) == Life.SILENT)
+              .isPresent()
+          && !wanted.contains(owner)
+          && isWaitedFor(record)) {
+        wanted.add(owner);
+        site.wanted(owner.getKey(), owner.getValue());
+      }
+    }
   }
 
   private void takeRecords(List<GuestRecord> read) {
@@ -377,8 +450,9 @@ public final class Restarter {
         && !isHaOff(record)
         && !site.policy(machine).drained()) {
       for (RecordedLease lease : record.leases()) {
-        if (site.leader(lease.name())
-            .equals(Optional.of(new Leader(record.run().member(), lease.lver(), false)))) {
+        if (site.leader(lease)
+            .filter(it -> LeaseEvidence.isStillHeld(record, lease, it))
+            .isPresent()) {
           return true;
         }
       }
@@ -410,7 +484,7 @@ public final class Restarter {
       return false;
     }
     GuestRecord record = present.get();
-    Found found = found(record, hosts);
+    LeaseEvidence found = found(record, hosts);
     if (found.untouched().isEmpty()) {
       over.add(known);
       return false;
@@ -500,7 +574,7 @@ public final class Restarter {
         records.stream()
             .filter(
                 it -> it.wantsFailover() && !over.contains(it) && !it.uuid().equals(lost.uuid()))
-            .filter(it -> hosts.life(it.run().member()).isOver() || it.run().end().isUnintended())
+            .filter(it -> hosts.life(it).isOver() || it.run().end().isUnintended())
             .filter(
                 it ->
                     !it.run().end().isMaintenance()
@@ -508,33 +582,8 @@ public final class Restarter {
     return new FailoverPlan(facts, Stream.concat(Stream.of(lost), others).toList(), machine);
   }
 
-  /**
-   * Compares a record with the guest's leases. A lease that the record's starter has acquired
-   * counts as untouched, because the record would have been replaced if the guest had run.
-   */
-  private Found found(GuestRecord record, Cluster hosts) throws IOException {
-    List<RecordedLease> untouched = new ArrayList<>();
-    boolean inUse = false;
-    for (RecordedLease lease : record.leases()) {
-      Optional<Leader> read =
-          record.tried() ? site.leaderAfterBallot(lease.name()) : site.leader(lease.name());
-      if (read.isPresent()) {
-        Leader leader = read.get();
-        inUse |= !leader.free() && !hosts.life(leader.owner()).isOver();
-        boolean same =
-            leader.lver() == lease.lver()
-                && (record.tried()
-                    || record.run().end().isUnintended()
-                    || (!leader.free() && leader.owner().equals(record.run().member())));
-        boolean tried =
-            leader.lver() == lease.lver() + 1
-                && record.starter().equals(Optional.of(leader.owner()));
-        if (same || tried) {
-          untouched.add(new RecordedLease(lease.name(), lease.disk(), leader.lver()));
-        }
-      }
-    }
-    return new Found(untouched, inUse);
+  private LeaseEvidence found(GuestRecord record, Cluster hosts) throws IOException {
+    return LeaseEvidence.read(record, hosts, site);
   }
 
   private Policy policyOf(GuestRecord record) throws IOException {
@@ -580,7 +629,7 @@ public final class Restarter {
    */
   private boolean isLeftToItsHost(GuestRecord record, Down guest, Cluster hosts, long now)
       throws IOException {
-    Life life = hosts.life(record.run().member());
+    Life life = hosts.life(record);
     if (record.isAtHome(machine, hosts.me())
         || record.tried()
         || life == Life.OFF
@@ -594,7 +643,10 @@ public final class Restarter {
     if (isOfThisMachine(record)) {
       return false;
     }
-    return now - joinedAt < HOME_FIRST.toNanos()
+    if (record.run().end() == GuestRecord.End.STORE_LOST && life == Life.DEAD) {
+      return hasJustJoined(record, now); // Its host lives, but has not got that store back.
+    }
+    return hasJustJoined(record, now)
         || (now - guest.since < HOME_FIRST.toNanos()
             && (life == Life.REPLACED
                 || life == Life.LEFT
@@ -605,10 +657,10 @@ public final class Restarter {
   }
 
   /** Why a lost guest may not be started here now, and what to do. */
-  private Optional<String> refusal(GuestRecord record, Found found, Cluster hosts)
+  private Optional<String> refusal(GuestRecord record, LeaseEvidence found, Cluster hosts)
       throws IOException {
     String host = record.run().host();
-    Life life = hosts.life(record.run().member());
+    Life life = hosts.life(record);
     boolean isAtHome = record.isAtHome(machine, hosts.me());
     if (record.isAfterRebootOf(machine, hosts.me())
         && found.untouched().size() == record.leases().size()) {
@@ -648,13 +700,17 @@ public final class Restarter {
                       "it has %s, which stays with host %s; bring that host back"
                           .formatted(record.guest().bound(), host);
                   case NOT_FENCED ->
-                      "host %s has no watchdog, so the guest may still run there; if that host is off, %s"
-                          .formatted(
-                              host,
-                              life == Life.REPLACED
-                                  ? "or has booted since, start the guest by hand"
-                                  : "say so: leasehold fenced "
-                                      + ShellWord.ofHost(host, record.run().member().hostId()));
+                      record.run().end() == GuestRecord.End.STORE_LOST
+                          ? "host %s has lost a store and has no watchdog, so writes of the guest may still arrive; give that host its storage back, or power it off and run: leasehold fenced %s"
+                              .formatted(
+                                  host, ShellWord.ofHost(host, record.run().member().hostId()))
+                          : "host %s has no watchdog, so the guest may still run there; if that host is off, %s"
+                              .formatted(
+                                  host,
+                                  life == Life.REPLACED
+                                      ? "or has booted since, start the guest by hand"
+                                      : "say so: leasehold fenced "
+                                          + ShellWord.ofHost(host, record.run().member().hostId()));
                   case TOO_OFTEN ->
                       ("it was started again %d times within an hour, and may be what takes hosts"
                               + " down; look at it before %s, when it is tried again")
@@ -726,7 +782,7 @@ public final class Restarter {
     }
     try (Start start = claim.get()) {
       // Another host may have held the claim since the poll.
-      Found found = found(chosen, hosts);
+      LeaseEvidence found = found(chosen, hosts);
       if (found.inUse()
           || isHaOff(chosen)
           || (isOfThisMachine(chosen) && site.endedOnPurpose(chosen))
@@ -739,7 +795,7 @@ public final class Restarter {
               ? chosen.restarts()
               : Stream.concat(chosen.recentRestarts(site.now()).stream(), Stream.of(site.now()))
                   .toList();
-      GuestRecord begun = with(chosen, found.untouched(), restarts, Optional.of(hosts.me()));
+      GuestRecord begun = with(chosen, found.forStartBy(hosts), restarts, Optional.of(hosts.me()));
       if (!site.replace(chosen, begun)) {
         return Optional.empty();
       }
@@ -768,8 +824,8 @@ public final class Restarter {
   }
 
   /**
-   * Whether a start may continue with the granted leases. If a lease is not in the next version,
-   * the guest has run since it was chosen, and may have been stopped on purpose.
+   * Whether a start may continue with the granted leases. If a lease is not in the next version, in
+   * the same store, the guest has run since it was chosen, and may have been stopped on purpose.
    */
   public static boolean follows(GuestRecord begun, List<RecordedLease> granted) {
     return granted.stream()
@@ -777,7 +833,10 @@ public final class Restarter {
             lease ->
                 begun.leases().stream()
                     .filter(before -> before.name().equals(lease.name()))
-                    .allMatch(before -> lease.lver() == before.lver() + 1));
+                    .allMatch(
+                        before ->
+                            lease.lockspace().equals(before.lockspace())
+                                && lease.lver() == before.lver() + 1));
   }
 
   /** What to do at boot with a guest of this host that has autostart enabled. */
@@ -800,22 +859,25 @@ public final class Restarter {
       return AtBoot.MOVED;
     }
     Member member = record.run().member();
-    if (member.equals(hosts.me()) && record.run().end() != GuestRecord.End.CRASHED) {
+    if (member.equals(hosts.me())
+        && record.run().end() != GuestRecord.End.CRASHED
+        && !hosts.life(record).isOver()) {
       return AtBoot.STARTS;
     }
     if (!record.wantsFailover() || found(record, hosts).untouched().isEmpty()) {
       // The guest may have run elsewhere under another UUID, or on a host that keeps no records.
       for (RecordedLease lease : record.leases()) {
-        if (site.leader(lease.name())
+        Optional<Long> ownId = hosts.in(lease.lockspace()).map(it -> it.me().hostId());
+        if (site.leader(lease)
             .map(leader -> leader.owner().hostId())
-            .filter(id -> id != member.hostId() && id != hosts.me().hostId())
+            .filter(id -> id != record.ownerOf(lease).hostId() && !ownId.equals(Optional.of(id)))
             .isPresent()) {
           return AtBoot.MOVED;
         }
       }
       return AtBoot.STARTS;
     }
-    boolean hasEnded = hosts.life(member).isOver() || record.run().end().isUnintended();
+    boolean hasEnded = hosts.life(record).isOver() || record.run().end().isUnintended();
     return hasEnded && !site.endedOnPurpose(record) ? AtBoot.LOST : AtBoot.LATER;
   }
 

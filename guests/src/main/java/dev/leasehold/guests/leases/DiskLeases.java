@@ -13,8 +13,6 @@ import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainStatus.Operation;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.lease.Clock;
-import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.ondisk.Name;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -82,6 +80,13 @@ public final class DiskLeases implements AutoCloseable {
      * A guest has got an exclusive disk, and is about to run with it. A failure refuses the disk.
      */
     default void got(Guest guest, String disk) throws LeaseFailure {}
+
+    /**
+     * Whether the free leases of a guest may move to other stores, where their versions are new.
+     */
+    default boolean mayMoveLeases(Guest guest) {
+      return true;
+    }
   }
 
   /**
@@ -106,7 +111,7 @@ public final class DiskLeases implements AutoCloseable {
         new Planner(config, new LeaseNaming(config.leaseIdentity(), config.localDisks()), files);
     this.follower = new GuestFollower(world, log);
     GuestServices services =
-        new GuestServices(manager, world, config, planner, cluster, files, log);
+        new GuestServices(manager, world, config, planner, cluster, witness, files, log);
     this.holders = new GuestHolders(services, new LossProgram(config), follower::follow);
   }
 
@@ -215,15 +220,9 @@ public final class DiskLeases implements AutoCloseable {
     Guest guest = holder.guest();
     try {
       files.run("the record of " + guest, () -> witness.got(guest, disk));
-      manager
-          .lockspaces()
-          .ensureValid(
-              Name.of(cluster.primary().lockspace())); // the host lease may have expired meanwhile
-    } catch (LeaseFailure | LeaseException e) {
+    } catch (LeaseFailure e) {
       holder.release(wanted.key());
-      throw e instanceof LeaseFailure told
-          ? told
-          : LeaseFailure.unavailable(wanted.described() + ": " + e.getMessage());
+      throw e;
     }
   }
 

@@ -143,7 +143,7 @@ final class GuestLeases {
     Cluster.Consent toMove =
         () -> {
           terms.check().require(wanted, needs.getFirst());
-          return true;
+          return services.witness().mayMoveLeases(held.guest());
         };
     List<Need> located = new ArrayList<>();
     for (Need need : needs) {

@@ -17,5 +17,6 @@ record GuestServices(
     LeaseholdConfig config,
     Planner planner,
     Cluster cluster,
+    DiskLeases.Witness witness,
     TimedCalls files,
     Log log) {}

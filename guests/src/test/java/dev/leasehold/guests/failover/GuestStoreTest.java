@@ -14,6 +14,7 @@ import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.io.LinuxStorage;
 import dev.leasehold.testkit.Fuzzer;
@@ -451,6 +452,23 @@ class GuestStoreTest {
             .map(source -> "<disk><source " + source + "/></disk>")
             .collect(Collectors.joining("", head, "</devices></domain>"));
     return Domain.parse(xml, Path.of("/no/libvirt")).orElseThrow();
+  }
+
+  @Test
+  void aLeaseKeepsItsStoreAndTheMembersThere() throws IOException {
+    GuestRecord.InStore far =
+        new GuestRecord.InStore(
+            StoreAddress.additional("/far", CLUSTER).lockspace(),
+            new Member(4, 5),
+            Optional.of(new Member(6, 7)));
+    List<GuestRecord.RecordedLease> held =
+        List.of(
+            new GuestRecord.RecordedLease("a", "/a", 1, Optional.of(far)), WEB.leases().getFirst());
+    GuestRecord both =
+        new GuestRecord(WEB.guest(), WEB.run(), held, List.of(), true, Optional.empty())
+            .ended(GuestRecord.End.STORE_LOST);
+    store.keep(both, archive);
+    assertThat(store.records()).containsExactly(both);
   }
 
   @Test

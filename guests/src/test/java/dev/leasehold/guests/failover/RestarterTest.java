@@ -5,6 +5,7 @@ import static dev.leasehold.guests.failover.SampleRecords.KVM1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.guests.failover.GuestRecord.End;
 import dev.leasehold.guests.failover.Restarter.Leader;
 import dev.leasehold.guests.failover.Restarter.Life;
@@ -27,6 +28,12 @@ import org.junit.jupiter.api.Test;
 class RestarterTest implements Restarter.Site {
   private static final Member KVM2 = new Member(2, 1);
 
+  /** An additional store, in which the hosts have each other's host ids. */
+  private static final String FAR = StoreAddress.additional("/far", new UUID(1, 2)).lockspace();
+
+  private static final Member KVM1_FAR = new Member(2, 7);
+  private static final Member KVM2_FAR = new Member(1, 3);
+
   private final Map<UUID, GuestRecord> records = new HashMap<>();
   private final Map<String, Leader> leases = new HashMap<>();
   private final Map<String, Policy> policies = new HashMap<>();
@@ -37,6 +44,7 @@ class RestarterTest implements Restarter.Site {
   private final Restarter restarter = new Restarter(this, "m2", policy::rank);
   private Optional<String> failure = Optional.empty();
   private Member kvm1IsNow = KVM1;
+  private Runnable duringStart = () -> {};
   private long second;
   private long room = 100;
 
@@ -441,6 +449,153 @@ class RestarterTest implements Restarter.Site {
     assertThat(home.atBoot(web, hosts)).isEqualTo(Restarter.AtBoot.MOVED);
   }
 
+  // ---- several stores ----
+
+  /** A guest of kvm1. A disk whose name ends with "far" has its lease in the additional store. */
+  private GuestRecord ranOn(boolean watchdog, End end, String... disks) {
+    List<GuestRecord.RecordedLease> held = new ArrayList<>();
+    for (String disk : disks) {
+      boolean isFar = disk.endsWith("far");
+      GuestRecord.InStore far = new GuestRecord.InStore(FAR, KVM1_FAR, Optional.empty());
+      held.add(new GuestRecord.RecordedLease(disk, disk, 5, Optional.of(far).filter(_ -> isFar)));
+      leases.put(disk, new Leader(isFar ? KVM1_FAR : KVM1, 5, false));
+    }
+    GuestRecord web =
+        SampleRecords.on(1, watchdog, SampleRecords.withDisks(List.of(disks), List.of()));
+    GuestRecord record =
+        new GuestRecord(web.guest(), web.run(), held, List.of(), false, Optional.empty())
+            .ended(end);
+    records.put(record.uuid(), record);
+    return record;
+  }
+
+  private void release(String disk) {
+    leases.computeIfPresent(disk, (_, held) -> new Leader(held.owner(), held.lver(), true));
+  }
+
+  private static Restarter.Cluster stores(Life inPrimary, Life inFar) {
+    Restarter.Cluster far =
+        new Restarter.Cluster(KVM2_FAR, Map.of(KVM1_FAR, inFar, KVM2_FAR, Life.LIVES));
+    return new Restarter.Cluster(KVM2, Map.of(KVM1, inPrimary, KVM2, Life.LIVES), Map.of(FAR, far));
+  }
+
+  private void pass(int seconds, Life inPrimary, Life inFar) throws IOException {
+    for (int i = 0; i < seconds; i++, second++) {
+      restarter.look(stores(inPrimary, inFar)).forEach(restarter::attempt);
+    }
+  }
+
+  @Test
+  void aGuestIsLostOnlyWithAStoreOfItsOwn() throws IOException {
+    ranOn(true, End.NONE, "/far");
+    pass(10, Life.SILENT, Life.LIVES);
+    pass(300, Life.DEAD, Life.LIVES);
+    assertThat(told).isEmpty();
+
+    pass(1, Life.DEAD, Life.SILENT);
+    pass(90, Life.DEAD, Life.DEAD);
+    assertThat(told).endsWith("web runs");
+  }
+
+  @Test
+  void aGuestWaitsForItsLeasesInAllStoresAndItsHostIsWantedInEach() throws IOException {
+    ranOn(true, End.NONE, "/near", "/far");
+    pass(4, Life.SILENT, Life.SILENT);
+    assertThat(told).containsExactly("host 1 is wanted", "host 2 is wanted far");
+    pass(90, Life.OFF, Life.SILENT);
+    assertThat(told).doesNotContain("web runs");
+
+    pass(4, Life.OFF, Life.OFF);
+    assertThat(told).endsWith("web runs");
+  }
+
+  @Test
+  void aHostThatLosesThePrimaryStoreReleasesTheOtherLeasesOfItsGuest() throws IOException {
+    ranOn(true, End.NONE, "/near", "/far");
+    release("/far");
+    pass(70, Life.DEAD, Life.LIVES);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  @Test
+  void aHostThatLosesAnAdditionalStoreMustSayWhyItReleasedTheOtherLeases() throws IOException {
+    GuestRecord web = ranOn(true, End.NONE, "/near", "/far");
+    release("/near");
+    pass(120, Life.LIVES, Life.DEAD);
+    assertThat(told).singleElement().asString().contains("start it by hand");
+
+    records.put(web.uuid(), web.ended(End.STORE_LOST));
+    pass(10, Life.LIVES, Life.DEAD);
+    assertThat(told).endsWith("web runs");
+  }
+
+  /** The guest has left a disk while the primary store was away, and then its host has died. */
+  @Test
+  void aLeaseLeftInAnAdditionalStoreExplainsNoFreeOne() throws IOException {
+    ranOn(true, End.NONE, "/far", "/old-far");
+    release("/old-far");
+    pass(120, Life.DEAD, Life.DEAD);
+    assertThat(told).singleElement().asString().contains("start it by hand");
+  }
+
+  @Test
+  void aGuestThatWasStoppedOnPurposeWhileAStoreWasAwayStaysDown() throws IOException {
+    ranOn(true, End.ON_PURPOSE, "/near", "/far");
+    release("/near");
+    pass(120, Life.LIVES, Life.DEAD);
+    ranOn(true, End.NONE, "/far");
+    release("/far");
+    pass(120, Life.DEAD, Life.DEAD);
+    assertThat(told).isEmpty();
+  }
+
+  @Test
+  void leavingThePrimaryStoreDoesNotProveTheEndOfAGuestInAnother() throws IOException {
+    ranOn(false, End.NONE, "/far");
+    pass(150, Life.LEFT, Life.DEAD);
+    assertThat(told).singleElement().asString().contains("has no watchdog");
+  }
+
+  @Test
+  void aStartThatFailedWithTheLeasesOfTwoStoresIsTriedAgain() throws IOException {
+    GuestRecord web = ranOn(true, End.NONE, "/near", "/far");
+    failure = Optional.of("no such network");
+    duringStart =
+        () -> {
+          leases.put("/near", new Leader(KVM2, 6, true));
+          leases.put("/far", new Leader(KVM2_FAR, 6, true));
+        };
+    pass(1, Life.OFF, Life.OFF);
+    assertThat(record(web.uuid()).orElseThrow().leases())
+        .extracting(GuestRecord.RecordedLease::lver)
+        .containsExactly(6L, 6L);
+
+    failure = Optional.empty();
+    pass(10, Life.OFF, Life.OFF);
+    assertThat(told).containsExactly("web runs");
+  }
+
+  @Test
+  void theNextVersionInAnotherStoreIsNotTheNextVersion() {
+    GuestRecord web = ranOn(true, End.NONE, "/far");
+    assertThat(Restarter.follows(web, List.of(web.leases().getFirst().with(6, Optional.empty()))))
+        .isTrue();
+    assertThat(Restarter.follows(web, List.of(new GuestRecord.RecordedLease("/far", "/far", 6))))
+        .isFalse();
+  }
+
+  @Test
+  void atBootTheHostIdsOfEachStoreSayWhetherAGuestHasMoved() throws IOException {
+    GuestRecord web = ranOn(true, End.ON_PURPOSE, "/far");
+    release("/far");
+    Restarter.Cluster far = new Restarter.Cluster(new Member(2, 8), Map.of(KVM2_FAR, Life.LIVES));
+    Restarter.Cluster hosts = new Restarter.Cluster(new Member(1, 9), Map.of(), Map.of(FAR, far));
+    Restarter home = new Restarter(this, "m1", _ -> 0);
+    assertThat(home.atBoot(web, hosts)).isEqualTo(Restarter.AtBoot.STARTS);
+    leases.put("/far", new Leader(KVM2_FAR, 6, true));
+    assertThat(home.atBoot(web, hosts)).isEqualTo(Restarter.AtBoot.MOVED);
+  }
+
   @Override
   public long nanos() {
     return second * 1_000_000_000L;
@@ -477,15 +632,15 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Override
-  public Optional<Leader> leader(String lease) {
-    if (lease.equals("/broken")) {
+  public Optional<Leader> leader(GuestRecord.RecordedLease lease) {
+    if (lease.name().equals("/broken")) {
       throw new IllegalStateException("its lease is impossible");
     }
-    return Optional.ofNullable(leases.get(lease));
+    return Optional.ofNullable(leases.get(lease.name()));
   }
 
   @Override
-  public Optional<Leader> leaderAfterBallot(String lease) throws IOException {
+  public Optional<Leader> leaderAfterBallot(GuestRecord.RecordedLease lease) throws IOException {
     return leader(lease);
   }
 
@@ -515,8 +670,8 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Override
-  public void wanted(Member silent) {
-    told.add("host " + silent.hostId() + " is wanted");
+  public void wanted(String lockspace, Member silent) {
+    told.add("host " + silent.hostId() + " is wanted" + (lockspace.equals(FAR) ? " far" : ""));
   }
 
   @Override
@@ -525,6 +680,7 @@ class RestarterTest implements Restarter.Site {
         new Restarter.Start() {
           @Override
           public Optional<String> run(GuestRecord begun) {
+            duringStart.run();
             if (failure.isEmpty()) {
               room -= begun.guest().memory();
               records.remove(begun.uuid());

@@ -9,14 +9,12 @@ import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
@@ -69,8 +67,7 @@ public final class HaCommand implements Command {
       throw new UsageException(
           "--apart needs a GUEST, and a group whose name has only letters, digits and ._-");
     }
-    GuestStore store =
-        GuestStore.of(HostPorts.system(), StateDirectory.path(), config.diskLeaseDir());
+    GuestStore store = WritableGuests.of(config);
     try {
       if (operands.isEmpty()) {
         show(config, store, terminal);

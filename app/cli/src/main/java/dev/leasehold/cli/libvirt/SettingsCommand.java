@@ -3,7 +3,6 @@ package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.KnownStore;
-import dev.leasehold.cluster.StoreList;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.Key;
@@ -178,9 +177,6 @@ public final class SettingsCommand implements Command {
 
   private static void change(LeaseStore primary, Key key, String value, Terminal terminal)
       throws Failure, IOException {
-    if (key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value)) {
-      requireFailoverPossible(primary);
-    }
     ClusterSettings before = ClusterSettings.read(primary.records());
     ClusterSettings after;
     try {
@@ -242,12 +238,6 @@ public final class SettingsCommand implements Command {
     }
     return settings.with(
         Key.WATCHDOG_FIRE_TIMEOUT, Optional.of(Integer.toString(Math.min(now, fast))));
-  }
-
-  private static void requireFailoverPossible(LeaseStore primary) throws Failure, IOException {
-    if (!StoreList.read(primary).used().isEmpty()) {
-      throw new Failure(ExitCode.BAD_CONFIGURATION, LeaseholdConfig.NO_RESTARTS);
-    }
   }
 
   /**

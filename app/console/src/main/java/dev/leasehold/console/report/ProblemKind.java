@@ -67,9 +67,6 @@ public enum ProblemKind {
   /** Failover does not work on this host. */
   FAILOVER_FAILS(Severity.WARNING),
 
-  /** Failover is enabled, but the cluster has additional stores. */
-  FAILOVER_WITH_SEVERAL_STORES(Severity.WARNING),
-
   /**
    * An additional store cannot be joined. It is a warning if this host has never joined the store,
    * or if the store is being removed.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.report;
 
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
@@ -117,7 +116,6 @@ public final class ProblemText {
                   + " \"leasehold check\" there")
               .formatted(problem.get(Field.HOST), cause);
       case FAILOVER_FAILS -> "failover does not work: " + cause;
-      case FAILOVER_WITH_SEVERAL_STORES -> LeaseholdConfig.NO_RESTARTS;
       case STORE_UNAVAILABLE ->
           "no guest with a lease in %s can be started: %s".formatted(store, cause);
       case STORAGE_OUTAGE ->

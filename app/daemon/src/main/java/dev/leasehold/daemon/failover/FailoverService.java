@@ -34,6 +34,7 @@ import dev.leasehold.guests.failover.Policy;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.Restarter.Cluster;
 import dev.leasehold.guests.failover.Room;
+import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.failover.Verdicts;
 import dev.leasehold.guests.leases.DiskLeases;
@@ -61,7 +62,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.ObjLongConsumer;
 
 /**
  * Restarts lost guests, and starts the guests that have autostart enabled at boot. This service has
@@ -86,13 +86,13 @@ public final class FailoverService implements Service {
   private final LeaseholdConfig config;
   private final GuestStore store;
   private final Records hostRecords;
-  private final HostLives lives;
+  private final StoreLives lives;
 
   /** The fault that keeps a thread from its work, by the name of the thread. */
   private final Map<String, Problem> faults = new ConcurrentHashMap<>();
 
   private volatile Optional<AtWork> work = Optional.empty();
-  private volatile ObjLongConsumer<Member> fence = (_, _) -> {};
+  private volatile Fencing fence = (_, _, _) -> {};
   private volatile Optional<UUID> clusterId = Optional.empty();
   private volatile boolean retired;
   private volatile boolean closed;
@@ -102,11 +102,11 @@ public final class FailoverService implements Service {
     this.context = context;
     this.manager = context.manager();
     this.config = config;
-    this.lives = new HostLives(manager, context.clock(), config.primary(), config.ioTimeout());
     Path state = context.environment().stateDirectory();
     HostSystem host = new LinuxHost(context.ports().storage(), context.clock(), state);
-    Records records =
-        LeaseStore.at(host, config.primary()).guestRecords(() -> new DaemonsClaim(manager, host));
+    LeaseStore primary = LeaseStore.at(host, config.primary());
+    this.lives = new StoreLives(manager, context.clock(), primary, config.ioTimeout());
+    Records records = primary.guestRecords(() -> new DaemonsClaim(manager, host));
     this.store = new GuestStore(records, ClusterKey.FILE, state, this::clusterId);
     this.hostRecords = LeaseStore.at(host, config.primary()).records();
     store.preparePolling(context.clock()::bootNanos);
@@ -155,12 +155,19 @@ public final class FailoverService implements Service {
     return work.filter(it -> it.keeper.failsOver(guest, name)).isPresent();
   }
 
-  /**
-   * Sets the callback for unresponsive hosts whose guests wait for a restart.
-   *
-   * @param fence takes the host, and the time at which its leases expire, on the boot-time clock
-   */
-  public void fenceBy(ObjLongConsumer<Member> fence) {
+  /** The callback for unresponsive hosts whose guests wait for a restart. */
+  @FunctionalInterface
+  public interface Fencing {
+    /**
+     * The leases of a member of a store are wanted.
+     *
+     * @param until when those leases expire, by the boot-time clock
+     */
+    void wanted(Name lockspace, Member host, long until);
+  }
+
+  /** Sets who fences unresponsive hosts. */
+  public void fenceBy(Fencing fence) {
     this.fence = fence;
   }
 
@@ -327,7 +334,7 @@ public final class FailoverService implements Service {
     }
 
     private boolean keepRecords() throws IOException {
-      Optional<Member> me = lives.member();
+      Optional<Member> me = lives.primary().member();
       if (me.isPresent()) {
         if (isDue(keysReadAt, KEY_CHECK)) {
           readKeys();
@@ -474,6 +481,8 @@ public final class FailoverService implements Service {
         Restarter.AtBoot verdict;
         try {
           verdict = guest.isPresent() ? atBoot(name, guest.get()) : Restarter.AtBoot.LOST;
+        } catch (StoreLives.StoreAwayException e) {
+          continue; // The store is still being joined, or the status says why it cannot be.
         } catch (IOException | RuntimeException e) {
           fault = Optional.of(new IOException("guest " + name + ": " + Reason.of(e), e));
           continue;
@@ -588,12 +597,13 @@ public final class FailoverService implements Service {
     }
 
     @Override
-    public Optional<Restarter.Leader> leader(String lease) throws IOException {
+    public Optional<Restarter.Leader> leader(GuestRecord.RecordedLease lease) throws IOException {
       return lives.leader(lease);
     }
 
     @Override
-    public Optional<Restarter.Leader> leaderAfterBallot(String lease) throws IOException {
+    public Optional<Restarter.Leader> leaderAfterBallot(GuestRecord.RecordedLease lease)
+        throws IOException {
       return lives.leaderAfterBallot(lease);
     }
 
@@ -637,9 +647,12 @@ public final class FailoverService implements Service {
     }
 
     @Override
-    public void wanted(Member silent) {
-      manager.outages().want(LOCKSPACE, silent);
-      fence.accept(silent, lives.freeAt(silent).orElseGet(this::nanos));
+    public void wanted(String lockspace, Member silent) {
+      manager.outages().want(Name.of(lockspace), silent);
+      fence.wanted(
+          Name.of(lockspace),
+          silent,
+          lives.in(lockspace).flatMap(it -> it.freeAt(silent)).orElseGet(this::nanos));
     }
 
     @Override
@@ -716,7 +729,7 @@ public final class FailoverService implements Service {
     /** When the host of a lost guest was last known to live. */
     private Optional<Instant> lostAt(GuestRecord guest) {
       return lives
-          .lastHeartbeat(guest.run().member())
+          .lastHeartbeat(guest)
           .or(() -> Optional.ofNullable(lastOffer.get(guest.run().machine())));
     }
 

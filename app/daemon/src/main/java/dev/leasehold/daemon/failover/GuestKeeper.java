@@ -12,7 +12,6 @@ import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.journal.LossReport;
-import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
@@ -29,14 +28,13 @@ import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.guests.failover.GuestStore;
-import dev.leasehold.guests.failover.HostLives;
 import dev.leasehold.guests.failover.PathLinks;
 import dev.leasehold.guests.failover.QemuLog;
 import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Guest;
-import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
@@ -80,7 +78,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   private final ThisMachine machine;
   private final LocalGuests local;
   private final HaChoice ha;
-  private final HostLives lives;
+  private final StoreLives lives;
+  private final AttemptMarks attempts;
   private final Map<UUID, Object> locks = new ConcurrentHashMap<>();
 
   /** The records by which this host is starting lost guests. */
@@ -146,7 +145,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       GuestStore store,
       ThisMachine machine,
       LocalGuests local,
-      HostLives lives,
+      StoreLives lives,
       HaChoice ha) {
     this.context = context;
     this.config = config;
@@ -155,6 +154,8 @@ final class GuestKeeper implements DiskLeases.Witness {
     this.local = local;
     this.ha = ha;
     this.lives = lives;
+    this.attempts =
+        new AttemptMarks(context.environment().stateDirectory().resolve("guests/attempts"));
   }
 
   // ---- while libvirt waits for a lease ----
@@ -164,8 +165,9 @@ final class GuestKeeper implements DiskLeases.Witness {
     noteLinks(guest, status.domain());
     Optional<GuestRecord> last;
     try {
-      last = store.record(guest.uuid());
-      if (last.isEmpty() && store.hasForeignKey(guest.uuid())) {
+      boolean isAway = isWithoutPrimary(guest);
+      last = isAway ? store.lastRead(guest.uuid()) : store.record(guest.uuid());
+      if (last.isEmpty() && !isAway && store.hasForeignKey(guest.uuid())) {
         warnUnchecked(
             guest, "the record is sealed with another cluster key; see \"leasehold key\"");
       }
@@ -183,6 +185,29 @@ final class GuestKeeper implements DiskLeases.Witness {
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
     }
+  }
+
+  /**
+   * Whether a guest is to do without the primary store, because that is away and the guest was last
+   * known to have all its leases elsewhere. Does not touch the storage.
+   */
+  private boolean isWithoutPrimary(Guest guest) {
+    return lives.isPrimaryAway()
+        && store
+            .lastRead(guest.uuid())
+            .map(GuestRecord::leases)
+            .filter(GuestKeeper::areAllAdditional)
+            .isPresent();
+  }
+
+  private static boolean areAllAdditional(List<RecordedLease> leases) {
+    return !leases.isEmpty() && leases.stream().allMatch(it -> it.additional().isPresent());
+  }
+
+  /** A failover must get the next version of each lease, which a lease that moves does not have. */
+  @Override
+  public boolean mayMoveLeases(Guest guest) {
+    return !begun.containsKey(guest.uuid());
   }
 
   /**
@@ -239,6 +264,13 @@ final class GuestKeeper implements DiskLeases.Witness {
     if (begun.containsKey(guest.uuid()) || !FirmwareState.isUsedBy(domain)) {
       return; // A failover has restored them before it called libvirt.
     }
+    if (isWithoutPrimary(guest)
+        && store
+            .lastRead(guest.uuid())
+            .filter(it -> it.run().machine().equals(machine.id()))
+            .isPresent()) {
+      return; // This host has the newest state.
+    }
     try {
       // The guest of a withdrawn record has run since, perhaps on this host.
       Optional<GuestStore.Kept> last =
@@ -269,12 +301,49 @@ final class GuestKeeper implements DiskLeases.Witness {
     Optional<GuestRecord> restart =
         Optional.ofNullable(begun.get(guest.uuid()))
             .filter(_ -> files(guest).filter(it -> it.status().migrates()).isEmpty());
-    if (restart.isPresent() && !Restarter.follows(restart.get(), held(leases(), guest.pid()))) {
+    if (restart.isPresent()
+        && !Restarter.follows(restart.get(), StoreLives.held(leases(), guest.pid()))) {
       begun.remove(guest.uuid());
       throw LeaseFailure.unavailable(
           "somebody else has had disk %s since guest %s was lost; start it by hand if it is to run"
               .formatted(disk, guest.name()));
     }
+    boolean isUnrecorded = lives.isPrimaryAway() && mayRunUnrecorded(guest, disk);
+    if (!isUnrecorded) {
+      record(guest, disk);
+      // A delta lease may have expired meanwhile, and another host may have read the old record.
+      if (member().isEmpty() && !mayRunUnrecorded(guest, disk)) {
+        throw LeaseFailure.unavailable(
+            "disk %s cannot be noted for the other hosts, because this host has lost the primary store %s; try again when it has joined there"
+                .formatted(disk, config.diskLeaseDir()));
+      }
+    }
+  }
+
+  /**
+   * Whether a guest may have a disk while the primary store is away. A new process may: its leases
+   * have new versions, so the old record starts nothing. A process that has a record gets no
+   * further disk, because another host would restart it without that disk.
+   */
+  private boolean mayRunUnrecorded(Guest guest, String disk) {
+    if (!areAllAdditional(StoreLives.held(leases(), guest.pid())) || attempts.has(guest.uuid())) {
+      return false;
+    }
+    return Optional.ofNullable(written.get(guest.uuid()))
+        .filter(record -> isOf(record, guest.pid()))
+        .map(
+            record ->
+                record.leases().containsAll(StoreLives.held(leases(), guest.pid()))
+                    && record.guest().disks().contains(disk))
+        .orElseGet(
+            () ->
+                startedWith.containsKey(guest)
+                    || files(guest)
+                        .filter(it -> it.status().isStarting() || it.status().migrates())
+                        .isPresent());
+  }
+
+  private void record(Guest guest, String disk) throws LeaseFailure {
     try {
       if (keep(guest, true).filter(record -> isOf(record, guest.pid())).isPresent()) {
         begun.remove(guest.uuid());
@@ -356,7 +425,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       try {
         // A guest that is starting has leases, but its start may still fail.
         if (!files.status().isStarting()) {
-          follow(guest, files, held(leases, guest.pid()), keys);
+          follow(guest, files, StoreLives.held(leases, guest.pid()), keys);
         }
       } catch (RuntimeException e) {
         fault(guest, e); // One guest must not hold up the others.
@@ -373,8 +442,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Marks the records of guests that have ended on this host, unless they ended because of lost
-   * leases. Forged leases then cannot make another host start such a guest.
+   * Marks the records of guests that have ended on this host, unless they ended because the primary
+   * store was lost. Forged leases then cannot make another host start such a guest.
    */
   void recordEnds(List<GuestRecord> records) {
     for (GuestRecord record : records) {
@@ -383,7 +452,10 @@ final class GuestKeeper implements DiskLeases.Witness {
             && hasEnded(record.uuid(), record.run())
             && !isEnding(record)) {
           End end = endOf(record);
-          if (replace(record, record.ended(end), FirmwareState::afterEnd) && end == End.CRASHED) {
+          // While the primary store was away, the guest may have left a disk that its record names.
+          boolean isStale = end != End.ON_PURPOSE && local.endedWithOtherDisks(record);
+          GuestRecord after = (isStale ? record.withdrawn() : record).ended(end);
+          if (replace(record, after, FirmwareState::afterEnd) && end == End.CRASHED) {
             tellOfCrash(record);
           }
         }
@@ -415,17 +487,22 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   /**
    * Whether libvirt still has the status file of a run, whose process may be gone. That does not
-   * matter in a shutdown of the host, in which libvirt may have ended before the guest.
+   * matter in a shutdown of the host, in which libvirt may have ended before the guest, nor after
+   * the loss of a store, on which libvirt may hang.
    */
   private boolean isEnding(GuestRecord record) {
     return !local.endedWithHost(record.uuid(), record.run().pid())
+        && !local.endedWithStore(record.uuid(), record.run().pid())
         && DomainStatus.read(ConfigFiles.RUNNING_GUESTS, record.guest().name())
             .filter(status -> status.pid() == record.run().pid())
             .isPresent();
   }
 
-  /** Says how a process has ended that was not stopped for lost leases. */
+  /** Says how a process has ended that was not stopped for the loss of the primary store. */
   private End endOf(GuestRecord record) {
+    if (local.endedWithStore(record.uuid(), record.run().pid())) {
+      return End.STORE_LOST;
+    }
     if (local.endedWithHost(record.uuid(), record.run().pid())) {
       return End.HOST_SHUTDOWN;
     }
@@ -443,15 +520,17 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Whether the process of a run has ended on this host, for another cause than lost leases. No
-   * daemon may have seen that end. It then counts if the run's delta lease is still valid, which is
-   * why that lease is checked after the process, and if no other store was lost under the guest.
+   * Whether the process of a run has ended on this host, for another cause than a lost primary
+   * store. No daemon may have seen that end. It then counts if the run's delta lease is still
+   * valid, which is why that lease is checked after the process, and if no other store was lost
+   * under the guest.
    */
   private boolean hasEnded(UUID guest, Run run) {
     return run.machine().equals(machine.id())
         && !DomainStatus.isQemuOf(guest, run.pid())
         && local.look().stream().noneMatch(files -> files.uuid().equals(guest))
         && (local.endedOnPurpose(guest, run.pid())
+            || local.endedWithStore(guest, run.pid())
             || (member().equals(Optional.of(run.member())) && !local.hasLostLeases(run.pid())));
   }
 
@@ -489,27 +568,36 @@ final class GuestKeeper implements DiskLeases.Witness {
    */
   void endLeftOvers() {
     List<GuestFiles> guests = local.look();
-    Optional<LossReport> loss =
-        HostStanding.openLoss(LossReport.in(config.lockspacePath(), context.restart().losses()));
-    if (loss.isEmpty()) {
-      return;
+    for (LossReport loss : context.restart().losses()) {
+      if (loss.over().isEmpty()) {
+        endLeftOvers(guests, loss);
+      }
     }
+  }
+
+  private void endLeftOvers(List<GuestFiles> guests, LossReport loss) {
     List<LeaseSnapshot> leases = leases();
     for (GuestFiles guest : guests) {
       boolean wasTold =
-          loss.get().holders().stream().anyMatch(holder -> holder.process().pid() == guest.pid());
+          loss.holders().stream().anyMatch(holder -> holder.process().pid() == guest.pid());
       // The guest has given up its last leased disk, and the other hosts have not learned of it.
       boolean runsOn =
           Optional.ofNullable(written.get(guest.uuid()))
               .filter(record -> isOf(record, guest.pid()) && record.isWhole())
-              .filter(record -> loss.get().member().equals(Optional.of(record.run().member())))
+              .filter(
+                  record ->
+                      record.leases().stream()
+                          .anyMatch(
+                              lease ->
+                                  lease.lockspace().equals(loss.lockspace())
+                                      && loss.member().equals(Optional.of(record.ownerOf(lease)))))
               .filter(record -> record.guest().unfit().isEmpty())
               .isPresent();
       if (failsOver(guest.uuid(), guest.name())
           && runsOn
           && !wasTold
           && !guest.status().isSuspended()
-          && held(leases, guest.pid()).isEmpty()) {
+          && StoreLives.held(leases, guest.pid()).isEmpty()) {
         local.kill(guest);
       }
     }
@@ -538,7 +626,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       }
       // A backup changes no disk, so a failover does not need the leases of its files.
       List<RecordedLease> leases =
-          held(leases(), guest.pid()).stream()
+          StoreLives.held(leases(), guest.pid()).stream()
               .filter(lease -> !files.status().backupFiles().contains(lease.disk()))
               .toList();
       boolean hasAll =
@@ -589,6 +677,7 @@ final class GuestKeeper implements DiskLeases.Witness {
           .ifPresentOrElse(
               fault -> fault(guest, "it has " + fault), () -> faults.remove(guest.uuid()));
       GuestRecord record = recordOf.apply(packing);
+      attempts.clear(guest.uuid());
       written.put(guest.uuid(), record);
       wasWanted.put(guest.uuid(), record.guest().wanted());
       return Optional.of(record);
@@ -697,7 +786,13 @@ final class GuestKeeper implements DiskLeases.Witness {
       if (kept.filter(it -> it.record().equals(before)).isEmpty()) {
         return false;
       }
+      if (after.starter().isPresent()) {
+        attempts.set(after.uuid());
+      }
       store.keep(after, change.apply(kept.get().archive()));
+      if (after.starter().isEmpty()) {
+        attempts.clear(after.uuid());
+      }
       return true;
     }
   }
@@ -713,6 +808,7 @@ final class GuestKeeper implements DiskLeases.Witness {
                   now -> !now.tried() && record.starter().equals(Optional.of(now.run().member())))
               .filter(now -> Restarter.follows(record, now.leases()))
               .isPresent()) {
+        attempts.set(record.uuid());
         store.keep(record, lost.archive());
       }
     }
@@ -796,26 +892,10 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   /** The host id and generation of this host; empty unless its delta lease is valid. */
   Optional<Member> member() {
-    return lives.member();
+    return lives.primary().member();
   }
 
   private List<LeaseSnapshot> leases() {
     return context.manager().leases().snapshot().leases();
-  }
-
-  private static List<RecordedLease> held(List<LeaseSnapshot> leases, int pid) {
-    return leases.stream()
-        .filter(lease -> lease.mode() == HoldMode.EXCLUSIVE && lease.granted())
-        .filter(lease -> lease.holders().stream().anyMatch(share -> share.pid() == pid))
-        .filter(lease -> lease.where().id().lockspace().sameName(FailoverService.LOCKSPACE))
-        .flatMap(
-            lease ->
-                lease.diskPath().stream()
-                    .map(
-                        disk ->
-                            new RecordedLease(
-                                lease.where().id().resource() + "", disk, lease.lver())))
-        .sorted(Comparator.comparing(RecordedLease::name))
-        .toList();
   }
 }

@@ -2,10 +2,12 @@
 package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -30,7 +32,10 @@ import java.util.stream.Stream;
 final class LocalGuests {
   private final DaemonContext context;
 
-  /** A directory with a file for each process that has ended, unless it ended for lost leases. */
+  /**
+   * A directory with a file for each process that has ended, unless it ended for the loss of the
+   * primary store. The file names the last disks of the process.
+   */
   private final Path ended;
 
   private final SystemShutdown shutdown;
@@ -64,6 +69,31 @@ final class LocalGuests {
   /** Whether this process of a guest has ended while the host was being shut down. */
   boolean endedWithHost(UUID guest, int pid) {
     return Files.exists(shutdownMark(guest, pid));
+  }
+
+  /** Whether this process of a guest was stopped because an additional store was lost. */
+  boolean endedWithStore(UUID guest, int pid) {
+    return Files.exists(storeMark(guest, pid));
+  }
+
+  private Path storeMark(UUID guest, int pid) {
+    return ended.resolve(guest + "." + pid + ".store");
+  }
+
+  /** Whether the process of a record is known to have had other disks at its end. */
+  boolean endedWithOtherDisks(GuestRecord record) throws IOException {
+    int pid = record.run().pid();
+    for (Path mark : List.of(mark(record.uuid(), pid), storeMark(record.uuid(), pid))) {
+      String disks = Files.exists(mark) ? Files.readString(mark) : "";
+      if (!disks.isBlank() && !disks.equals(markText(record.guest().disks()))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static String markText(List<String> disks) {
+    return "disks\n" + String.join("\n", disks) + "\n";
   }
 
   private Path shutdownMark(UUID guest, int pid) {
@@ -114,15 +144,25 @@ final class LocalGuests {
   private void hasEnded(GuestFiles guest) {
     boolean wasLost = killed.remove(guest.pid()) || wasToldToStop(guest);
     // The other hosts do not know of a suspension while this host cannot reach the storage.
-    if (!wasLost || guest.status().isSuspended()) {
+    boolean isOwnEnd = !wasLost || guest.status().isSuspended();
+    if (isOwnEnd
+        || lossesOf(guest.pid())
+            .anyMatch(
+                loss -> loss.over().isEmpty() && StoreAddress.isAdditional(loss.lockspace()))) {
       try {
         Files.createDirectories(ended);
         if (!wasLost && isHostShuttingDown()) {
           Path cause = shutdownMark(guest.uuid(), guest.pid());
           Files.writeString(cause, "\n", StandardOpenOption.CREATE, StandardOpenOption.SYNC);
         }
-        Path mark = mark(guest.uuid(), guest.pid());
-        Files.writeString(mark, "\n", StandardOpenOption.CREATE, StandardOpenOption.SYNC);
+        Path mark =
+            isOwnEnd ? mark(guest.uuid(), guest.pid()) : storeMark(guest.uuid(), guest.pid());
+        Files.writeString(
+            mark,
+            markText(guest.disks()),
+            StandardOpenOption.TRUNCATE_EXISTING,
+            StandardOpenOption.CREATE,
+            StandardOpenOption.SYNC);
       } catch (IOException e) {
         context
             .log()

@@ -69,10 +69,27 @@ final class FenceVeto {
    */
   static Optional<String> elsewhere(Name signed, List<HostView> hosts, long now) {
     return hosts.stream()
-        .filter(other -> other.state() != HostState.FREE && !isSilent(other, now))
+        .filter(other -> other.state() != HostState.FREE)
+        .filter(other -> !isSilent(other, now) || other.respite().isSpared())
         .filter(other -> mayBeOf(other.ownerName(), HostNames.shown(signed)))
         .findAny()
-        .map(_ -> "it renews its lease in another store");
+        .map(
+            _ ->
+                "it renews its lease in another store, or keeps its guests through an outage of"
+                    + " that");
+  }
+
+  /**
+   * Finds a host among the records of another store, by its signature. Records that are free or
+   * dead do not count. If several are left, two machines may have that name, and none is returned.
+   */
+  static Optional<HostView> onlyRecordOf(Name signed, List<HostView> hosts) {
+    List<HostView> found =
+        hosts.stream()
+            .filter(host -> host.state() != HostState.FREE && host.state() != HostState.DEAD)
+            .filter(host -> host.ownerName().equals(signed))
+            .toList();
+    return found.size() == 1 ? Optional.of(found.getFirst()) : Optional.empty();
   }
 
   /** Whether a record has this signature, or is marked as fenced. */

@@ -38,7 +38,8 @@ import java.util.Optional;
 
 /**
  * Runs {@code fence_command} to power off an unresponsive host whose disks are wanted, and then
- * frees its leases. This service has no socket, but lives as long as the other services do.
+ * frees its leases in all stores. This service has no socket, but lives as long as the other
+ * services do.
  *
  * <p>An unchanged record does not prove that its host has failed. A host is therefore fenced only
  * if all of this holds: it was seen to renew, and then not for longer than a renewal takes on slow
@@ -229,12 +230,13 @@ public final class FencingService implements Service, LeaseListener {
 
   @Override
   public void ownerSilent(ResourceId lease, OwnerWait owner, HolderLabel who) {
-    if (!lease.lockspace().sameName(LOCKSPACE)
+    if (!StoreAddress.isStore(lease.lockspace().toString())
         || lease.resource().sameName(CLAIM)
         || who.name().equals(Claim.HOLDER)) {
       return; // another lockspace, or no disk is wanted
     }
     wanted(
+        lease.lockspace(),
         new Member(owner.leader().ownerId(), owner.leader().ownerGeneration()),
         owner.untilBootNanos());
   }
@@ -242,9 +244,23 @@ public final class FencingService implements Service, LeaseListener {
   /**
    * Notes that the disks of a host are wanted. The host is fenced if it stays unresponsive.
    *
+   * @param host the host as a member of the store with this lockspace
    * @param until when its disks become free without fencing, by the boot-time clock
    */
-  public void wanted(Member host, long until) {
+  public void wanted(Name lockspace, Member host, long until) {
+    if (lockspace.sameName(LOCKSPACE)) {
+      wanted(host, until);
+      return;
+    }
+    // Whether a host is fenced is decided in the primary store, where it has another host id.
+    manager.lockspaces().hostsIfKnown(lockspace).stream()
+        .filter(one -> one.hostId() == host.hostId() && one.generation() == host.generation())
+        .findAny()
+        .flatMap(there -> FenceVeto.onlyRecordOf(there.ownerName(), hosts()))
+        .ifPresent(here -> wanted(new Member(here.hostId(), here.generation()), until));
+  }
+
+  private void wanted(Member host, long until) {
     List<HostView> hosts = hosts();
     // Until the next read of the lockspace, the engine may still list this id's former host.
     Optional<HostView> seen =
@@ -382,6 +398,8 @@ public final class FencingService implements Service, LeaseListener {
         warn(
             "host %s is silent, and its disks are wanted: fence_command is to switch it off"
                 .formatted(who));
+        AdditionalFencing others = new AdditionalFencing(context);
+        List<AdditionalFencing.SilentRecord> elsewhere = others.recordsOf(name);
         ConfiguredCommand.Result result =
             process.run(
                 Math.min(left, MOST_SECONDS),
@@ -398,6 +416,7 @@ public final class FencingService implements Service, LeaseListener {
         if (closed) {
           return true;
         }
+        others.free(elsewhere);
         // Read again, to include what the host wrote in its last second.
         LeaderRecord last = read(area, host.hostId());
         if (isOwnerOf(last)) {

@@ -77,6 +77,22 @@ class FenceVetoTest {
   }
 
   @Test
+  void inAnotherStoreOnlyTheOneRecordWithItsSignatureIsFreed() {
+    String signed = "0123456789abcdef.kvm2";
+    HostView own = host(3, signed, 40, HostState.LIVE);
+    List<HostView> hosts =
+        List.of(
+            host(2, "fedcba9876543210.kvm2", 40, HostState.LIVE),
+            own,
+            host(4, signed, 5000, HostState.DEAD));
+    assertThat(FenceVeto.onlyRecordOf(Name.of(signed), hosts)).contains(own);
+    assertThat(
+            FenceVeto.onlyRecordOf(
+                Name.of(signed), List.of(own, host(5, signed, 40, HostState.LIVE))))
+        .isEmpty();
+  }
+
+  @Test
   void notThisHost() {
     assertThat(doubt("0123456789abcdef.kvm1")).contains("this host may be the one that is meant");
     assertThat(doubt("kvm1.lan")).contains("this host may be the one that is meant");

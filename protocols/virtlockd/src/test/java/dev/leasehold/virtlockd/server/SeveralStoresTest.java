@@ -226,7 +226,7 @@ class SeveralStoresTest {
       Files.delete(lease(first));
 
       TestHost restarts = host("c", usual() + "restart_guests = 'all'");
-      assertThat(refusal(restarts, "twin")).contains("restart_guests does not work with several");
+      assertThat(refusal(restarts, "twin")).contains("is in use by guest web");
     }
   }
 
@@ -239,8 +239,6 @@ class SeveralStoresTest {
             "the stores of this host are [%s, /mnt/typo], those of the cluster are [%s, %s]"
                 .formatted(first, first, second));
     assertThat(lease(first)).doesNotExist();
-    assertThatThrownBy(() -> config("disk_lease_dir = ['/a', '/b']\nrestart_guests = 'all'"))
-        .hasMessageContaining("restart_guests = \"all\" does not work with several stores");
     assertThatThrownBy(() -> config("disk_lease_dir = ['/a', '/a/']"))
         .hasMessageContaining("names a store twice");
     assertThatThrownBy(() -> config("disk_lease_dir = ['/a', 'b']"))

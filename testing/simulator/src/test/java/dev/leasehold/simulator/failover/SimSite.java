@@ -65,13 +65,14 @@ record SimSite(FailoverRun run, SimDaemon daemon) implements Restarter.Site {
   }
 
   @Override
-  public Optional<Restarter.Leader> leader(String lease) throws IOException {
-    return daemon.lives().leader(lease);
+  public Optional<Restarter.Leader> leader(GuestRecord.RecordedLease lease) throws IOException {
+    return daemon.lives().leader(lease.name());
   }
 
   @Override
-  public Optional<Restarter.Leader> leaderAfterBallot(String lease) throws IOException {
-    return daemon.lives().leaderAfterBallot(lease);
+  public Optional<Restarter.Leader> leaderAfterBallot(GuestRecord.RecordedLease lease)
+      throws IOException {
+    return daemon.lives().leaderAfterBallot(lease.name());
   }
 
   @Override
@@ -105,7 +106,7 @@ record SimSite(FailoverRun run, SimDaemon daemon) implements Restarter.Site {
   }
 
   @Override
-  public void wanted(Member silent) {}
+  public void wanted(String lockspace, Member silent) {}
 
   @Override
   public Optional<Restarter.Start> claim(GuestRecord record) throws IOException {

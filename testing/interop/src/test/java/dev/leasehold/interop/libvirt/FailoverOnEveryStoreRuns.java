@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.interop.FaultFs;
+import dev.leasehold.interop.Programs;
+import dev.leasehold.linux.LinuxClock;
+import dev.leasehold.linux.io.LinuxStorage;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+
+/**
+ * Failover with real libvirt on a lease device, and with two stores (docs/stores.md). Run by name
+ * only. The stories mostly wait for hosts to count as dead, so they run side by side.
+ */
+@Tag("lab")
+@Execution(ExecutionMode.CONCURRENT)
+class FailoverOnEveryStoreRuns {
+  private static final Path FAULTFS =
+      Path.of(System.getProperty("leasehold.root"), "testing", "lab", "faultfs", "faultfs.c");
+  private static final Duration LONG = Duration.ofMinutes(3);
+  private static final List<String> HOSTS = List.of("a", "b");
+  private static final String PRIMARY = "/var/lib/libvirt/sanlock";
+  private static final String CONF =
+      """
+      restart_guests = "all"
+      restart_reserve = 0
+      io_timeout = 5
+      watchdog_fire_timeout = 30
+      grace_period = 2
+      """;
+
+  @BeforeAll
+  static void require() {
+    LibvirtLab.require();
+    assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
+  }
+
+  /** The device is first as small as one that was formatted without room for records. */
+  @Test
+  void aDeviceAloneIsEnough(@TempDir Path directory) throws Exception {
+    Path image = directory.resolve("device");
+    resize(image, 24);
+    String device = losetup("--find", "--show", image.toString());
+    try {
+      Path conf = Files.writeString(directory.resolve("conf"), CONF);
+      LeaseStore.at(
+              new LinuxHost(new LinuxStorage(), new LinuxClock(), directory),
+              StoreAddress.primary(device))
+          .prepare(
+              UUID.randomUUID(),
+              ConfigFiles.read(conf, directory.resolve("none")).config(),
+              _ -> {});
+      try (LibvirtLab lab = up(true, "disk_lease_dir = \"" + device + "\"")) {
+        lab.explained(() -> onDevice(lab, image, device));
+      }
+    } finally {
+      String _ = losetup("--detach", device);
+    }
+  }
+
+  private static void onDevice(LibvirtLab lab, Path image, String device) throws Exception {
+    shareKey(lab);
+    start(lab, "web", lab.disk("web.raw"));
+    assertThat(flowing(lab.leasehold("a", "check")))
+        .contains("has no room for the records of guests");
+
+    resize(image, 64);
+    String _ = losetup("--set-capacity", device);
+    start(lab, "off", lab.disk("off.raw"));
+    start(lab, "local", newDisk(lab, "/var/lib/libvirt/local.raw"));
+    awaitRecords(lab, "web", "off", "local");
+    lab.leasehold("b", "ha", "off", "off").succeeded();
+    lab.leasehold("a", "key", "new").succeeded();
+    bringKey(lab);
+    for (String host : HOSTS) {
+      eventually(
+          "the old key is retired", LONG, () -> lab.leasehold(host, "key", "retire").code() == 0);
+    }
+
+    lab.run("cut", "a").succeeded();
+    awaitLog(lab, "b", "guest web runs again");
+    awaitLog(lab, "b", "it has the local disk /var/lib/libvirt/local.raw");
+    assertThat(running(lab, "b")).containsExactly("web");
+  }
+
+  @Test
+  void aHostLosesOneStoreAndThenItsSuccessorLosesTheOther() throws Exception {
+    try (LibvirtLab lab = up(true, "")) {
+      lab.explained(() -> oneStoreIsLost(lab));
+    }
+  }
+
+  private static void oneStoreIsLost(LibvirtLab lab) throws IOException {
+    shareKey(lab);
+    String far = mountFar(lab);
+    start(lab, "near", lab.disk("near.raw"));
+    addStore(lab, far);
+    String plugged = newDisk(lab, far + "/plugged.raw");
+    start(lab, "far", newDisk(lab, far + "/far.raw"));
+    start(lab, "both", lab.disk("both.raw"), newDisk(lab, far + "/both.raw"));
+    start(lab, "stopped", lab.disk("stopped.raw"), newDisk(lab, far + "/stopped.raw"));
+
+    storage(lab, "a", far, "eio");
+    lab.destroy("a", "stopped"); // Only its lease in the primary store is released.
+    awaitLog(lab, "b", "guest far runs again");
+    awaitLog(lab, "b", "guest both runs again");
+    assertThat(running(lab, "a")).containsExactly("near");
+    assertThat(running(lab, "b")).containsExactly("both", "far");
+
+    storage(lab, "a", far, "ok");
+    storage(lab, "b", PRIMARY, "eio");
+    awaitLog(lab, "b", "guest both is killed");
+    assertThat(lab.virsh("b", "attach-disk", "far", plugged, "vdb", "--live").code()).isNotZero();
+    awaitLog(lab, "a", "guest both runs again");
+    assertThat(running(lab, "a")).containsExactly("both", "near");
+    assertThat(running(lab, "b")).containsExactly("far");
+
+    lab.destroy("b", "far");
+    lab.start("b", "far").succeeded(); // It needs no primary store.
+    assertThat(lab.log("a")).doesNotContain("event=guest_down");
+    storage(lab, "b", PRIMARY, "ok");
+  }
+
+  /** The hosts have no watchdog, so only the fencing can let a guest start. */
+  @Test
+  void fencingFreesTheLeasesInAllStores() throws Exception {
+    try (LibvirtLab lab = up(false, "fence_command = \"true\"\nfence_hosts = \"laba labb\"")) {
+      lab.explained(() -> fenced(lab));
+    }
+  }
+
+  private static void fenced(LibvirtLab lab) throws IOException {
+    shareKey(lab);
+    String far = mountFar(lab);
+    start(lab, "early", newDisk(lab, far + "/early.raw")); // Its lease would move at a start.
+    addStore(lab, far);
+    start(lab, "far", newDisk(lab, far + "/far.raw"));
+    start(lab, "both", lab.disk("both.raw"), newDisk(lab, far + "/both.raw"));
+    awaitRecords(lab, "early", "far", "both");
+
+    lab.run("cut", "a").succeeded();
+    awaitLog(lab, "b", "the leases of host laba in " + far + "/leases are free");
+    for (String guest : List.of("early", "far", "both")) {
+      awaitLog(lab, "b", "guest " + guest + " runs again");
+    }
+    assertThat(running(lab, "b")).containsExactly("both", "early", "far");
+  }
+
+  private static LibvirtLab up(boolean hasWatchdog, String moreSettings) throws Exception {
+    Map<String, String> settings = new HashMap<>();
+    settings.put("CONF_LINES", CONF + moreSettings);
+    settings.put("LEASES_FS", faultFs());
+    settings.put("WDMD_FIRE", hasWatchdog ? "30" : "");
+    return LibvirtLab.up(settings);
+  }
+
+  private static synchronized String faultFs() throws IOException {
+    return FaultFs.compiled(FAULTFS).toString();
+  }
+
+  private static void shareKey(LibvirtLab lab) {
+    lab.leasehold("a", "key", "new").succeeded();
+    bringKey(lab);
+  }
+
+  private static void bringKey(LibvirtLab lab) {
+    String key = lab.leasehold("a", "key", "export").succeeded().output();
+    lab.on("b", "sh", "-c", "echo '%s' | %s key import".formatted(key, lab.leasehold()))
+        .succeeded();
+  }
+
+  /** Mounts a second storage on both hosts, and returns its path. */
+  private static String mountFar(LibvirtLab lab) throws IOException {
+    Path backing =
+        Files.createDirectories(lab.leases().resolveSibling("backing/leases")).getParent();
+    String far = Files.createDirectory(lab.leases().resolveSibling("far")).toString();
+    for (String host : HOSTS) {
+      lab.on(
+              host,
+              "sh",
+              "-c",
+              "setsid %s %s %s </dev/null >/dev/null 2>&1 &".formatted(faultFs(), backing, far))
+          .succeeded();
+      eventually(
+          "it is mounted", LONG, () -> lab.on(host, "test", "-e", far + "/.fault").code() == 0);
+    }
+    return far;
+  }
+
+  private static void addStore(LibvirtLab lab, String far) {
+
+    lab.leasehold("a", "stores", "add", "--accept", "shared", far + "/leases").succeeded();
+    HOSTS.forEach(host -> awaitLog(lab, host, "has joined " + far + "/leases"));
+  }
+
+  private static void storage(LibvirtLab lab, String host, String mount, String how) {
+    lab.on(
+            host,
+            "sh",
+            "-ec",
+            "for kind in read write; do echo $kind %s >%s/.fault; done".formatted(how, mount))
+        .succeeded();
+  }
+
+  private static String newDisk(LibvirtLab lab, String path) {
+    lab.on("a", "truncate", "-s", "1M", path).succeeded();
+    return path;
+  }
+
+  private static void start(LibvirtLab lab, String guest, String... disks) {
+    lab.define("a", guest, disks);
+    lab.start("a", guest).succeeded();
+  }
+
+  private static void awaitRecords(LibvirtLab lab, String... guests) {
+    for (String guest : guests) {
+      eventually(
+          "host b reads the record of " + guest,
+          LONG,
+          () -> lab.leasehold("b", "guests", guest, "--xml").code() == 0);
+    }
+  }
+
+  private static void awaitLog(LibvirtLab lab, String host, String words) {
+    eventually("host " + host + " says " + words, LONG, () -> lab.log(host).contains(words));
+  }
+
+  private static List<String> running(LibvirtLab lab, String host) {
+    return lab.virsh(host, "list", "--name")
+        .output()
+        .lines()
+        .filter(it -> !it.isBlank())
+        .sorted()
+        .toList();
+  }
+
+  private static String flowing(LibvirtLab.Result result) {
+    return result.output().replaceAll("\\s+", " ");
+  }
+
+  private static void resize(Path image, int mebibytes) throws IOException {
+    try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "rw")) {
+      file.setLength((long) mebibytes << 20);
+    }
+  }
+
+  private static String losetup(String... arguments) throws IOException, InterruptedException {
+    Process process =
+        new ProcessBuilder(Stream.concat(Stream.of("losetup"), Stream.of(arguments)).toList())
+            .redirectErrorStream(true)
+            .start();
+    String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    assertThat(process.waitFor()).as(said).isZero();
+    return said.strip();
+  }
+}
