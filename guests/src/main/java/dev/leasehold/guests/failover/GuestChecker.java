@@ -98,7 +98,7 @@ public final class GuestChecker {
   public Verdicts round(List<GuestRecord> records) throws IOException {
     Map<UUID, GuestRecord> guests = new LinkedHashMap<>();
     records.stream()
-        .filter(it -> it.run().end() == GuestRecord.End.NONE || it.run().end().isUnintended())
+        .filter(it -> it.run().end() != GuestRecord.End.ON_PURPOSE)
         .forEach(guest -> guests.put(guest.uuid(), guest));
     checked.values().removeIf(it -> !isCurrent(it, guests.get(it.kept().record().uuid())));
     HostInventory host = site.inventory();

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
-import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ShellWord;

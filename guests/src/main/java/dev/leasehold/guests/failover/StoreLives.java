@@ -157,4 +157,14 @@ public final class StoreLives {
                     .stream())
         .min(Comparator.naturalOrder());
   }
+
+  /**
+   * When the last lease of a guest expires, by the boot-time clock, if its host is unresponsive.
+   */
+  public Optional<Long> freeAt(GuestRecord guest) {
+    return guest.leases().stream()
+        .flatMap(
+            lease -> in(lease.lockspace()).flatMap(it -> it.freeAt(guest.ownerOf(lease))).stream())
+        .max(Comparator.naturalOrder());
+  }
 }

@@ -17,11 +17,10 @@ import dev.leasehold.guests.failover.FailoverObstacle;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.GuestStore.Offer;
-import dev.leasehold.guests.failover.HostLives;
 import dev.leasehold.guests.failover.Placement;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.Restarter.Life;
-import dev.leasehold.lease.Member;
+import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.HostNames;
 import java.io.IOException;
@@ -43,7 +42,7 @@ final class ClusterOverview {
 
   private final DaemonContext context;
   private final LeaseholdConfig config;
-  private final HostLives lives;
+  private final StoreLives lives;
   private final HaChoice ha;
   private final Restarter restarter;
   private volatile Optional<Seen> last = Optional.empty();
@@ -63,7 +62,7 @@ final class ClusterOverview {
   ClusterOverview(
       DaemonContext context,
       LeaseholdConfig config,
-      HostLives lives,
+      StoreLives lives,
       HaChoice ha,
       Restarter restarter) {
     this.context = context;
@@ -156,12 +155,11 @@ final class ClusterOverview {
 
   private GuestStates.Known known(
       GuestRecord record, Restarter.Cluster hosts, FailoverForecast forecast) {
-    Member host = record.run().member();
-    Life life = hosts.life(host);
+    Life life = hosts.life(record);
     return new GuestStates.Known(
         hasHa(record),
-        life == Life.SILENT && isOnlyLate(host) ? Life.LIVES : life,
-        lives.freeAt(host).map(this::wallTimeOf),
+        life == Life.SILENT && isOnlyLate(record) ? Life.LIVES : life,
+        lives.freeAt(record).map(this::wallTimeOf),
         forecast
             .choice(record.uuid())
             .filter(choice -> !choice.isPending())
@@ -170,10 +168,13 @@ final class ClusterOverview {
         restarter.lost(record.uuid()));
   }
 
-  /** Whether a host has missed no more renewals than a healthy one does on slow storage. */
-  private boolean isOnlyLate(Member host) {
+  /**
+   * Whether the host of a guest has missed no more renewals than a healthy one does on slow
+   * storage.
+   */
+  private boolean isOnlyLate(GuestRecord guest) {
     Instant limit = context.clock().wallTime().minus(Timing.longestPause(config.ioTimeout()));
-    return lives.lastHeartbeat(host).filter(limit::isBefore).isPresent();
+    return lives.lastHeartbeat(guest).filter(limit::isBefore).isPresent();
   }
 
   private Instant wallTimeOf(long bootNanos) {

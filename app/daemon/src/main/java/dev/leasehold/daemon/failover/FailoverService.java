@@ -29,7 +29,6 @@ import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.HostInventory;
-import dev.leasehold.guests.failover.HostLives;
 import dev.leasehold.guests.failover.Policy;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.Restarter.Cluster;
@@ -108,7 +107,7 @@ public final class FailoverService implements Service {
     this.lives = new StoreLives(manager, context.clock(), primary, config.ioTimeout());
     Records records = primary.guestRecords(() -> new DaemonsClaim(manager, host));
     this.store = new GuestStore(records, ClusterKey.FILE, state, this::clusterId);
-    this.hostRecords = LeaseStore.at(host, config.primary()).records();
+    this.hostRecords = primary.records();
     store.preparePolling(context.clock()::bootNanos);
   }
 
@@ -283,7 +282,8 @@ public final class FailoverService implements Service {
       this.ha = new HaChoice(config, store, context.environment().stateDirectory());
       this.keeper = new GuestKeeper(context, config, store, machine, local, lives, ha);
       this.virsh = new VirshStarts(context, config, own, () -> closed);
-      this.outlook = new FailoverOutlook(context, config, store, hostRecords, lives, machine.id());
+      this.outlook =
+          new FailoverOutlook(context, config, store, hostRecords, lives.primary(), machine.id());
       this.restarter = new Restarter(this, machine.id(), config.restarts()::rank);
       this.overview = new ClusterOverview(context, config, lives, ha, restarter);
     }

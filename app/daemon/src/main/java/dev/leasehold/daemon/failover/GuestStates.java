@@ -76,6 +76,13 @@ final class GuestStates {
         return onUnresponsiveHost(record, known);
       }
     }
+    if (end == End.STORE_LOST && !(record.guest().wanted() && known.life().isOver())) {
+      String cause = "its host has lost a store in which it has a lease";
+      return record.guest().wanted()
+          ? new Outlook(
+              State.FAILING_OVER, known.freeAt().filter(_ -> known.life() == Life.SILENT), cause)
+          : new Outlook(State.FAILED, cause + "; start it by hand");
+    }
     if (record.guest().wanted() || end == End.ON_PURPOSE || end.isMaintenance()) {
       return new Outlook(State.STOPPED, "");
     }
