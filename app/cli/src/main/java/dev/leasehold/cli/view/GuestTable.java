@@ -14,14 +14,15 @@ public final class GuestTable {
 
   /** Returns the table of these guests; empty if there are none. */
   public static Optional<String> of(List<Guest> guests, Instant now) {
-    Table table = new Table("GUEST", "STATE", "HOST", "DISKS", "HA");
+    Table table = new Table("GUEST", "STATE", "HOST", "DISKS", "HA", "");
     for (Guest guest : guests) {
       table.row(
           guest.name(),
           GuestText.state(guest, now),
           guest.host(),
           GuestText.disks(guest),
-          GuestText.ha(guest) + (guest.cause().isEmpty() ? "" : "  (" + guest.cause() + ")"));
+          GuestText.ha(guest),
+          guest.cause());
     }
     return table.text();
   }

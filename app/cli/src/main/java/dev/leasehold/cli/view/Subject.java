@@ -232,8 +232,11 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         .map(GuestRecord::run)
         .map(
             run ->
-                "; it lives on host %s since %s"
-                    .formatted(Printable.line(run.host()), ClockTime.of(run.since(), now)))
+                "; it lives on host %s since %s%s"
+                    .formatted(
+                        Printable.line(run.host()),
+                        ClockTime.of(run.since(), now),
+                        run.end() == GuestRecord.End.CRASHED ? ", where its QEMU has crashed" : ""))
         .orElse("");
   }
 

@@ -41,7 +41,7 @@ public final class Table {
       for (int i = 0; i < columns - 1; i++) {
         text.append(row.get(i)).repeat(' ', widths[i] - row.get(i).length() + 2);
       }
-      lines.add(text.append(row.getLast()).toString());
+      lines.add(text.append(row.getLast()).toString().stripTrailing());
     }
     return lines;
   }

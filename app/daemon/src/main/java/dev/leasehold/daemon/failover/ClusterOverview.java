@@ -91,7 +91,7 @@ final class ClusterOverview {
     for (Offer host : offline) {
       if (hosts.life(host.member()) == Life.LEFT
           && !facts.policyOf(host.machine()).drained()
-          && host.at().plus(config.maintenance().rebootWait()).plusSeconds(60).isBefore(now)) {
+          && lastSeen(host).plus(config.maintenance().rebootWait()).isBefore(now)) {
         context
             .events()
             .hostOffline(
@@ -132,7 +132,7 @@ final class ClusterOverview {
     guests.forEach(report::addGuest);
     comingFailovers(guests).forEach(report::addProblem);
     for (Offer host : seen.offline()) {
-      report.addOfflineHost(new Report.OfflineHost(host.host(), host.at()));
+      report.addOfflineHost(new Report.OfflineHost(host.host(), lastSeen(host)));
       if (!facts.policyOf(host.machine()).drained()) {
         report.addProblem(problemOf(host));
       }
@@ -206,10 +206,15 @@ final class ClusterOverview {
             first.state() == Guest.State.WAITING_FOR_HOST ? "was shut down" : "is unresponsive");
   }
 
-  private static Problem problemOf(Offer host) {
+  private Instant lastSeen(Offer host) {
+    Instant seen = lives.primary().lastHeartbeat(host.member()).orElse(host.at());
+    return seen.truncatedTo(ChronoUnit.SECONDS);
+  }
+
+  private Problem problemOf(Offer host) {
     return ProblemKind.HOST_OFFLINE
         .problem()
         .with(Field.HOST, host.host())
-        .with(Field.SINCE, host.at().truncatedTo(ChronoUnit.SECONDS));
+        .with(Field.SINCE, lastSeen(host));
   }
 }

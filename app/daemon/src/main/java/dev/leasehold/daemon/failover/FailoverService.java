@@ -735,11 +735,16 @@ public final class FailoverService implements Service {
 
     @Override
     public void restarted(GuestRecord guest) {
-      Optional<Instant> since = lostAt(guest);
+      GuestRecord.End end = guest.run().end();
+      Optional<Instant> since = end.isUnintended() ? Optional.empty() : lostAt(guest);
+      String loss =
+          end == GuestRecord.End.CRASHED
+              ? "its QEMU had crashed on"
+              : end.isMaintenance() ? "it was stopped for the maintenance of" : "it was lost with";
       Optional<Long> down = since.map(at -> Math.max(0, Duration.between(at, now()).toSeconds()));
       String words =
-          "guest %s runs again, on host %s; it was lost with host %s"
-              .formatted(guest.guest().name(), machine.name(), guest.run().host());
+          "guest %s runs again, on host %s; %s host %s"
+              .formatted(guest.guest().name(), machine.name(), loss, guest.run().host());
       if (down.isPresent()) {
         words +=
             ", and down for about %d s, since %s".formatted(down.get(), shown(since.orElseThrow()));

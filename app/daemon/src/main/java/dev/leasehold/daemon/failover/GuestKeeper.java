@@ -825,12 +825,14 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   private void forgetLateStarts() {
-    for (Map.Entry<GuestRecord, Long> start : givenUp.entrySet()) {
-      if (context.clock().bootNanos() - start.getValue() > LATE_START.toNanos()) {
-        expectNoMore(start.getKey());
-        givenUp.remove(start.getKey());
-      }
-    }
+    long now = context.clock().bootNanos();
+    List<GuestRecord> over =
+        givenUp.entrySet().stream()
+            .filter(start -> now - start.getValue() > LATE_START.toNanos())
+            .map(Map.Entry::getKey)
+            .toList();
+    over.forEach(this::expectNoMore);
+    over.forEach(givenUp::remove);
   }
 
   /** Whether failover takes care of a guest of this host. Does not touch the storage. */

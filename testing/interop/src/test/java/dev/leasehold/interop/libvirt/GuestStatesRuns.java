@@ -5,6 +5,7 @@ import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -75,7 +76,7 @@ class GuestStatesRuns {
     shell(lab, "a", "cd /run/libvirt/qemu; kill -9 $(cat web.pid) $(cat plain.pid)");
     awaitLog(lab, "a", "the QEMU of guest web has crashed or was killed");
     awaitLog(lab, "a", "guest web runs again");
-    awaitRow(lab, "b", "plain +failed +laba +protected +off +\\(its QEMU has crashed");
+    awaitRow(lab, "b", "plain +failed +laba +protected +off +its QEMU has crashed");
     awaitRow(lab, "b", "chosen +stopped +laba");
     assertThat(lab.state("a", "web")).isEqualTo("running");
     assertThat(lab.state("a", "plain")).isEqualTo("shut off");
@@ -120,8 +121,8 @@ class GuestStatesRuns {
     String fetch =
         "import urllib.request as u; print(u.urlopen('http://127.0.0.1:9654/').read().decode())";
     Path pages = Files.createDirectories(Path.of("target", "pages"));
-    Files.writeString(
-        pages.resolve(name + ".html"), lab.on("b", "python3", "-c", fetch).succeeded().output());
+    String page = lab.on("b", "python3", "-c", fetch).succeeded().output();
+    Files.writeString(pages.resolve(name + ".html"), page, StandardCharsets.ISO_8859_1);
     Files.writeString(pages.resolve(name + ".txt"), lab.leasehold("b", "status").output());
   }
 
