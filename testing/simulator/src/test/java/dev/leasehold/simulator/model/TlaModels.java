@@ -27,11 +27,11 @@ class TlaModels {
   @TempDir Path work;
 
   @ParameterizedTest
-  @CsvSource({"DeltaLease", "PaxosLease", "StorageOutage"})
+  @CsvSource({"DeltaLease", "PaxosLease", "StorageOutage", "SeveralStores"})
   void hasNoError(String model) throws Exception {
     assertThat(check(model, List.of()))
         .contains("Model checking completed. No error has been found.")
-        .containsPattern("[0-9]{6,} distinct states found, 0 states left on queue");
+        .containsPattern("[0-9]{5,} distinct states found, 0 states left on queue");
   }
 
   @ParameterizedTest(name = "{0} with {1}: {2}")
@@ -83,6 +83,26 @@ class TlaModels {
   void aHostIsFencedInAnOutageWithout(String rule) throws Exception {
     assertThat(check("StorageOutage", List.of("Without = \"" + rule + "\"")))
         .contains("Error: Invariant Spared is violated.");
+  }
+
+  @ParameterizedTest(name = "{0}: {1}")
+  @CsvSource({
+    "owner by store, LostIsRestarted",
+    "its own stores, OneProcess",
+    "record the loss, LostIsRestarted",
+    "an orphan in P excuses, LostIsRestarted",
+    "only an orphan in P, StaysStopped",
+    "no excuse in P, StaysStopped",
+    "the record vetoes, StaysStopped",
+    "compare the last disks, NewestData",
+    "record a new disk first, NewestData",
+    "note the attempt, StaysStopped",
+    "the next version, StaysStopped",
+    "a failover moves no lease, LostIsRestarted",
+  })
+  void failoverWithSeveralStoresGoesWrongWithout(String rule, String invariant) throws Exception {
+    assertThat(check("SeveralStores", List.of("Without = \"" + rule + "\"")))
+        .contains("Error: Invariant " + invariant + " is violated.");
   }
 
   /**

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "365127d6e0bc17dcfd4f72a9497a3d6ca3544f6f349d45632ccaaf4fc3e70988";
+      "a73cae1cb7b72b8842ba91cc4fd7930723e3be9c2fa4601a63acc5052929e761";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {
