@@ -16,6 +16,7 @@ import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.HostLives;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.Restarter.Life;
+import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.guests.failover.Verdicts;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
@@ -60,15 +61,16 @@ final class FailoverOutlook {
       LeaseholdConfig config,
       GuestStore store,
       Records hostRecords,
-      HostLives lives,
+      StoreLives stores,
       String machine) {
     this.context = context;
     this.config = config;
     this.store = store;
     this.hostRecords = hostRecords;
-    this.lives = lives;
+    this.lives = stores.primary();
     this.checker =
-        new GuestChecker(new LocalCheck(config, store, machine, context.clock()::bootNanos));
+        new GuestChecker(
+            new LocalCheck(config, store, stores, machine, context.clock()::bootNanos));
     this.roundDue = context.clock().bootNanos();
     this.forecastDue = roundDue;
   }

@@ -282,8 +282,7 @@ public final class FailoverService implements Service {
       this.ha = new HaChoice(config, store, context.environment().stateDirectory());
       this.keeper = new GuestKeeper(context, config, store, machine, local, lives, ha);
       this.virsh = new VirshStarts(context, config, own, () -> closed);
-      this.outlook =
-          new FailoverOutlook(context, config, store, hostRecords, lives.primary(), machine.id());
+      this.outlook = new FailoverOutlook(context, config, store, hostRecords, lives, machine.id());
       this.restarter = new Restarter(this, machine.id(), config.restarts()::rank);
       this.overview = new ClusterOverview(context, config, lives, ha, restarter);
     }

@@ -13,6 +13,7 @@ import dev.leasehold.guests.failover.Hypervisor;
 import dev.leasehold.guests.failover.OwnGuestCheck;
 import dev.leasehold.guests.failover.StartCheck;
 import dev.leasehold.guests.failover.StartPlan;
+import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.guests.failover.Verdicts.Verdict;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.storage.Reason;
@@ -31,13 +32,20 @@ final class LocalCheck implements GuestChecker.Site {
   private static final Duration EXAMINATION = Duration.ofSeconds(10);
 
   private final GuestStore store;
+  private final StoreLives stores;
   private final String machine;
   private final Path leases;
   private final LongSupplier nanos;
   private final Hypervisor libvirt;
   private final Examinations examinations = new Examinations();
 
-  LocalCheck(LeaseholdConfig config, GuestStore store, String machine, LongSupplier nanos) {
+  LocalCheck(
+      LeaseholdConfig config,
+      GuestStore store,
+      StoreLives stores,
+      String machine,
+      LongSupplier nanos) {
+    this.stores = stores;
     this.store = store;
     this.machine = machine;
     this.leases = Path.of(config.diskLeaseDir());
@@ -72,7 +80,19 @@ final class LocalCheck implements GuestChecker.Site {
       return _ -> own;
     }
     StartCheck check = new StartCheck(record, StartPlan.of(guest, false, leases));
-    return host -> Verdict.on(record, check.forecast(host, libvirt));
+    return host -> Verdict.on(record, missingStore(record).or(() -> check.forecast(host, libvirt)));
+  }
+
+  /** A real failover meets this obstacle when it reads the guest's leases. */
+  private Optional<FailoverObstacle> missingStore(GuestRecord guest) {
+    return guest.leases().stream()
+        .filter(lease -> stores.in(lease.lockspace()).isEmpty())
+        .findFirst()
+        .map(
+            lease ->
+                new FailoverObstacle(
+                    "the lease store of its disk " + lease.disk() + " cannot be used",
+                    "run \"leasehold status\" there"));
   }
 
   private static Set<String> mountsOf(GuestRecord guest) {
