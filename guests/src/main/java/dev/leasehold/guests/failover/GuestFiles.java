@@ -227,7 +227,12 @@ public record GuestFiles(String name, DomainStatus status) {
 
   /** A value that changes whenever {@link #pack} may give another archive. Reads no file. */
   public List<Object> version() {
-    return List.of(this, outline(), FirmwareState.version(domain()));
+    return List.of(outline(), versionWithinOutline());
+  }
+
+  /** The rest of the {@link #version}, for a caller that compares the {@link #outline} itself. */
+  public List<Object> versionWithinOutline() {
+    return List.of(this, FirmwareState.version(domain()));
   }
 
   /**

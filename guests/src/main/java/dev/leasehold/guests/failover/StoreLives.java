@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
-import dev.leasehold.cluster.StoreList;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.resource.LeaseSnapshot;
@@ -30,9 +28,17 @@ import java.util.function.Function;
  */
 public final class StoreLives {
   private final LeaseManager manager;
-  private final LeaseStore primary;
+  private final StoreAddress primary;
+  private final ListedStores listed;
   private final Function<StoreAddress, HostLives> watcher;
   private final Map<StoreAddress, HostLives> lives = new ConcurrentHashMap<>();
+
+  /** The cluster's list of its additional stores. */
+  @FunctionalInterface
+  public interface ListedStores {
+    /** Reads from the primary store which stores are in use. */
+    List<StoreAddress> read() throws IOException;
+  }
 
   /** A lease lies in a store of the cluster that this host cannot use now. */
   public static final class StoreAwayException extends IOException {
@@ -50,20 +56,22 @@ public final class StoreLives {
    *
    * @param ioTimeout in seconds, for a host that does not tell its own
    */
-  public StoreLives(LeaseManager manager, Clock clock, LeaseStore primary, int ioTimeout) {
+  public StoreLives(
+      LeaseManager manager, Clock clock, StoreAddress primary, ListedStores listed, int ioTimeout) {
     this.manager = manager;
     this.primary = primary;
+    this.listed = listed;
     this.watcher = store -> new HostLives(manager, clock, store, ioTimeout);
   }
 
   /** The hosts of the primary store. */
   public HostLives primary() {
-    return lives.computeIfAbsent(primary.address(), watcher);
+    return lives.computeIfAbsent(primary, watcher);
   }
 
   /** The hosts of the store with this lockspace; empty if that is an additional one and is away. */
   public Optional<HostLives> in(String lockspace) {
-    return lockspace.equals(primary.address().lockspace())
+    return lockspace.equals(primary.lockspace())
         ? Optional.of(primary())
         : Optional.ofNullable(additional().get(lockspace));
   }
@@ -85,7 +93,7 @@ public final class StoreLives {
     return primary().member().isEmpty()
         || manager
             .lockspaces()
-            .find(Name.of(primary.address().lockspace()))
+            .find(Name.of(primary.lockspace()))
             .flatMap(LockspaceView::lastResult)
             .isPresent();
   }
@@ -119,9 +127,9 @@ public final class StoreLives {
     if (store.isPresent()) {
       return store;
     }
-    for (StoreAddress listed : StoreList.read(primary).used()) {
-      if (listed.lockspace().equals(lease.lockspace())) {
-        throw new StoreAwayException(lease, listed);
+    for (StoreAddress used : listed.read()) {
+      if (used.lockspace().equals(lease.lockspace())) {
+        throw new StoreAwayException(lease, used);
       }
     }
     return Optional.empty();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
+import dev.leasehold.cluster.StoreList;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
@@ -104,7 +105,13 @@ public final class FailoverService implements Service {
     Path state = context.environment().stateDirectory();
     HostSystem host = new LinuxHost(context.ports().storage(), context.clock(), state);
     LeaseStore primary = LeaseStore.at(host, config.primary());
-    this.lives = new StoreLives(manager, context.clock(), primary, config.ioTimeout());
+    this.lives =
+        new StoreLives(
+            manager,
+            context.clock(),
+            config.primary(),
+            () -> StoreList.read(primary).used(),
+            config.ioTimeout());
     Records records = primary.guestRecords(() -> new DaemonsClaim(manager, host));
     this.store = new GuestStore(records, ClusterKey.FILE, state, this::clusterId);
     this.hostRecords = primary.records();

@@ -43,6 +43,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -127,7 +128,7 @@ final class GuestKeeper implements DiskLeases.Witness {
    * The state of a guest when {@link #follow} last compared it with its record.
    *
    * @param outline see {@link GuestFiles#outline}; with the guest's leases
-   * @param version see {@link GuestFiles#version}; with the ids of this host's keys
+   * @param version see {@link GuestFiles#versionWithinOutline}; with the ids of this host's keys
    * @param record empty if the record could not be read or written
    * @param isStale whether the storage may have a record with another outline that is not withdrawn
    * @param at by the boot-time clock, in nanoseconds
@@ -411,7 +412,10 @@ final class GuestKeeper implements DiskLeases.Witness {
     Set<UUID> all = guests.stream().map(GuestFiles::uuid).collect(Collectors.toSet());
     List<GuestRecord> gone =
         written.values().stream().filter(record -> !all.contains(record.uuid())).toList();
-    startedWith.keySet().removeIf(guest -> ProcessHandle.of(guest.pid()).isEmpty());
+    Set<Integer> pids = guests.stream().map(GuestFiles::pid).collect(Collectors.toSet());
+    startedWith
+        .keySet()
+        .removeIf(guest -> !pids.contains(guest.pid()) && ProcessHandle.of(guest.pid()).isEmpty());
     forgetLateStarts();
     followed.keySet().retainAll(all);
     faults.keySet().retainAll(all);
@@ -419,13 +423,14 @@ final class GuestKeeper implements DiskLeases.Witness {
     List<GuestRecord> settled = gone.stream().filter(record -> !isEnding(record)).toList();
     packings.keySet().retainAll(all);
     pauses.retain(all);
-    List<LeaseSnapshot> leases = leases();
+    Map<Integer, List<LeaseSnapshot>> leases = leasesByPid();
     for (GuestFiles files : guests) {
       Guest guest = new Guest(files.uuid(), files.name(), files.pid());
       try {
         // A guest that is starting has leases, but its start may still fail.
         if (!files.status().isStarting()) {
-          follow(guest, files, StoreLives.held(leases, guest.pid()), keys);
+          List<LeaseSnapshot> own = leases.getOrDefault(guest.pid(), List.of());
+          follow(guest, files, StoreLives.held(own, guest.pid()), keys);
         }
       } catch (RuntimeException e) {
         fault(guest, e); // One guest must not hold up the others.
@@ -538,7 +543,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     List<Boolean> haByAutostart =
         List.of(ha.isOn(guest.uuid(), false), ha.isOn(guest.uuid(), true));
     List<Object> outline = List.of(files.outline(), held, context.watchdog().protects());
-    List<Object> version = List.of(files.version(), keys, haByAutostart);
+    List<Object> version = List.of(files.versionWithinOutline(), keys, haByAutostart);
     long now = context.clock().bootNanos();
     Optional<Followed> alike =
         Optional.ofNullable(followed.get(guest.uuid())).filter(it -> it.outline().equals(outline));
@@ -895,6 +900,17 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** The host id and generation of this host; empty unless its delta lease is valid. */
   Optional<Member> member() {
     return lives.primary().member();
+  }
+
+  private Map<Integer, List<LeaseSnapshot>> leasesByPid() {
+    Map<Integer, List<LeaseSnapshot>> byPid = new HashMap<>();
+    for (LeaseSnapshot lease : leases()) {
+      lease.holders().stream()
+          .map(LeaseSnapshot.Share::pid)
+          .distinct()
+          .forEach(pid -> byPid.computeIfAbsent(pid, _ -> new ArrayList<>()).add(lease));
+    }
+    return byPid;
   }
 
   private List<LeaseSnapshot> leases() {

@@ -3,6 +3,7 @@ package dev.leasehold.simulator.cluster;
 
 import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.disk.SimFile;
+import dev.leasehold.simulator.failover.FailoverRun;
 import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.node.Want;
 import dev.leasehold.simulator.stores.Site;
@@ -424,6 +425,14 @@ public enum Scenes {
     @Override
     Optional<String> play(long seed) {
       return Site.play(seed, false).violation();
+    }
+  },
+
+  /** A random {@link FailoverRun}, whose hosts restart lost guests. */
+  FAILOVER {
+    @Override
+    Optional<String> play(long seed) {
+      return FailoverRun.play(seed, false).violation();
     }
   };
 

@@ -5,8 +5,10 @@ import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.End;
 import dev.leasehold.simulator.kernel.Dice;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 
 /** One machine of a {@link FailoverRun}, with what outlives a reset of it. */
@@ -19,6 +21,8 @@ final class FailoverHost {
 
   /** The notes on the host's own disk of how the last process of each guest has ended. */
   private final Map<UUID, Ending> endings = new HashMap<>();
+
+  private final Set<UUID> attempts = new HashSet<>();
 
   private Optional<SimDaemon> daemon = Optional.empty();
   private int boots;
@@ -58,6 +62,11 @@ final class FailoverHost {
   /** The memory that no guest uses. */
   long room() {
     return memory - daemon.map(it -> it.libvirt().usedMemory()).orElse(0L);
+  }
+
+  /** The guests whose records may name this host as their starter, as noted on its own disk. */
+  Set<UUID> attempts() {
+    return attempts;
   }
 
   void noteEnd(Vm guest, int pid, End end) {

@@ -14,7 +14,7 @@ import dev.leasehold.simulator.disk.SimDisk;
 import dev.leasehold.simulator.kernel.Dice;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.Trace;
-import dev.leasehold.simulator.node.Node;
+import dev.leasehold.simulator.stores.Volume;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,10 +26,11 @@ import java.util.stream.Stream;
 
 /**
  * One simulated cluster with high availability. Its two to four hosts run the real engine, the real
- * {@link Restarter} and the real {@link HostLives}. libvirt and the keeping of records are models
- * ({@link SimLibvirt}, {@link SimKeeper}). An administrator starts, stops and migrates guests, QEMU
- * crashes, and hosts lose their power, their storage, or stand still. Then all faults end, except
- * that one host may stay dead. The seed decides all of it, and {@link Vm} has what must hold.
+ * {@link Restarter} and the real {@link StoreLives}, with one lease store or two. libvirt and the
+ * keeping of records are models ({@link SimLibvirt}, {@link SimKeeper}). An administrator starts,
+ * stops and migrates guests, QEMU crashes, and hosts lose their power, their storage, or stand
+ * still. Then all faults end, except that one host may stay dead. The seed decides all of it, and
+ * {@link Vm} has what must hold.
  */
 public final class FailoverRun implements AutoCloseable {
   static final long MILLI = 1_000_000L;
@@ -46,7 +47,7 @@ public final class FailoverRun implements AutoCloseable {
   private final SimDisk disk;
   private final Dice dice;
   private final Timing timing;
-  private final List<StoreAddress> stores = List.of(StoreAddress.primary(Node.DIRECTORY));
+  private final List<StoreAddress> stores = new ArrayList<>();
   private final SharedRecords.Content records = new SharedRecords.Content();
   private final List<FailoverHost> hosts = new ArrayList<>();
   private final List<Vm> guests = new ArrayList<>();
@@ -90,6 +91,10 @@ public final class FailoverRun implements AutoCloseable {
   // ---- the course of a run ----
 
   private void setUp() {
+    stores.add(StoreAddress.primary(Volume.NAS1.store()));
+    if (dice.chance(0.4)) {
+      stores.add(StoreAddress.additional(Volume.NAS2.store(), new UUID(2, 2)));
+    }
     stores.forEach(this::format);
     int hostCount = dice.pick(List.of(2, 2, 3, 3, 4));
     for (int id = 1; id <= hostCount; id++) {
@@ -141,7 +146,7 @@ public final class FailoverRun implements AutoCloseable {
   private void strikeSomewhere() {
     switch (dice.below(10)) {
       case 0 -> hosts.forEach(host -> host.reset("power cut"));
-      case 1 -> hosts.forEach(this::cutPath);
+      case 1 -> hosts.forEach(this::cutPaths);
       default -> strike(dice.pick(hosts));
     }
   }
@@ -149,14 +154,21 @@ public final class FailoverRun implements AutoCloseable {
   private void strike(FailoverHost host) {
     switch (dice.below(7)) {
       case 0, 1, 2 -> host.reset("power cut");
-      case 3, 4 -> cutPath(host);
+      case 3, 4 -> cutPaths(host);
       case 5 -> host.daemon().ifPresent(SimDaemon::shutDown);
       default -> host.freeze(dice.between(1, 300) * SECOND);
     }
   }
 
-  private void cutPath(FailoverHost host) {
-    StoreAddress store = dice.pick(stores);
+  private void cutPaths(FailoverHost host) {
+    if (dice.chance(0.3)) {
+      stores.forEach(store -> cutPath(host, store));
+    } else {
+      cutPath(host, dice.pick(stores));
+    }
+  }
+
+  private void cutPath(FailoverHost host, StoreAddress store) {
     int lane = lane(host, store);
     if (!disk.pathDown(lane)) {
       DiskFaults.Outage kind = dice.pick(List.of(DiskFaults.Outage.values()));
@@ -270,7 +282,7 @@ public final class FailoverRun implements AutoCloseable {
 
   /** The number under which the simulated disk knows the path from a host to a store. */
   int lane(FailoverHost host, StoreAddress store) {
-    return host.id() + 10 * stores.indexOf(store);
+    return Volume.of(store.lockspacePath()).orElseThrow().lane(host.id());
   }
 
   SharedRecords.Content records() {

@@ -47,6 +47,7 @@ class FailoverSeedsTest {
               "restart after CRASHED elsewhere",
               "restart after HOST_SHUTDOWN at home",
               "restart after HOST_SHUTDOWN elsewhere",
+              "restart after STORE_LOST elsewhere",
               "stop on purpose",
               "migration",
               "fenced: MARKED",

@@ -18,6 +18,7 @@ final class Qemu {
   private List<RecordedLease> leases = List.of();
   private Optional<GuestRecord.Run> recorded = Optional.empty();
   private boolean runs;
+  private boolean hasStartedUnrecorded;
   private boolean wasToldToStop;
   private End end = End.NONE;
 
@@ -71,7 +72,15 @@ final class Qemu {
     return runs && process.alive();
   }
 
+  /** Whether the CPUs were started although the storage had no record of this process. */
+  boolean hasStartedUnrecorded() {
+    return hasStartedUnrecorded;
+  }
+
   void startCpus(boolean isFailover) {
+    hasStartedUnrecorded =
+        guest.stored().filter(this::isOf).isEmpty()
+            && leases.stream().allMatch(it -> it.additional().isPresent());
     guest.beginsToRun(this, isFailover);
     runs = true;
   }
@@ -93,6 +102,19 @@ final class Qemu {
       host.noteEnd(guest, process.id().pid(), how);
     }
     process.end();
+  }
+
+  /** The daemon stops the process, because it has lost a store other than the primary one. */
+  void losesAdditionalStore() {
+    if (process.alive()) {
+      end = End.STORE_LOST;
+      host.noteEnd(guest, process.id().pid(), end);
+    }
+  }
+
+  /** Whether the daemon has ever tried to write a record of this process. */
+  boolean isRecorded() {
+    return recorded.isPresent();
   }
 
   /** How the process has ended; {@code NONE} if it runs, or was lost. */

@@ -7,13 +7,15 @@ import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EnginePorts;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LeaseJournal;
+import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.End;
-import dev.leasehold.guests.failover.HostLives;
 import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.LeaseArea;
@@ -35,11 +37,15 @@ import dev.leasehold.simulator.host.SimWdmd;
 import dev.leasehold.simulator.kernel.Dice;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.TaskGroup;
+import dev.leasehold.simulator.stores.Mounts;
+import dev.leasehold.simulator.stores.Volume;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.SplittableRandom;
 
@@ -57,12 +63,12 @@ final class SimDaemon {
   private final FailoverHost host;
   private final TaskGroup group;
   private final SimClock clock;
-  private final SimStorage storage;
+  private final Mounts storage;
   private final SimTasks tasks;
   private final ProcessTable processes;
   private final SimWdmd watchdog;
   private final LeaseManager manager;
-  private final HostLives lives;
+  private final StoreLives lives;
   private final SharedRecords records;
   private final SimKeeper keeper;
   private final SimLibvirt libvirt;
@@ -76,7 +82,12 @@ final class SimDaemon {
     this.group = scheduler.newGroup(host.toString());
     this.clock = new SimClock(scheduler, dice.between(20, 100), 0);
     Seat seat = new Seat(scheduler, host.id(), group, clock, dice);
-    this.storage = new SimStorage(run.disk(), seat);
+    Map<Volume, SimStorage> paths = new EnumMap<>(Volume.class);
+    for (Volume volume : List.of(Volume.NAS1, Volume.NAS2)) {
+      Seat path = new Seat(scheduler, volume.lane(host.id()), group, clock, new Dice(dice.any()));
+      paths.put(volume, new SimStorage(run.disk(), path));
+    }
+    this.storage = new Mounts(paths);
     this.tasks = new SimTasks(seat);
     this.processes = new ProcessTable(scheduler);
     this.watchdog =
@@ -95,13 +106,24 @@ final class SimDaemon {
                 .withIoTimeout(timing.ioTimeout())
                 .withWatchdog(timing.watchdogFire(), GRACE_SECONDS),
             LeaseJournal.NONE);
-    this.lives = new HostLives(manager, clock, run.stores().getFirst(), timing.ioTimeout());
-    this.records = new SharedRecords(run, host, storage, dice);
+    this.lives =
+        new StoreLives(manager, clock, run.stores().getFirst(), run::stores, timing.ioTimeout());
+    this.records =
+        new SharedRecords(run, host, storage.of(run.stores().getFirst().lockspacePath()), dice);
     this.keeper = new SimKeeper(run, host, tasks, lives, records);
     this.libvirt = new SimLibvirt(run, this);
   }
 
   void start() {
+    manager.addListener(
+        new LeaseListener() {
+          @Override
+          public void holderStopped(Name lockspace, HolderSnapshot holder, String action) {
+            if (StoreAddress.isAdditional(lockspace.toString())) {
+              libvirt.processOf(holder.id()).ifPresent(Qemu::losesAdditionalStore);
+            }
+          }
+        });
     Restarter restarter = new Restarter(new SimSite(run, this), host.machine(), _ -> 0);
     for (StoreAddress store : run.stores()) {
       repeat("join", Duration.ofSeconds(5), () -> join(store));
@@ -242,7 +264,7 @@ final class SimDaemon {
     return manager;
   }
 
-  HostLives lives() {
+  StoreLives lives() {
     return lives;
   }
 

@@ -5,8 +5,8 @@ import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.guests.failover.Definition;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.End;
-import dev.leasehold.guests.failover.HostLives;
 import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
 import java.time.Duration;
@@ -30,7 +30,7 @@ final class SimKeeper {
 
   private final FailoverRun run;
   private final FailoverHost host;
-  private final HostLives lives;
+  private final StoreLives lives;
   private final SharedRecords records;
   private final Tasks.Signal unlocked;
   private final Set<UUID> locked = new HashSet<>();
@@ -42,7 +42,7 @@ final class SimKeeper {
   private long offerAt;
 
   SimKeeper(
-      FailoverRun run, FailoverHost host, Tasks tasks, HostLives lives, SharedRecords records) {
+      FailoverRun run, FailoverHost host, Tasks tasks, StoreLives lives, SharedRecords records) {
     this.run = run;
     this.host = host;
     this.lives = lives;
@@ -70,11 +70,22 @@ final class SimKeeper {
 
   /** Records a process that has got its leases, or else withdraws the guest's earlier record. */
   void got(Qemu qemu) throws IOException {
+    if (lives.isPrimaryAway() && mayRunUnrecorded(qemu)) {
+      return;
+    }
     try {
       keep(qemu);
     } catch (IOException e) {
       records.withdraw(qemu.guest().uuid());
     }
+    if (lives.primary().member().isEmpty() && !mayRunUnrecorded(qemu)) {
+      throw new IOException("this host has lost the primary store");
+    }
+  }
+
+  private boolean mayRunUnrecorded(Qemu qemu) {
+    return qemu.leases().stream().allMatch(lease -> lease.additional().isPresent())
+        && !host.attempts().contains(qemu.guest().uuid());
   }
 
   private void keep(Qemu qemu) throws IOException {
@@ -83,7 +94,7 @@ final class SimKeeper {
         change(
             guest,
             stored -> {
-              Optional<Member> me = lives.member();
+              Optional<Member> me = lives.primary().member();
               if (me.isEmpty() || !qemu.process().alive() || qemu.leases().isEmpty()) {
                 return false;
               }
@@ -93,6 +104,7 @@ final class SimKeeper {
                 host.forgetEnd(qemu.guest());
                 records.write(stored, record);
               }
+              host.attempts().remove(guest);
               written.put(guest, record);
               return true;
             });
@@ -137,7 +149,7 @@ final class SimKeeper {
 
   /** Repairs the records of running guests, records the ends of others, and makes an offer. */
   void follow(List<Qemu> running) throws IOException {
-    Optional<Member> me = lives.member();
+    Optional<Member> me = lives.primary().member();
     if (me.isEmpty()) {
       return;
     }
@@ -149,7 +161,7 @@ final class SimKeeper {
       checkAt = now + CHECK;
       for (Qemu qemu : running) {
         GuestRecord last = written.get(qemu.guest().uuid());
-        if (last == null || !records.all().contains(last)) {
+        if (last == null || !qemu.isOf(last) || !records.all().contains(last)) {
           keep(qemu);
         }
       }
@@ -203,7 +215,13 @@ final class SimKeeper {
           if (stored.filter(expected).isEmpty()) {
             return false;
           }
+          if (after.starter().isPresent()) {
+            host.attempts().add(after.uuid());
+          }
           records.write(stored, after);
+          if (after.starter().isEmpty()) {
+            host.attempts().remove(after.uuid());
+          }
           return true;
         });
   }

@@ -8,12 +8,11 @@ import dev.leasehold.engine.resource.AcquireOptions;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.CreatePolicy;
-import dev.leasehold.engine.resource.GrantedLease;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.End;
-import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.Restarter;
+import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
@@ -46,6 +45,10 @@ final class SimLibvirt {
     return processes.stream().filter(Qemu::runs).toList();
   }
 
+  Optional<Qemu> processOf(HolderId holder) {
+    return processes.stream().filter(qemu -> qemu.holder().equals(holder)).findFirst();
+  }
+
   long usedMemory() {
     return running().stream().mapToLong(qemu -> qemu.guest().memory()).sum();
   }
@@ -64,7 +67,7 @@ final class SimLibvirt {
         source.guest(),
         "virsh migrate",
         () -> {
-          if (source.runs() && daemon.lives().member().isPresent()) {
+          if (source.runs() && daemon.lives().primary().member().isPresent()) {
             migrate(source);
           }
         });
@@ -148,20 +151,21 @@ final class SimLibvirt {
   private void acquire(Qemu qemu, AcquireOptions options) throws IOException {
     List<LeaseRequest> requests =
         qemu.guest().disks().stream()
-            .map(disk -> LeaseRequest.of(disk.lease(), HoldMode.EXCLUSIVE).creating(CREATION))
+            .map(
+                disk ->
+                    LeaseRequest.of(disk.lease(), HoldMode.EXCLUSIVE)
+                        .forDisk(disk.name())
+                        .creating(CREATION))
             .toList();
     switch (daemon
         .manager()
         .leases()
         .acquire(qemu.holder(), new AcquireRequest(requests, options))) {
-      case AcquireResult.Granted granted ->
-          qemu.got(granted.leases().stream().map(SimLibvirt::recorded).toList());
+      case AcquireResult.Granted _ ->
+          qemu.got(
+              StoreLives.held(
+                  daemon.manager().leases().snapshot().leases(), qemu.process().id().pid()));
       case AcquireResult.Refused refused -> throw new IOException(refused.refusal().message());
     }
-  }
-
-  private static RecordedLease recorded(GrantedLease lease) {
-    String name = lease.where().id().resource().toString();
-    return new RecordedLease(name, name, lease.lver());
   }
 }

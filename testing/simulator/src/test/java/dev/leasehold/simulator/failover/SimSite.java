@@ -66,13 +66,13 @@ record SimSite(FailoverRun run, SimDaemon daemon) implements Restarter.Site {
 
   @Override
   public Optional<Restarter.Leader> leader(GuestRecord.RecordedLease lease) throws IOException {
-    return daemon.lives().leader(lease.name());
+    return daemon.lives().leader(lease);
   }
 
   @Override
   public Optional<Restarter.Leader> leaderAfterBallot(GuestRecord.RecordedLease lease)
       throws IOException {
-    return daemon.lives().leaderAfterBallot(lease.name());
+    return daemon.lives().leaderAfterBallot(lease);
   }
 
   @Override

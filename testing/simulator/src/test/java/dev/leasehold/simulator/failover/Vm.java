@@ -153,10 +153,16 @@ final class Vm {
   }
 
   private boolean storageShowsStopOf(Qemu qemu) {
+    if (!qemu.isRecorded()) {
+      return disks.stream().allMatch(disk -> leader(disk).isFree());
+    }
+    // Beside a lease that is held in the primary store, a free one elsewhere looks like a loss.
+    List<Disk> inPrimary = disks.stream().filter(it -> it.store().identity().isEmpty()).toList();
     Optional<GuestRecord> record = stored().filter(it -> qemu.isOf(it) && !it.tried());
     return record.isPresent()
         && (record.get().run().end() == End.ON_PURPOSE
-            || disks.stream().anyMatch(disk -> leader(disk).isFree()));
+            || (inPrimary.isEmpty() ? disks : inPrimary)
+                .stream().anyMatch(it -> leader(it).isFree()));
   }
 
   private LeaderRecord leader(Disk disk) {
@@ -164,7 +170,8 @@ final class Vm {
     return LeaderRecord.decode(MemorySegment.ofArray(file.sector(0)), 0);
   }
 
-  private Optional<GuestRecord> stored() {
+  /** The record that the storage has now. */
+  Optional<GuestRecord> stored() {
     return Optional.ofNullable(run.records().guests().get(uuid));
   }
 
@@ -175,8 +182,11 @@ final class Vm {
 
   /** Says which known limit keeps a guest down that should run. */
   Optional<String> excuse() {
-    GuestRecord record = stored().orElseThrow();
     Qemu qemu = last.orElseThrow();
+    if (stored().filter(qemu::isOf).isEmpty() && qemu.hasStartedUnrecorded()) {
+      return Optional.of("it was started while its host could not write its record");
+    }
+    GuestRecord record = stored().orElseThrow();
     if (record.restarts().size() >= Restarter.MOST_RESTARTS) {
       return Optional.of("restarted too often");
     }
@@ -189,7 +199,7 @@ final class Vm {
     if (!qemu.isOf(record) && run.records().wasSetBack(uuid)) {
       return Optional.of("a late write has replaced its record");
     }
-    return qemu.ending().isUnintended()
+    return qemu.ending() != End.NONE
             && record.run().end() == End.NONE
             && qemu.host().isDeadForGood()
         ? Optional.of("its host died before it had recorded the end")

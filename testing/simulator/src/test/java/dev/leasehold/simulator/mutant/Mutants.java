@@ -462,6 +462,40 @@ final class Mutants {
                 "return 0;")
             .inScene(Scenes.SITE)
             .causing("two-holders"),
+        Mutant.of("failover: a lease that was released counts as lost")
+            .patch(
+                "guests",
+                "failover.LeaseEvidence",
+                "(mayBeFree && leader.lver() == lease.lver())",
+                "leader.lver() == lease.lver()")
+            .inScene(Scenes.FAILOVER)
+            .within(500)
+            .causing("was-stopped"),
+        Mutant.of("failover: a host without a watchdog counts as fenced")
+            .patch(
+                "guests", "failover.Veto", "!record.run().watchdog() && !loss.isHostOff()", "false")
+            .inScene(Scenes.FAILOVER)
+            .within(500)
+            .causing("runs-twice"),
+        Mutant.of("failover: an unfinished ballot is not counted")
+            .patch(
+                "guests",
+                "failover.LeaseEvidence",
+                "record.tried() ? site.leaderAfterBallot(lease) : site.leader(lease)",
+                "site.leader(lease)")
+            .inScene(Scenes.FAILOVER)
+            .within(500)
+            .causing("stays-down"),
+        Mutant.of("failover: a lease that the starter has acquired counts as used")
+            .patch("guests", "failover.LeaseEvidence", "|| isStarters", "")
+            .inScene(Scenes.FAILOVER)
+            .within(500)
+            .causing("stays-down"),
+        Mutant.of("failover: restarts are not limited")
+            .patch("guests", "failover.Veto", ".size() < Restarter.MOST_RESTARTS", ".size() < 100")
+            .inScene(Scenes.FAILOVER)
+            .within(500)
+            .causing("too-often"),
         Mutant.of("outage: a lease is prolonged without promises")
             .from(28)
             .patch(

@@ -62,7 +62,7 @@ final class Patcher {
 
   private static String directoryOf(String module) {
     return switch (module) {
-      case "cluster" -> module;
+      case "cluster", "guests" -> module;
       case "simulator" -> "testing/" + module;
       default -> "core/" + module;
     };

@@ -13,10 +13,11 @@ import java.util.Map;
 import java.util.Objects;
 
 /** All storages as one host sees them: each call takes the host's path to the right one. */
-record Mounts(Map<Volume, SimStorage> paths) implements Storage {
+public record Mounts(Map<Volume, SimStorage> paths) implements Storage {
   private static final int ENOTDIR = 20;
 
-  SimStorage of(String path) {
+  /** The storage that a path lies on. */
+  public SimStorage of(String path) {
     return Objects.requireNonNull(paths.get(Volume.of(path).orElseThrow()));
   }
 

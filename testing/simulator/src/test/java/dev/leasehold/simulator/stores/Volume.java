@@ -5,7 +5,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /** One of the shared storages of a simulated site. Each host has a path of its own to each. */
-enum Volume {
+public enum Volume {
   NAS1("/nas1"),
   NAS2("/nas2"),
   SAN1("/dev/san1"),
@@ -18,7 +18,7 @@ enum Volume {
   }
 
   /** The storage that a path lies on. */
-  static Optional<Volume> of(String path) {
+  public static Optional<Volume> of(String path) {
     return Stream.of(values()).filter(it -> path.startsWith(it.root + "/")).findFirst();
   }
 
@@ -27,7 +27,7 @@ enum Volume {
   }
 
   /** The path of the directory or the logical volume that can be a lease store. */
-  String store() {
+  public String store() {
     return root + "/leases";
   }
 
@@ -37,7 +37,7 @@ enum Volume {
   }
 
   /** The number under which the simulated disk knows the path from a host to this storage. */
-  int lane(int host) {
+  public int lane(int host) {
     return host + 10 * ordinal();
   }
 }
