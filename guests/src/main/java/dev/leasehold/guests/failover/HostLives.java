@@ -12,6 +12,7 @@ import dev.leasehold.guests.failover.Restarter.Life;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
@@ -99,7 +100,9 @@ public final class HostLives {
     }
     return switch (liveness) {
       case ALIVE, UNKNOWN -> Life.LIVES;
-      case LEFT -> Life.LEFT;
+      // In the format of sanlock 3, a fenced host's record is a released one with the fencer's
+      // name.
+      case LEFT -> HostNames.fencer(host.ownerName()).isPresent() ? Life.OFF : Life.LEFT;
       case FENCED -> Life.OFF;
       case LATE, UNRESPONSIVE, DEAD -> {
         Duration deadAfter = heartbeat.deadAfter().orElse(heartbeat.timing().hostDead(0));

@@ -462,11 +462,19 @@ public final class FailoverService implements Service {
         }
         if (isDue(surveyedAt, SURVEY)) {
           surveyedAt = Optional.of(nanos());
-          ha.refresh();
-          overview.update(store, hosts.get());
+          survey(hosts.get());
         }
       }
       return true;
+    }
+
+    private void survey(Cluster hosts) throws IOException {
+      try {
+        ha.refresh();
+        overview.update(store, hosts);
+      } catch (ClusterKeyException e) {
+        // The thread that keeps the records reports a fault of the key, and does so only once.
+      }
     }
 
     // ---- at boot ----

@@ -123,15 +123,15 @@ class FailoverOnEveryStoreRuns {
     start(lab, "both", lab.disk("both.raw"), newDisk(lab, far + "/both.raw"));
     start(lab, "stopped", lab.disk("stopped.raw"), newDisk(lab, far + "/stopped.raw"));
 
-    storage(lab, "a", far, "eio");
+    writes(lab, "a", far, "eio");
     lab.destroy("a", "stopped"); // Only its lease in the primary store is released.
     awaitLog(lab, "b", "guest far runs again");
     awaitLog(lab, "b", "guest both runs again");
     assertThat(running(lab, "a")).containsExactly("near");
     assertThat(running(lab, "b")).containsExactly("both", "far");
 
-    storage(lab, "a", far, "ok");
-    storage(lab, "b", PRIMARY, "eio");
+    writes(lab, "a", far, "ok");
+    writes(lab, "b", PRIMARY, "eio");
     awaitLog(lab, "b", "guest both is killed");
     assertThat(lab.virsh("b", "attach-disk", "far", plugged, "vdb", "--live").code()).isNotZero();
     awaitLog(lab, "a", "guest both runs again");
@@ -141,7 +141,7 @@ class FailoverOnEveryStoreRuns {
     lab.destroy("b", "far");
     lab.start("b", "far").succeeded(); // It needs no primary store.
     assertThat(lab.log("a")).doesNotContain("event=guest_down");
-    storage(lab, "b", PRIMARY, "ok");
+    writes(lab, "b", PRIMARY, "ok");
   }
 
   /** The hosts have no watchdog, so only the fencing can let a guest start. */
@@ -216,13 +216,13 @@ class FailoverOnEveryStoreRuns {
     HOSTS.forEach(host -> awaitLog(lab, host, "has joined " + far + "/leases"));
   }
 
-  private static void storage(LibvirtLab lab, String host, String mount, String how) {
-    lab.on(
-            host,
-            "sh",
-            "-ec",
-            "for kind in read write; do echo $kind %s >%s/.fault; done".formatted(how, mount))
-        .succeeded();
+  /**
+   * Makes the writes to a storage fail or work. Reads keep working, because the daemon proves by a
+   * read that a stopped guest has no writes in flight. Without that proof the watchdog resets the
+   * host.
+   */
+  private static void writes(LibvirtLab lab, String host, String mount, String how) {
+    lab.on(host, "sh", "-ec", "echo write %s >%s/.fault".formatted(how, mount)).succeeded();
   }
 
   private static String newDisk(LibvirtLab lab, String path) {
