@@ -44,6 +44,8 @@ import java.util.stream.Stream;
 
 /** {@code leasehold drain}. */
 public final class DrainCommand implements Command {
+  private static final int SIGINT = 2;
+
   @Override
   public CommandSpec spec() {
     return CommandSpec.of("drain", "move all guests off this host, for its maintenance")
@@ -188,7 +190,7 @@ public final class DrainCommand implements Command {
         terminal.say(
             "stopping: a migration is aborted, and a cold move is completed first\n"
                 + "A second Ctrl-C ends this command at once, which may leave a guest shut off.");
-      } else {
+      } else if (number == SIGINT) { // A closed terminal may send SIGHUP twice.
         Runtime.getRuntime().halt(ExitCode.SIGNALLED + number);
       }
     }
