@@ -49,6 +49,9 @@ public enum ProblemKind {
   /** A host that has taken part in failover is gone, and was neither drained nor retired. */
   HOST_OFFLINE(Severity.WARNING),
 
+  /** A host was drained for its maintenance, and takes no guests. */
+  HOST_DRAINED(Severity.WARNING),
+
   /**
    * The definition of a guest cannot be written to the store, so failover could not restart the
    * guest.

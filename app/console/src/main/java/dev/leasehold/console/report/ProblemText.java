@@ -93,6 +93,9 @@ public final class ProblemText {
                   cause,
                   problem.get(Field.HOLDER),
                   time(problem, Field.UNTIL));
+      case HOST_DRAINED ->
+          "host %s is drained, and takes no guests; after its maintenance, run there: leasehold drain --end"
+              .formatted(problem.get(Field.HOST));
       case HOST_OFFLINE ->
           "host %s is offline since %s; bring it back, or if it is gone for good: leasehold retire %s"
               .formatted(

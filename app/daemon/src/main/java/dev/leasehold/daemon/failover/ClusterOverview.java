@@ -131,6 +131,11 @@ final class ClusterOverview {
             .toList();
     guests.forEach(report::addGuest);
     comingFailovers(guests).forEach(report::addProblem);
+    for (Offer host : facts.offers()) {
+      if (facts.policyOf(host.machine()).drained()) {
+        report.addProblem(ProblemKind.HOST_DRAINED.problem().with(Field.HOST, host.host()));
+      }
+    }
     for (Offer host : seen.offline()) {
       report.addOfflineHost(new Report.OfflineHost(host.host(), lastSeen(host)));
       if (!facts.policyOf(host.machine()).drained()) {

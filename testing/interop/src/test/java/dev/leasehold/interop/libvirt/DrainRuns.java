@@ -175,21 +175,21 @@ class DrainRuns {
         lab -> {
           guest(lab, "web");
           guest(lab, "off");
-          virsh(lab, "a", "start web; start off; desc web --config pending-change");
+          virsh(lab, "a", "start web; start off");
           await("off is recorded", () -> lab.leasehold("b", "guests", "off").code() == 0);
           lab.destroy("a", "off");
           await(
               "its end is recorded",
               () -> lab.leasehold("b", "guests", "off").output().contains("stopped"));
 
-          reboot(lab, "shutdown");
-          awaitState(lab, "a", "running (booted)");
-          assertThat(virsh(lab, "a", "desc web --live")).contains("pending-change");
           reboot(lab, "suspend");
           awaitState(lab, "a", "running (restored)");
           assertThat(running(lab, "a")).containsExactly("web");
 
           shutDown(lab, "suspend");
+          await(
+              "status names the offline host",
+              () -> status(lab, "b").contains("host laba is offline"));
           await(
               "web waits",
               () ->
@@ -214,8 +214,10 @@ class DrainRuns {
           drain(lab, "b").succeeded();
           drain(lab, "b", "--end").succeeded();
           assertThat(virsh(lab, "a", "dominfo web")).containsPattern("Managed save: +yes");
+          virsh(lab, "a", "desc web --config pending-change");
           reboot(lab, "shutdown");
           awaitState(lab, "a", "running (booted)");
+          assertThat(virsh(lab, "a", "desc web --live")).contains("pending-change");
 
           retire(lab);
         });
