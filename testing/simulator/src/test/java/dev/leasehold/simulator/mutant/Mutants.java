@@ -463,6 +463,7 @@ final class Mutants {
             .inScene(Scenes.SITE)
             .causing("two-holders"),
         Mutant.of("failover: a lease that was released counts as lost")
+            .from(19)
             .patch(
                 "guests",
                 "failover.LeaseEvidence",
@@ -472,12 +473,14 @@ final class Mutants {
             .within(500)
             .causing("was-stopped"),
         Mutant.of("failover: a host without a watchdog counts as fenced")
+            .from(69)
             .patch(
                 "guests", "failover.Veto", "!record.run().watchdog() && !loss.isHostOff()", "false")
             .inScene(Scenes.FAILOVER)
             .within(500)
             .causing("runs-twice"),
         Mutant.of("failover: an unfinished ballot is not counted")
+            .from(36)
             .patch(
                 "guests",
                 "failover.LeaseEvidence",
@@ -487,11 +490,13 @@ final class Mutants {
             .within(500)
             .causing("stays-down"),
         Mutant.of("failover: a lease that the starter has acquired counts as used")
+            .from(4)
             .patch("guests", "failover.LeaseEvidence", "|| isStarters", "")
             .inScene(Scenes.FAILOVER)
             .within(500)
             .causing("stays-down"),
         Mutant.of("failover: restarts are not limited")
+            .from(22)
             .patch("guests", "failover.Veto", ".size() < Restarter.MOST_RESTARTS", ".size() < 100")
             .inScene(Scenes.FAILOVER)
             .within(500)
