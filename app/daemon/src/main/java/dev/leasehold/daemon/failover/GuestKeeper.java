@@ -70,6 +70,12 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** How often a record is checked, because another host may have replaced it late. */
   private static final Duration CHECK = Duration.ofSeconds(20);
 
+  /**
+   * The same for a guest that has just arrived. The source of a migration records the end of its
+   * run at the very moment at which this host records the new one, and the later write wins.
+   */
+  private static final Duration CHECK_AFTER_ARRIVAL = Duration.ofSeconds(1);
+
   /** For this long after virsh has given up, libvirt may still carry out its start. */
   private static final Duration LATE_START = Duration.ofMinutes(10);
 
@@ -539,6 +545,13 @@ final class GuestKeeper implements DiskLeases.Witness {
             || (member().equals(Optional.of(run.member())) && !local.hasLostLeases(run.pid())));
   }
 
+  private Duration checkInterval(Followed last) {
+    Instant recently = context.clock().wallTime().minus(CHECK);
+    return last.record().filter(it -> it.run().since().isAfter(recently)).isPresent()
+        ? CHECK_AFTER_ARRIVAL
+        : CHECK;
+  }
+
   private void follow(Guest guest, GuestFiles files, List<RecordedLease> held, List<String> keys) {
     List<Boolean> haByAutostart =
         List.of(ha.isOn(guest.uuid(), false), ha.isOn(guest.uuid(), true));
@@ -549,7 +562,7 @@ final class GuestKeeper implements DiskLeases.Witness {
         Optional.ofNullable(followed.get(guest.uuid())).filter(it -> it.outline().equals(outline));
     Optional<Followed> same = alike.filter(it -> it.version().equals(version));
     if ((alike.isPresent() && pauses.isPaused(guest.uuid(), now))
-        || same.filter(it -> now - it.at() < CHECK.toNanos()).isPresent()) {
+        || same.filter(it -> now - it.at() < checkInterval(it).toNanos()).isPresent()) {
       return;
     }
     Optional<GuestRecord> record = Optional.empty();

@@ -111,13 +111,6 @@ class DrainRuns {
           await("laba takes guests", () -> drain(lab, "b", "--dry-run").code() == 0);
           await("the drain has ended", () -> !status(lab, "b").contains("is drained"));
           assertThat(running(lab, "a")).isEmpty();
-
-          // A cluster without HA.
-          sh(lab, "b", "sed -i /^restart_guests/d " + CONF);
-          virsh(lab, "b", "destroy brief; destroy diskless; destroy snap; destroy uefi");
-          assertThat(drain(lab, "b").failed().output()).contains("--to HOST");
-          drain(lab, "b", "--to", "laba").succeeded();
-          assertThat(running(lab, "a")).containsExactly("web");
         });
   }
 
@@ -218,15 +211,34 @@ class DrainRuns {
           reboot(lab, "shutdown");
           awaitState(lab, "a", "running (booted)");
           assertThat(virsh(lab, "a", "desc web --live")).contains("pending-change");
-
-          retire(lab);
         });
   }
 
+  @Test
+  void aDrainedHostIsRetiredAndThenNamedNowhere() throws Exception {
+    play(DrainRuns::retire);
+  }
+
+  /** A command that finds no restart_guests acts as it does in a cluster without HA. */
+  private static void drainWithoutHa(LibvirtLab lab) {
+    sh(lab, "b", "sed -i 's/^restart_guests/#&/' " + CONF);
+    assertThat(drain(lab, "b").failed().output()).contains("--to HOST");
+    drain(lab, "b", "--to", "laba").succeeded();
+    assertThat(running(lab, "a")).containsExactly("web");
+    sh(lab, "b", "sed -i 's/^#restart_guests/restart_guests/' " + CONF);
+  }
+
   private static void retire(LibvirtLab lab) {
+    guest(lab, "web");
+    guest(lab, "off");
+    virsh(lab, "a", "start web; start off; destroy off");
+    drain(lab, "a").succeeded();
+    drain(lab, "a", "--end").succeeded();
+    drainWithoutHa(lab);
     assertThat(lab.leasehold("b", "retire", "laba").failed().output()).contains("host laba lives");
     drain(lab, "a").succeeded();
     shutDown(lab, "shutdown");
+    await("web lives on labb", () -> lab.leasehold("b", "guests", "web").output().contains("labb"));
     assertThat(lab.leasehold("b", "retire", "laba").failed().output())
         .contains("off  is stopped")
         .doesNotContain("web");
