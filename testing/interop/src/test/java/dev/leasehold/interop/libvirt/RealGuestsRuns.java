@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import java.util.UUID;
+import org.junit.jupiter.api.Tag;
+import java.time.Duration;
+import java.util.Map;
+import java.nio.file.Path;
+import java.nio.file.Files;
+import java.util.function.BooleanSupplier;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
+
+/**
+ * Guests as virt-install and other tools make them survive one power cut of their host, with real
+ * libvirt, swtpm and OVMF (docs/restarts.md, "What a guest takes along").
+ */
+@Tag("lab")
+class RealGuestsRuns {
+  private static final Duration LONG = Duration.ofMinutes(3);
+  private static final String IMAGES = "/var/lib/libvirt/images/";
+  private static final String SHARE = "/var/lib/libvirt/share";
+  private static final String LOCAL_ISO = "/var/lib/libvirt/setup.iso";
+  private static final String PASSWORD = "/var/lib/libvirt/password";
+  private static final String FIRST = "0x81000010";
+  private static final String SECOND = "0x81000011";
+  private static final Path TPM = Path.of(System.getProperty("leasehold.root"), "testing", "lab", "pair", "tpm.sh");
+  private static final String CONF =
+      """
+      restart_guests = "all"
+      restart_reserve = 0
+      io_timeout = 5
+      watchdog_fire_timeout = 30
+      grace_period = 20
+      """;
+
+  @Test
+  void guestsAsTheyAreMadeSurviveAPowerCut() throws Exception {
+    LibvirtLab.require();
+    for (String program : List.of("swtpm_setup", "virt-install", "tpm2_unseal", "xorrisofs")) {
+      assumeTrue(Files.isExecutable(Path.of("/usr/bin", program)), program + " is not installed");
+    }
+    try (LibvirtLab lab = LibvirtLab.up(Map.of("WDMD_FIRE", "30", "CONF_LINES", CONF))) {
+      lab.explained(() -> new Story(lab).tell());
+    }
+  }
+
+  private record Story(LibvirtLab lab) {
+    void tell() {
+      lab.leasehold("a", "key", "new").succeeded();
+      String key = lab.leasehold("a", "key", "export").succeeded().output();
+      sh("b", "echo '%s' | %s key import".formatted(key, lab.leasehold()));
+      for (String host : List.of("a", "b")) {
+        sh(host, "mkdir -p /var/lib/libvirt/boot");
+ sh(host, "virsh pool-define-as default dir --target %s; virsh pool-start default".formatted(IMAGES));
+      }
+      uefiGuestMovesByHand();
+      encryptedTpm();
+      install("a", "cloud", "--cloud-init");
+      otherGuests();
+      awaitRecord("backup", "backup-begun");
+
+      lab.run("cut", "a").succeeded();
+
+      cloudInitOnItsOwnHost();
+      for (String guest : List.of("backup", "cloud", "pooled", "setup")) {
+        awaitRestart(guest);
+      }
+      assertThat(lab.log("b")).contains("drive hda is empty, because " + LOCAL_ISO + " is missing on this host");
+      assertThat(sh("b", "virsh dumpxml cloud")).contains("<on_reboot>restart").doesNotContain("cloudinit.iso");
+      sh("b", "virsh destroy setup; virsh start setup");
+      secretsAreUnsealed();
+      aCdIsEjectedByHand();
+      theOldLocalFileIsNotBooted();
+      assertThat(sh("b", "%1$s guests; %1$s status || true".formatted(lab.leasehold()))).doesNotContain("guestfs");
+    }
+
+    /** The guest leaves an older TPM state on host b, which the failover must not use. */
+    private void uefiGuestMovesByHand() {
+      install("b", "uefi", "--boot uefi --graphics vnc --channel unix,target.type=virtio,target.name=agent");
+      String variables = "/var/lib/libvirt/qemu/nvram/uefi_VARS.fd";
+      String template = "$(virsh dumpxml uefi | sed -n \"s/.*template='\\([^']*\\)'.*/\\1/p\")";
+      await("OVMF writes its variables", () -> lab.on("b", "sh", "-c", "cmp -s " + variables + " " + template).code() == 1);
+      stopCpus("b", "uefi");
+      seal("b", "uefi", FIRST, "before the move");
+      String sealed = tpmDigest("b", "uefi");
+      sh("b", "virsh destroy uefi; virsh dumpxml uefi >" + IMAGES + "uefi.xml");
+      await("the end is recorded", () -> lab.leasehold("a", "guests", "uefi").output().matches("(?s).*(stopped|shut off).*"));
+
+      sh("a", "virsh define " + IMAGES + "uefi.xml");
+      lab.startSoon("a", "uefi");
+      assertThat(lab.log("a")).contains(variables + " is replaced by that of the guest's last host");
+      awaitTpmUse("a", "uefi", sealed);
+      assertThat(unseal("a", "uefi", FIRST)).isEqualTo("before the move");
+      seal("a", "uefi", SECOND, "before the cut");
+    }
+
+    /** Host b has the secret with which the state is encrypted, and has never had the guest. */
+    private void encryptedTpm() {
+      UUID secret = new UUID(7, 7);
+      for (String host : List.of("a", "b")) {
+        sh(
+            host,
+            """
+            printf %%s password >%2$s
+            echo "<secret private='yes'><uuid>%1$s</uuid><usage type='vtpm'><name>vault</name></usage></secret>" | virsh secret-define /dev/stdin
+            virsh secret-set-value %1$s --file %2$s --plain
+            """
+                .formatted(secret, PASSWORD));
+      }
+      start("vault", "<tpm model='tpm-tis'><backend type='emulator' version='2.0'><encryption secret='%s'/></backend></tpm>".formatted(secret), lab.disk("vault.raw"));
+      lab.run("wait-boot", "a", "vault").succeeded();
+      seal("a", "vault", FIRST, "encrypted");
+    }
+
+    private void otherGuests() {
+      sh("a", "truncate -s 1M " + LOCAL_ISO);
+      start("setup", cd(LOCAL_ISO), lab.disk("setup.raw"));
+
+      lab.disk("pooled.raw");
+      sh("a", "virsh pool-refresh default");
+      start("pooled", "<disk type='volume'><source pool='default' volume='pooled.raw'/><target dev='vda'/></disk>");
+      lab.virsh("b", "vol-path", "--pool", "default", "pooled.raw").failed();
+
+      // Host b lacks the directory of this log, so its first try fails.
+      sh("a", "mkdir /var/lib/libvirt/logs");
+      String log = "<serial type='file'><source path='/var/lib/libvirt/logs/ejected'/></serial>";
+      start("ejected", cd(lab.disk("tools.iso")) + log, lab.disk("ejected.raw"));
+
+      String old = lab.disk("old.raw");
+      sh("b", "mkdir %1$s; cp %2$s %1$s".formatted(SHARE, old));
+      sh("a", "mkdir %1$s; mount --bind %2$s %1$s".formatted(SHARE, IMAGES));
+      start("old", "", SHARE + "/old.raw");
+
+      sh(
+          "a",
+          """
+          truncate -s 64K %1$skernel
+          virsh create /dev/stdin <<X
+          <domain type='qemu'><name>guestfs-0123456789abcdef</name><memory unit='MiB'>64</memory>
+            <os><type>hvm</type><kernel>%1$skernel</kernel></os><on_reboot>destroy</on_reboot>
+            <devices><disk type='file'><source file='%2$s'/><target dev='vda'/></disk></devices>
+          </domain>
+          X
+          """
+              .formatted(IMAGES, lab.disk("inspected.raw")));
+      stopCpus("a", "guestfs-0123456789abcdef");
+
+      // This is the backup that virtnbdbackup --startonly begins.
+      start("backup", "", lab.disk("backup.raw"));
+      sh(
+          "a",
+          """
+          virsh backup-begin backup /dev/stdin <<X
+          <domainbackup mode='pull'><server transport='unix' socket='/run/backup'/>
+            <disks><disk name='vda' type='file'><scratch file='/var/lib/libvirt/scratch'/></disk></disks>
+          </domainbackup>
+          X
+          virsh desc backup --live backup-begun
+          """);
+      assertThat(lab.log("a")).contains("has disk /var/lib/libvirt/scratch");
+    }
+
+    private void cloudInitOnItsOwnHost() {
+      install("b", "own", "--cloud-init");
+      awaitRecord("own", "cloudinit.iso");
+      sh("b", "kill -KILL $(cat /run/libvirt/qemu/own.pid)");
+      await(
+          "the guest runs without its ISO",
+          () -> lab.state("b", "own").equals("running") && !sh("b", "virsh dumpxml own").contains("cloudinit.iso"));
+    }
+
+    private void secretsAreUnsealed() {
+      for (String guest : List.of("uefi", "vault")) {
+        awaitRestart(guest);
+        awaitTpmUse("b", guest, sh("b", "cat " + IMAGES + guest + ".sealed"));
+      }
+      assertThat(unseal("b", "uefi", SECOND)).isEqualTo("before the cut");
+      assertThat(unseal("b", "vault", FIRST)).isEqualTo("encrypted");
+      sh("b", "test -s " + tpmState("b", "uefi") + ".replaced-*");
+      assertThat(sh("b", "f=%s; stat -c '%%a %%U' $f ${f%%/*}".formatted(tpmState("b", "vault"))))
+          .doesNotContain("root").matches("600 \\S+\n7[01][01] \\S+");
+    }
+
+    private void aCdIsEjectedByHand() {
+      await("the first try fails", () -> lab.leasehold("b", "why", "ejected").output().contains("/logs/ejected"));
+      sh("b", "virsh change-media ejected hda --eject --config; mkdir /var/lib/libvirt/logs");
+      awaitRestart("ejected");
+      assertThat(sh("b", "virsh dumpxml ejected; virsh dumpxml ejected --inactive")).doesNotContain("tools.iso");
+    }
+
+    private void theOldLocalFileIsNotBooted() {
+      await("the old file is refused", () -> lab.log("b").contains(SHARE + "/old.raw is not what the guest had"));
+      assertThat(lab.state("b", "old")).isNotEqualTo("running");
+      sh("b", "mount --bind %s %s".formatted(IMAGES, SHARE));
+      awaitRestart("old");
+    }
+
+    // ---- guests ----
+
+    private void install(String host, String guest, String options) {
+      sh(
+          host,
+          ("virt-install --connect qemu:///system --virt-type qemu --name %s --memory 128 --osinfo generic --import --network none --noautoconsole --disk %s,bus=virtio %s %s")
+              .formatted(guest, lab.disk(guest + ".raw"), options.contains("--graphics") ? "--machine q35" : "--graphics none", options));
+    }
+
+    private void start(String guest, String devices, String... disks) {
+      lab.define(Map.of("LEASE_XML", devices), "a", guest, disks);
+      lab.start("a", guest).succeeded();
+    }
+
+    private static String cd(String image) {
+      return "<disk type='file' device='cdrom'><source file='%s'/><target dev='hda'/></disk>".formatted(image);
+    }
+
+    /** Firmware that finds nothing to boot would keep a processor busy. */
+    private void stopCpus(String host, String guest) {
+      sh(host, "virsh qemu-monitor-command " + guest + " --hmp stop");
+    }
+
+    // ---- the TPM ----
+
+    private String tpmState(String host, String guest) {
+      return "/var/lib/libvirt/swtpm/" + sh(host, "virsh domuuid " + guest) + "/tpm2/tpm2-00.permall";
+    }
+
+    private String tpmDigest(String host, String guest) {
+      return sh(host, "cksum <" + tpmState(host, guest));
+    }
+
+    private void seal(String host, String guest, String handle, String secret) {
+      tpm(host, guest, "seal", handle + " '" + secret + "'");
+      sh(host, "cksum <%s >%s%s.sealed".formatted(tpmState(host, guest), IMAGES, guest));
+    }
+
+    private String unseal(String host, String guest, String handle) {
+      return tpm(host, guest, "unseal", handle);
+    }
+
+    private String tpm(String host, String guest, String verb, String arguments) {
+      String password = guest.equals("vault") ? "PASSWORD_FILE=" + PASSWORD : "";
+      return sh(host, String.join(" ", password, TPM.toString(), verb, tpmState(host, guest), arguments));
+    }
+
+    /** Waits until the guest's own swtpm has written the state, so the file shows what it loaded. */
+    private void awaitTpmUse(String host, String guest, String digestBefore) {
+      await("the firmware starts the TPM", () -> !tpmDigest(host, guest).equals(digestBefore));
+      stopCpus(host, guest);
+    }
+
+    // ---- hosts ----
+
+    private String sh(String host, String script) {
+      return lab.on(host, "sh", "-ec", script).succeeded().output().strip();
+    }
+
+    private void awaitRecord(String guest, String words) {
+      await(guest + " is recorded", () -> lab.leasehold("b", "guests", guest, "--xml").output().contains(words));
+    }
+
+    private void awaitRestart(String guest) {
+      eventually(
+          guest + " is restarted",
+          LONG,
+          () -> lab.log("b").contains("guest " + guest + " runs again"));
+    }
+
+    private static void await(String what, BooleanSupplier condition) {
+      eventually(
+          what,
+          LONG,
+          () -> {
+            LibvirtLab.pause(1000);
+            return condition.getAsBoolean();
+          });
+    }
+  }
+}
