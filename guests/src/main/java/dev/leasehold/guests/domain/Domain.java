@@ -52,6 +52,8 @@ public record Domain(
   private static final Pattern LIBGUESTFS_OVERLAY =
       Pattern.compile(".*/libguestfs\\w{6}/overlay\\d+\\.qcow2");
 
+  private static final Pattern LIBGUESTFS_APPLIANCE = Pattern.compile("guestfs-[a-z0-9]{16}");
+
   /** The elements of a definition whose content libvirt does not interpret. */
   private static final Set<String> FREE_TEXT = Set.of("title", "description", "metadata");
 
@@ -264,6 +266,11 @@ public record Domain(
    */
   public static boolean isReadersOverlay(String path) {
     return LIBGUESTFS_OVERLAY.matcher(path).matches();
+  }
+
+  /** Whether libguestfs has made up this name of a guest, for one run of its appliance. */
+  public static boolean isApplianceName(String name) {
+    return LIBGUESTFS_APPLIANCE.matcher(name).matches();
   }
 
   /** Whether the guest has a feature. */

@@ -16,6 +16,7 @@ import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -24,6 +25,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.function.BiPredicate;
 
 /** Works out the verdict on this host, which is the first line of {@code status}. */
@@ -146,10 +148,36 @@ final class HostVerdict {
     }
     Map<Long, HolderNames> guests = new HashMap<>(); // by the id of the host that keeps their disks
     Map<String, Long> taken = new HashMap<>(); // when each guest last got a lease, in epoch seconds
-    for (LeaseLine lease : view.leases(true)) {
-      lease.guests().forEach(note -> taken.merge(note.holderName(), note.acquiredAt(), Math::max));
+    Map<UUID, HolderNote> latest = new HashMap<>(); // the note of each guest's newest lease
+    List<LeaseLine> leases = view.leases(true);
+    for (LeaseLine lease : leases) {
+      lease
+          .guests()
+          .forEach(
+              note -> {
+                taken.merge(note.holderName(), note.acquiredAt(), Math::max);
+                note.guestUuid()
+                    .ifPresent(
+                        guest ->
+                            latest.merge(
+                                guest,
+                                note,
+                                (one, other) ->
+                                    one.acquiredAt() > other.acquiredAt() ? one : other));
+              });
+    }
+    for (LeaseLine lease : leases) {
       for (Holding one : view.holders(lease)) {
-        if (one.host().map(host -> host.isDownWith(one.holder().shared())).orElse(true)) {
+        boolean hasMoved =
+            one.holder()
+                .note()
+                .flatMap(HolderNote::guestUuid)
+                .map(latest::get)
+                .filter(note -> note.hostId() != one.holder().hostId())
+                .isPresent();
+        if (one.host()
+            .map(host -> host.isDownWith(one.holder().shared(), one.label(), hasMoved))
+            .orElse(true)) {
           guests
               .computeIfAbsent(one.holder().hostId(), _ -> new HolderNames())
               // Hosts that run sanlock do not say who has a lease.

@@ -21,6 +21,7 @@ import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.resource.LeaseHolder;
@@ -35,6 +36,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -52,6 +54,10 @@ final class StatusPage {
   private final DaemonStanding standing;
   private final Instant now;
   private final Map<Name, List<SeenHost>> hosts = new LinkedHashMap<>();
+
+  /** Guests that hold a lease on a host that is not dead. A start that was refused holds none. */
+  private final Set<String> withLeases;
+
   private int hostsLeftOut;
 
   /** Guests that were stopped here, and that nobody has started since. */
@@ -76,7 +82,14 @@ final class StatusPage {
       hosts.put(view.spec().name(), named);
       hostsLeftOut += all.size() - named.size();
     }
-    Set<String> running = running();
+    Set<String> running = running(_ -> true);
+    Set<HolderId> holders =
+        state.resources().leases().stream()
+            .filter(LeaseSnapshot::granted)
+            .flatMap(lease -> lease.holders().stream())
+            .map(LeaseSnapshot.Share::holder)
+            .collect(Collectors.toSet());
+    this.withLeases = running(holder -> holders.contains(holder.id()));
     // While this host's leases are lost, it cannot read those of other hosts.
     boolean isKnown = isComplete || HostStanding.openLoss(standing.losses()).isPresent();
     this.missing =
@@ -87,11 +100,11 @@ final class StatusPage {
             now);
   }
 
-  /** Guests that run, on any host. */
-  private Set<String> running() {
+  /** Guests that run, on any host; of this host's holders only those that pass a test. */
+  private Set<String> running(Predicate<HolderSnapshot> counts) {
     Stream<HolderLabel> ours =
         state.resources().holders().stream()
-            .filter(holder -> holder.killAttempts() == 0)
+            .filter(holder -> holder.killAttempts() == 0 && counts.test(holder))
             .map(HolderSnapshot::label);
     Stream<HolderLabel> theirs =
         others.stream()
@@ -164,13 +177,17 @@ final class StatusPage {
     HolderNames guests = new HolderNames();
     for (RemoteLease one : others) {
       LeaseHolder holding = one.holding();
+      Optional<HolderLabel> label = holding.who().map(HolderLabel::ofWords);
+      boolean hasMoved =
+          one.state() == HolderState.DEAD
+              && label.filter(it -> it.guest() && withLeases.contains(it.name())).isPresent();
       if (one.lease().lockspace().sameName(lockspace)
           && holding.hostId() == host.hostId()
           && holding.generation() == host.generation()
-          && host.isDownWith(holding.mode() == HoldMode.SHARED)) {
+          && host.isDownWith(holding.mode() == HoldMode.SHARED, label, hasMoved)) {
         guests.add(
             holding.pid().orElse(0),
-            holding.who().map(HolderLabel::ofWords),
+            label,
             holding.disk().orElse(one.lease().resource().toString()));
       }
     }

@@ -11,6 +11,8 @@ import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.HostNames;
@@ -267,11 +269,16 @@ public record SeenHost(
   }
 
   /**
-   * Whether a lease of this host shows that its holder is down. A shared lease of a dead host does
-   * not, because it stays when the guest runs elsewhere.
+   * Whether a lease of this host shows that its holder is down. Some leases of a dead host stay
+   * when the guest runs elsewhere: the shared ones, and those of a backup's scratch files. And
+   * nobody starts the appliance of libguestfs again.
+   *
+   * @param hasMoved whether the holder is a guest that has been started on another host
    */
-  public boolean isDownWith(boolean shared) {
-    return !(shared && age.isDead());
+  public boolean isDownWith(boolean shared, Optional<HolderLabel> holder, boolean hasMoved) {
+    boolean isAppliance =
+        holder.filter(it -> it.guest() && Domain.isApplianceName(it.name())).isPresent();
+    return !isAppliance && !((shared || hasMoved) && age.isDead());
   }
 
   /**

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.interop.libvirt;
 
-import java.util.List;
-import org.junit.jupiter.api.Test;
-import java.util.UUID;
-import org.junit.jupiter.api.Tag;
-import java.time.Duration;
-import java.util.Map;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.util.function.BooleanSupplier;
+import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
-import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 
 /**
  * Guests as virt-install and other tools make them survive one power cut of their host, with real
@@ -27,7 +28,8 @@ class RealGuestsRuns {
   private static final String PASSWORD = "/var/lib/libvirt/password";
   private static final String FIRST = "0x81000010";
   private static final String SECOND = "0x81000011";
-  private static final Path TPM = Path.of(System.getProperty("leasehold.root"), "testing", "lab", "pair", "tpm.sh");
+  private static final Path TPM =
+      Path.of(System.getProperty("leasehold.root"), "testing", "lab", "pair", "tpm.sh");
   private static final String CONF =
       """
       restart_guests = "all"
@@ -55,13 +57,18 @@ class RealGuestsRuns {
       sh("b", "echo '%s' | %s key import".formatted(key, lab.leasehold()));
       for (String host : List.of("a", "b")) {
         sh(host, "mkdir -p /var/lib/libvirt/boot");
- sh(host, "virsh pool-define-as default dir --target %s; virsh pool-start default".formatted(IMAGES));
+        sh(
+            host,
+            "virsh pool-define-as default dir --target %s; virsh pool-start default"
+                .formatted(IMAGES));
       }
       uefiGuestMovesByHand();
       encryptedTpm();
       install("a", "cloud", "--cloud-init");
       otherGuests();
       awaitRecord("backup", "backup-begun");
+      await("host b has checked all guests", () -> !check().contains("may not fail over"));
+      String forecast = check();
 
       lab.run("cut", "a").succeeded();
 
@@ -69,30 +76,48 @@ class RealGuestsRuns {
       for (String guest : List.of("backup", "cloud", "pooled", "setup")) {
         awaitRestart(guest);
       }
-      assertThat(lab.log("b")).contains("drive hda is empty, because " + LOCAL_ISO + " is missing on this host");
-      assertThat(sh("b", "virsh dumpxml cloud")).contains("<on_reboot>restart").doesNotContain("cloudinit.iso");
+      assertThat(lab.log("b"))
+          .contains("drive hda is empty, because " + LOCAL_ISO + " is missing on this host");
+      assertThat(sh("b", "virsh dumpxml cloud"))
+          .contains("<on_reboot>restart")
+          .doesNotContain("cloudinit.iso");
       sh("b", "virsh destroy setup; virsh start setup");
       secretsAreUnsealed();
       aCdIsEjectedByHand();
       theOldLocalFileIsNotBooted();
-      assertThat(sh("b", "%1$s guests; %1$s status || true".formatted(lab.leasehold()))).doesNotContain("guestfs");
+      assertThat(sh("b", "%1$s guests; %1$s status || true".formatted(lab.leasehold())))
+          .doesNotContain("guestfs", "DOWN");
+      assertThat(forecast)
+          .contains(
+              "6 of 8 HA guests would fail over",
+              "guest old on laba would not",
+              "guest ejected on laba would not");
     }
 
     /** The guest leaves an older TPM state on host b, which the failover must not use. */
     private void uefiGuestMovesByHand() {
-      install("b", "uefi", "--boot uefi --graphics vnc --channel unix,target.type=virtio,target.name=agent");
+      install(
+          "b",
+          "uefi",
+          "--boot uefi --graphics vnc --channel unix,target.type=virtio,target.name=agent");
       String variables = "/var/lib/libvirt/qemu/nvram/uefi_VARS.fd";
       String template = "$(virsh dumpxml uefi | sed -n \"s/.*template='\\([^']*\\)'.*/\\1/p\")";
-      await("OVMF writes its variables", () -> lab.on("b", "sh", "-c", "cmp -s " + variables + " " + template).code() == 1);
+      await(
+          "OVMF writes its variables",
+          () -> lab.on("b", "sh", "-c", "cmp -s " + variables + " " + template).code() == 1);
       stopCpus("b", "uefi");
       seal("b", "uefi", FIRST, "before the move");
       String sealed = tpmDigest("b", "uefi");
       sh("b", "virsh destroy uefi; virsh dumpxml uefi >" + IMAGES + "uefi.xml");
-      await("the end is recorded", () -> lab.leasehold("a", "guests", "uefi").output().matches("(?s).*(stopped|shut off).*"));
+      await(
+          "the end is recorded",
+          () ->
+              lab.leasehold("a", "guests", "uefi").output().matches("(?s).*(stopped|shut off).*"));
 
       sh("a", "virsh define " + IMAGES + "uefi.xml");
       lab.startSoon("a", "uefi");
-      assertThat(lab.log("a")).contains(variables + " is replaced by that of the guest's last host");
+      assertThat(lab.log("a"))
+          .contains(variables + " is replaced by that of the guest's last host");
       awaitTpmUse("a", "uefi", sealed);
       assertThat(unseal("a", "uefi", FIRST)).isEqualTo("before the move");
       seal("a", "uefi", SECOND, "before the cut");
@@ -111,7 +136,11 @@ class RealGuestsRuns {
             """
                 .formatted(secret, PASSWORD));
       }
-      start("vault", "<tpm model='tpm-tis'><backend type='emulator' version='2.0'><encryption secret='%s'/></backend></tpm>".formatted(secret), lab.disk("vault.raw"));
+      start(
+          "vault",
+          "<tpm model='tpm-tis'><backend type='emulator' version='2.0'><encryption secret='%s'/></backend></tpm>"
+              .formatted(secret),
+          lab.disk("vault.raw"));
       lab.run("wait-boot", "a", "vault").succeeded();
       seal("a", "vault", FIRST, "encrypted");
     }
@@ -122,13 +151,18 @@ class RealGuestsRuns {
 
       lab.disk("pooled.raw");
       sh("a", "virsh pool-refresh default");
-      start("pooled", "<disk type='volume'><source pool='default' volume='pooled.raw'/><target dev='vda'/></disk>");
+      start(
+          "pooled",
+          "<disk type='volume'><source pool='default' volume='pooled.raw'/><target"
+              + " dev='vda'/></disk>");
       lab.virsh("b", "vol-path", "--pool", "default", "pooled.raw").failed();
 
       // Host b lacks the directory of this log, so its first try fails.
       sh("a", "mkdir /var/lib/libvirt/logs");
       String log = "<serial type='file'><source path='/var/lib/libvirt/logs/ejected'/></serial>";
       start("ejected", cd(lab.disk("tools.iso")) + log, lab.disk("ejected.raw"));
+      sh("a", "virsh dumpxml ejected --inactive >" + IMAGES + "ejected.xml");
+      sh("b", "virsh define " + IMAGES + "ejected.xml");
 
       String old = lab.disk("old.raw");
       sh("b", "mkdir %1$s; cp %2$s %1$s".formatted(SHARE, old));
@@ -170,7 +204,9 @@ class RealGuestsRuns {
       sh("b", "kill -KILL $(cat /run/libvirt/qemu/own.pid)");
       await(
           "the guest runs without its ISO",
-          () -> lab.state("b", "own").equals("running") && !sh("b", "virsh dumpxml own").contains("cloudinit.iso"));
+          () ->
+              lab.state("b", "own").equals("running")
+                  && !sh("b", "virsh dumpxml own").contains("cloudinit.iso"));
     }
 
     private void secretsAreUnsealed() {
@@ -182,18 +218,22 @@ class RealGuestsRuns {
       assertThat(unseal("b", "vault", FIRST)).isEqualTo("encrypted");
       sh("b", "test -s " + tpmState("b", "uefi") + ".replaced-*");
       assertThat(sh("b", "f=%s; stat -c '%%a %%U' $f ${f%%/*}".formatted(tpmState("b", "vault"))))
-          .doesNotContain("root").matches("600 \\S+\n7[01][01] \\S+");
+          .doesNotContain("root")
+          .matches("600 \\S+\n7[01][01] \\S+");
     }
 
     private void aCdIsEjectedByHand() {
-      await("the first try fails", () -> lab.leasehold("b", "why", "ejected").output().contains("/logs/ejected"));
+      await("the first try fails", () -> lab.log("b").contains("/var/lib/libvirt/logs"));
       sh("b", "virsh change-media ejected hda --eject --config; mkdir /var/lib/libvirt/logs");
       awaitRestart("ejected");
-      assertThat(sh("b", "virsh dumpxml ejected; virsh dumpxml ejected --inactive")).doesNotContain("tools.iso");
+      assertThat(sh("b", "virsh dumpxml ejected; virsh dumpxml ejected --inactive"))
+          .doesNotContain("tools.iso");
     }
 
     private void theOldLocalFileIsNotBooted() {
-      await("the old file is refused", () -> lab.log("b").contains(SHARE + "/old.raw is not what the guest had"));
+      await(
+          "the old file is refused",
+          () -> lab.log("b").contains(SHARE + "/old.raw is not what the guest had"));
       assertThat(lab.state("b", "old")).isNotEqualTo("running");
       sh("b", "mount --bind %s %s".formatted(IMAGES, SHARE));
       awaitRestart("old");
@@ -204,8 +244,13 @@ class RealGuestsRuns {
     private void install(String host, String guest, String options) {
       sh(
           host,
-          ("virt-install --connect qemu:///system --virt-type qemu --name %s --memory 128 --osinfo generic --import --network none --noautoconsole --disk %s,bus=virtio %s %s")
-              .formatted(guest, lab.disk(guest + ".raw"), options.contains("--graphics") ? "--machine q35" : "--graphics none", options));
+          ("virt-install --connect qemu:///system --virt-type qemu --name %s --memory 128 --osinfo"
+                  + " generic --import --network none --noautoconsole --disk %s,bus=virtio %s %s")
+              .formatted(
+                  guest,
+                  lab.disk(guest + ".raw"),
+                  options.contains("--graphics") ? "--machine q35" : "--graphics none",
+                  options));
     }
 
     private void start(String guest, String devices, String... disks) {
@@ -214,7 +259,8 @@ class RealGuestsRuns {
     }
 
     private static String cd(String image) {
-      return "<disk type='file' device='cdrom'><source file='%s'/><target dev='hda'/></disk>".formatted(image);
+      return "<disk type='file' device='cdrom'><source file='%s'/><target dev='hda'/></disk>"
+          .formatted(image);
     }
 
     /** Firmware that finds nothing to boot would keep a processor busy. */
@@ -225,7 +271,9 @@ class RealGuestsRuns {
     // ---- the TPM ----
 
     private String tpmState(String host, String guest) {
-      return "/var/lib/libvirt/swtpm/" + sh(host, "virsh domuuid " + guest) + "/tpm2/tpm2-00.permall";
+      return "/var/lib/libvirt/swtpm/"
+          + sh(host, "virsh domuuid " + guest)
+          + "/tpm2/tpm2-00.permall";
     }
 
     private String tpmDigest(String host, String guest) {
@@ -243,10 +291,13 @@ class RealGuestsRuns {
 
     private String tpm(String host, String guest, String verb, String arguments) {
       String password = guest.equals("vault") ? "PASSWORD_FILE=" + PASSWORD : "";
-      return sh(host, String.join(" ", password, TPM.toString(), verb, tpmState(host, guest), arguments));
+      return sh(
+          host, String.join(" ", password, TPM.toString(), verb, tpmState(host, guest), arguments));
     }
 
-    /** Waits until the guest's own swtpm has written the state, so the file shows what it loaded. */
+    /**
+     * Waits until the guest's own swtpm has written the state, so the file shows what it loaded.
+     */
     private void awaitTpmUse(String host, String guest, String digestBefore) {
       await("the firmware starts the TPM", () -> !tpmDigest(host, guest).equals(digestBefore));
       stopCpus(host, guest);
@@ -258,8 +309,14 @@ class RealGuestsRuns {
       return lab.on(host, "sh", "-ec", script).succeeded().output().strip();
     }
 
+    private String check() {
+      return lab.leasehold("a", "check").output();
+    }
+
     private void awaitRecord(String guest, String words) {
-      await(guest + " is recorded", () -> lab.leasehold("b", "guests", guest, "--xml").output().contains(words));
+      await(
+          guest + " is recorded",
+          () -> lab.leasehold("b", "guests", guest, "--xml").output().contains(words));
     }
 
     private void awaitRestart(String guest) {
