@@ -864,7 +864,7 @@ public final class Restarter {
         && !hosts.life(record).isOver()) {
       return AtBoot.STARTS;
     }
-    if (!record.wantsFailover() || found(record, hosts).untouched().isEmpty()) {
+    if (!record.wantsFailover() || isHaOff(record) || found(record, hosts).untouched().isEmpty()) {
       // The guest may have run elsewhere under another UUID, or on a host that keeps no records.
       for (RecordedLease lease : record.leases()) {
         Optional<Long> ownId = hosts.in(lease.lockspace()).map(it -> it.me().hostId());

@@ -195,6 +195,16 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Test
+  void autostartStartsAGuestWhoseHaWasSwitchedOffWhileItsHostWasDown() throws IOException {
+    GuestRecord web = stoppedFor(End.HOST_SHUTDOWN, "web");
+    policies.put(web.uuid().toString(), Policy.USUAL.withHa(Optional.of(false)));
+    Member again = new Member(1, 2);
+    Restarter.Cluster hosts = new Restarter.Cluster(again, Map.of(again, Life.LIVES));
+    assertThat(new Restarter(this, "m1", _ -> 0).atBoot(web, hosts))
+        .isEqualTo(Restarter.AtBoot.STARTS);
+  }
+
+  @Test
   void aWithdrawnRecordRestartsNothing() throws IOException {
     ran(SampleRecords.of("web").withdrawn());
     pass(30, Life.OFF);

@@ -659,13 +659,13 @@ final class GuestKeeper implements DiskLeases.Witness {
       ha.requireRead();
       Instant now = context.clock().wallTime();
       List<PathLinks> paths = pathsOf(guest, files.domain(), before);
+      // A CD has no lease, and libvirt must not wait for one whose storage hangs.
+      List<DiskIdentity> known =
+          own.map(it -> it.guest().identities()).orElse(List.of()).stream()
+              .filter(it -> !hasNewLease || files.domain().media().contains(it.path()))
+              .toList();
       List<DiskIdentity> identities =
-          new DiskIdentities(leaseDirectory())
-              .of(
-                  files.domain(),
-                  own.filter(_ -> !hasNewLease)
-                      .map(it -> it.guest().identities())
-                      .orElse(List.of()));
+          new DiskIdentities(leaseDirectory()).of(files.domain(), known);
       Function<Packing, GuestRecord> recordOf =
           packing ->
               new GuestRecord(
@@ -804,10 +804,15 @@ final class GuestKeeper implements DiskLeases.Witness {
       if (kept.filter(it -> it.record().equals(before)).isEmpty()) {
         return false;
       }
+      GuestArchive archive = change.apply(kept.get().archive());
+      // Packing takes time, in which the guest's next host may have written its record.
+      if (!store.record(before.uuid()).equals(Optional.of(before))) {
+        return false;
+      }
       if (after.starter().isPresent()) {
         attempts.set(after.uuid());
       }
-      store.keep(after, change.apply(kept.get().archive()));
+      store.keep(after, archive);
       if (after.starter().isEmpty()) {
         attempts.clear(after.uuid());
       }

@@ -38,9 +38,12 @@ final class HaChoice {
     this.usual = config.restarts();
   }
 
-  /** Reads the cluster's default and the policies again. */
+  /**
+   * Reads the cluster's default and the policies again. If the cluster has no default any more, the
+   * last one stays: the one with which the daemon was started may give HA to more guests.
+   */
   void refresh() throws IOException {
-    usual = config.restarts().following(memory, config.primary().path());
+    usual = usual.following(memory, config.primary().path());
     policies = Optional.of(store.policies());
   }
 
