@@ -112,7 +112,7 @@ class CommandLineTest {
   void nothingAtAll() {
     assertThat(run(List.of())).isEqualTo(64);
     assertThat(err())
-        .contains("which command? One of run, status, who, why, events, hosts, guests, fenced");
+        .contains("which command? One of run, status, who, why, events, hosts, guests, ha,");
   }
 
   @ParameterizedTest
