@@ -55,6 +55,13 @@ class OutageSeedsTest {
     assertThat(ClusterRun.run(order).violation()).isEmpty();
   }
 
+  /** A daemon is killed while it creates a lease file, which gets its name half a minute later. */
+  @Test
+  void aLeaseFileThatAppearsAfterARestartIsReleased() {
+    Set<Fault> allowed = EnumSet.complementOf(EnumSet.copyOf(LEFT_OUT));
+    assertThat(ClusterRun.run(orderOf(1130, allowed, Fault.OUTAGE_TERMS)).violation()).isEmpty();
+  }
+
   private static Map<String, Long> run(Set<Fault> allowed, Fault always) {
     System.out.println("simulator: " + SEEDS + " seeds with " + always + " from " + FIRST);
     Map<String, Long> counts = new TreeMap<>();

@@ -271,6 +271,7 @@ record ResumeCommand(
       notOurs(resource, "its lease is not there any more");
     } else {
       giveUp(resource, true, Optional.empty());
+      new LateLeaseFile(context, files, releaser, resource).watch();
     }
   }
 
