@@ -118,7 +118,6 @@ class FailoverOnEveryStoreRuns {
     String far = mountFar(lab);
     start(lab, "near", lab.disk("near.raw"));
     addStore(lab, far);
-    String plugged = newDisk(lab, far + "/plugged.raw");
     start(lab, "far", newDisk(lab, far + "/far.raw"));
     start(lab, "both", lab.disk("both.raw"), newDisk(lab, far + "/both.raw"));
     start(lab, "stopped", lab.disk("stopped.raw"), newDisk(lab, far + "/stopped.raw"));
@@ -132,8 +131,12 @@ class FailoverOnEveryStoreRuns {
 
     writes(lab, "a", far, "ok");
     writes(lab, "b", PRIMARY, "eio");
-    awaitLog(lab, "b", "guest both is killed");
-    assertThat(lab.virsh("b", "attach-disk", "far", plugged, "vdb", "--live").code()).isNotZero();
+    awaitLog(lab, "b", "guest both is being powered off");
+    assertThat(
+            lab.virsh("b", "attach-disk", "far", far + "/stopped.raw", "vdb", "--live")
+                .failed()
+                .output())
+        .contains("cannot be noted for the other hosts");
     awaitLog(lab, "a", "guest both runs again");
     assertThat(running(lab, "a")).containsExactly("both", "near");
     assertThat(running(lab, "b")).containsExactly("far");
