@@ -40,8 +40,8 @@ public record DiskIdentity(String path, String type, String id, long inode, bool
   boolean isSame(DiskIdentity here, boolean isHome) {
     if (!isFile() || !here.isFile()) {
       return type.equals(here.type)
-          && (id.isEmpty() || here.id.isEmpty()
-              ? isHome || type.equals(MEDIUM)
+          && ((id.isEmpty() || here.id.isEmpty())
+              ? (isHome || type.equals(MEDIUM))
               : id.equals(here.id));
     }
     boolean isSameInode = inode == here.inode || inode == 0 || here.inode == 0;

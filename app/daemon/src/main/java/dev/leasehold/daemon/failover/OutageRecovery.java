@@ -117,7 +117,6 @@ public final class OutageRecovery implements Service, LeaseListener {
 
   private final DaemonContext context;
   private final LeaseManager manager;
-  private final LeaseholdConfig config;
   private final Records memory;
   private final VirshStarts virsh;
   private final BiPredicate<UUID, String> failsOver;
@@ -143,7 +142,6 @@ public final class OutageRecovery implements Service, LeaseListener {
     Path state = context.environment().stateDirectory();
     this.context = context;
     this.manager = context.manager();
-    this.config = config;
     this.memory = new LinuxHost(context.ports().storage(), context.clock(), state).memory(TOPIC);
     this.virsh = new VirshStarts(context, config, state, () -> retired);
   }
