@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
+import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.StoreList;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.host.HostSystem;
@@ -113,7 +114,10 @@ public final class FailoverService implements Service {
             () -> StoreList.read(primary).used(),
             config.ioTimeout());
     Records records = primary.guestRecords(() -> new DaemonsClaim(manager, host));
-    this.store = new GuestStore(records, ClusterKey.FILE, state, this::clusterId);
+    // A guest that is started before the join is compared with its record, too.
+    KnownStore known = new KnownStore(host, primary);
+    this.store =
+        new GuestStore(records, ClusterKey.FILE, state, () -> clusterId().or(known::clusterId));
     this.hostRecords = primary.records();
     store.preparePolling(context.clock()::bootNanos);
   }
