@@ -40,12 +40,12 @@ class ClusterSettingsTest {
   }
 
   @Test
-  void settingsThatDoNotFitAHostKeepNoDaemonFromStarting() throws Exception {
+  void theClustersHighAvailabilityCountsOnAHostWithSeveralStores() throws Exception {
     remember(Key.RESTART_GUESTS, "all");
     ConfigFiles files = files("disk_lease_dir = ['/mnt/a', '/mnt/b']");
 
-    assertThat(files.config().restarts().isOn()).isFalse();
-    assertThat(files.remarks().toString()).contains("do not count on this host");
+    assertThat(files.config().restarts().isOn()).isTrue();
+    assertThat(files.remarks()).isEmpty();
   }
 
   @Test
