@@ -11,6 +11,8 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Assumptions;
 
 /**
@@ -20,6 +22,8 @@ import org.junit.jupiter.api.Assumptions;
 final class DebianHost implements AutoCloseable {
   private static final String LAB = Tool.SOURCES.resolve("testing/lab/debian.sh").toString();
   private static final int UNAVAILABLE = 69;
+  private static final Pattern MIGRATION =
+      Pattern.compile("virsh migrate .*[?]socket=/mnt/share/sockets/(\\w+)");
 
   private final Path test;
   private final String name;
@@ -91,7 +95,15 @@ final class DebianHost implements AutoCloseable {
         "%5.1f s  %s# %s%n".formatted((System.nanoTime() - begin) / 1e9, name, command),
         StandardOpenOption.CREATE,
         StandardOpenOption.APPEND);
-    return result.out().contains("Process exited prior to exec\n") ? withReason(result) : result;
+    return result.out().contains("Process exited prior to exec\n")
+        ? hostThatStartsQemu(command).withReason(result)
+        : result;
+  }
+
+  /** The destination if the command is a migration, and otherwise this host. */
+  private DebianHost hostThatStartsQemu(String command) {
+    Matcher destination = MIGRATION.matcher(command);
+    return destination.find() ? new DebianHost(test, destination.group(1)) : this;
   }
 
   /** On a busy host libvirt may read a guest's log before virtlogd has written the reason to it. */

@@ -11,6 +11,7 @@ import java.util.stream.Collectors;
 /**
  * A time in which somebody held a lease.
  *
+ * @param party the host; the name of a host with sanlock's daemon begins with "c-"
  * @param begin CLOCK_MONOTONIC nanoseconds, taken after the acquire returned
  * @param end likewise, taken before the release was called
  * @param version the lver that the owner's host said it has
@@ -47,22 +48,30 @@ record CriticalSection(
     return found;
   }
 
-  /** Exclusive owners whose version is not above that of every exclusive owner before them. */
+  /**
+   * Exclusive owners whose version is not above that of every exclusive owner before them. A host
+   * with sanlock's daemon may get its own last version again (docs/spec/algorithms.md 8, item 32).
+   */
   static List<String> versionsThatDidNotRise(List<CriticalSection> sections) {
-    Map<String, Long> highest = new HashMap<>();
+    Map<String, CriticalSection> highest = new HashMap<>();
     List<String> found = new ArrayList<>();
     for (CriticalSection next :
         sections.stream()
             .filter(section -> !section.shared)
             .sorted(Comparator.comparingLong(CriticalSection::begin))
             .toList()) {
-      long before = highest.getOrDefault(next.resource, 0L);
-      if (next.version <= before) {
-        found.add(next + " after version " + before);
+      CriticalSection before = highest.get(next.resource);
+      if (before == null || next.version > before.version) {
+        highest.put(next.resource, next);
+      } else if (!next.isRepeatedGrantOfSanlock(before)) {
+        found.add(next + " after " + before);
       }
-      highest.put(next.resource, Math.max(before, next.version));
     }
     return found;
+  }
+
+  private boolean isRepeatedGrantOfSanlock(CriticalSection before) {
+    return party.startsWith("c-") && party.equals(before.party) && version == before.version;
   }
 
   private static List<String> violationsOfOne(List<CriticalSection> sections) {

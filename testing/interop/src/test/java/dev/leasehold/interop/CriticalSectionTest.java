@@ -60,6 +60,21 @@ class CriticalSectionTest {
   }
 
   @Test
+  void onlySanlockMayGetAVersionTwiceAndOnlyItsOwn() {
+    assertThat(sameVersionFor("c-one", "c-one")).isEmpty();
+    assertThat(sameVersionFor("c-one", "c-two")).hasSize(1);
+    assertThat(sameVersionFor("our-one", "c-one")).hasSize(1);
+    assertThat(sameVersionFor("our-one", "our-one")).hasSize(1);
+  }
+
+  private static List<String> sameVersionFor(String first, String second) {
+    return CriticalSection.versionsThatDidNotRise(
+        List.of(
+            new CriticalSection(first, "a", false, 1, 2, 7),
+            new CriticalSection(second, "a", false, 3, 4, 7)));
+  }
+
+  @Test
   void findsAsManyAsLookingAtEveryPair() {
     Random random = new Random(4711);
     List<CriticalSection> sections = new ArrayList<>();
