@@ -85,8 +85,10 @@ class RealGuestsRuns {
       secretsAreUnsealed();
       aCdIsEjectedByHand();
       theOldLocalFileIsNotBooted();
-      assertThat(sh("b", "%1$s guests; %1$s status || true".formatted(lab.leasehold())))
-          .doesNotContain("guestfs", "DOWN");
+      // The helper is no guest of the cluster; only the table of leases still names its dead lease.
+      assertThat(sh("b", "%1$s guests; %1$s status || true".formatted(lab.leasehold())).lines())
+          .filteredOn(line -> !line.matches("exclusive +1 dead .*"))
+          .noneMatch(line -> line.contains("guestfs") || line.contains("DOWN"));
       assertThat(forecast)
           .contains(
               "6 of 8 HA guests would fail over",
