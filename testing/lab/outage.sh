@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# outage.sh [SCENE...]: guests that write all the time, on two booted hosts with a watchdog, while their storage is away (docs/outages.md).
+# outage.sh [SCENE...]: guests that write all the time, on two booted hosts with a watchdog, while their storage is away (docs/guide/outages.md).
 # kvm1 has NFS 4.2, and kvm2 has NFS 3 with locks. The default is "off off off cable killed reset fast volume":
 #   off     the NFS server loses its power for OUTAGE seconds (300). A third guest is on a soft mount, so an I/O error pauses it
 #   cable   the same, but the server's cable is pulled

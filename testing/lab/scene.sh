@@ -41,7 +41,7 @@ define() { # HOST GUEST NUMBER DISK [DRIVER-ATTRIBUTES]: the guest halts at once
 X"
 }
 
-# The fast setting of docs/sizing.md, unless the scene has another.
+# The fast setting of docs/guide/sizing.md, unless the scene has another.
 io=${io:-5} fire=${fire:-30}
 dead=$((8 * io + fire)) # so long after its last renewal a host counts as dead; it renews every 2 * io seconds
 hosts() { # VOLUME...: both have libvirt, the watchdog device, and these in the volume group vg

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # selinux.sh POLICY [PACKAGE.rpm]: Leasehold where SELinux enforces Fedora's policy, which lies compiled in the directory POLICY.
-# Installs the package in a fresh machine, reboots it, and plays the scenes (docs/testing.md). Exit code 0 if all went as they must.
+# Installs the package in a fresh machine, reboots it, and plays the scenes (docs/internals/testing.md). Exit code 0 if all went as they must.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 machine=$here/selinux/machine.sh

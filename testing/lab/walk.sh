@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# The random walk over libvirt's operations (docs/testing.md), without Maven.
+# The random walk over libvirt's operations (docs/internals/testing.md), without Maven.
 #   walk.sh PACKAGES [SETTING=VALUE]...    for example: walk.sh packaging/target/quick steps=2000 suite=bookworm
 # PACKAGES is a directory with the Debian packages to test. The walk works on copies of them and of its
 # own sources, so the tree may be changed and rebuilt meanwhile. The exit code is 0 if it finds nothing.

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # kvm-host.sh NFS-VERSION [OPTION-OF-SETUP...]: sets a host with libvirt up as an administrator does, for good: restart_guests, and the fast
-# setting of docs/sizing.md with the watchdog device.
+# setting of docs/guide/sizing.md with the watchdog device.
 set -e
 v=$1; [ "$v" = 3 ] && v=3,nolock
 echo "srv:/exp /mnt/share nfs vers=$v,hard 0 0" >> /etc/fstab

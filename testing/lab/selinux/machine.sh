@@ -15,7 +15,7 @@ root=$LAB/root
 
 tree() {
   [ -d "$1/etc/selinux/targeted" ] && [ -d "$1/var/lib/selinux/targeted/active/modules" ] ||
-    { echo "$1 has no compiled policy in etc/selinux/targeted and var/lib/selinux/targeted: see docs/testing.md" >&2; exit 64; }
+    { echo "$1 has no compiled policy in etc/selinux/targeted and var/lib/selinux/targeted: see docs/internals/testing.md" >&2; exit 64; }
   local debian; debian=$("$here/../debian.sh" tree trixie)
   rm -rf --one-file-system "$root" "$LAB"/key*; cp -a "$debian/root" "$root"
   mkdir "$root/tmp/policy"; (cd "$1" && cp -r --parents etc/selinux/targeted var/lib/selinux/targeted "$root/tmp/policy")

@@ -11,8 +11,8 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * An outage of a store's storage that an administrator has announced (docs/outages.md). It is a
- * record in that store. While it runs, no host names a witness, so every host keeps its leases
+ * An outage of a store's storage that an administrator has announced (docs/guide/outages.md). It is
+ * a record in that store. While it runs, no host names a witness, so every host keeps its leases
  * without a network. The wall clock decides only when hosts name their witnesses again, and that is
  * no matter of safety.
  *

@@ -25,10 +25,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Prepares one store for an outage of its storage (docs/outages.md), by converting it to another
- * format or by announcing the outage. Both operations write a record that the daemons follow, and
- * then watch the delta leases until every live host has done so. Both may be interrupted and
- * repeated.
+ * Prepares one store for an outage of its storage (docs/guide/outages.md), by converting it to
+ * another format or by announcing the outage. Both operations write a record that the daemons
+ * follow, and then watch the delta leases until every live host has done so. Both may be
+ * interrupted and repeated.
  *
  * <p>All methods block on storage. Thread-safe.
  *

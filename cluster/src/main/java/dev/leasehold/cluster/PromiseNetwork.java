@@ -5,7 +5,10 @@ import dev.leasehold.engine.outage.PromiseMessage;
 import java.util.List;
 import java.util.UUID;
 
-/** The network over which this host asks its witnesses (docs/outage-design.md). Thread-safe. */
+/**
+ * The network over which this host asks its witnesses (docs/internals/outage-design.md).
+ * Thread-safe.
+ */
 @FunctionalInterface
 public interface PromiseNetwork {
   /** A network that sends nothing. */

@@ -34,9 +34,9 @@ import java.util.UUID;
 
 /**
  * Gives the engine what it needs to keep the leases of one store through an outage
- * (docs/outage-design.md): what the administrator wants, the way to the witnesses, and a place for
- * its notes. The witnesses' addresses are kept on this host's own disk, too, because a daemon that
- * is restarted during an outage cannot read them from the store.
+ * (docs/internals/outage-design.md): what the administrator wants, the way to the witnesses, and a
+ * place for its notes. The witnesses' addresses are kept on this host's own disk, too, because a
+ * daemon that is restarted during an outage cannot read them from the store.
  *
  * <p>Thread-safe. Only {@link #refresh} touches the store, and one task calls it.
  */

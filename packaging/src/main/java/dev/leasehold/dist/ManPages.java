@@ -37,8 +37,8 @@ public record ManPages(Path sources, Release release) {
       pages.put("leasehold-" + spec.name() + "." + sectionOf(spec), page(spec));
     }
     String documents =
-        Files.readString(sources.resolve("docs/cli.md"))
-            + Files.readString(sources.resolve("docs/configuration.md"));
+        Files.readString(sources.resolve("docs/reference/cli.md"))
+            + Files.readString(sources.resolve("docs/reference/configuration.md"));
     try (DirectoryStream<Path> files = Files.newDirectoryStream(written(), "*.[0-9]")) {
       for (Path file : files) {
         Matcher insertion = INSERTION.matcher(Files.readString(file));

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  * by the outcome: the bytes of the image, {@code qemu-img check}, and which guests run.
  *
  * <p>All tests share one {@link HostPair} and run one after the other, each with guests of its own.
- * docs/testing.md says how to run them against other packages.
+ * docs/internals/testing.md says how to run them against other packages.
  */
 @Order(1) // This class takes long, so it begins first.
 @Execution(ExecutionMode.CONCURRENT)

@@ -65,22 +65,22 @@ class DocumentsTest {
   static List<String> documents() {
     return List.of(
         "README.md",
-        "docs/cli.md",
-        "docs/configuration.md",
-        "docs/daemon.md",
-        "docs/libvirt.md",
-        "docs/failover-check.md",
-        "docs/maintenance.md",
-        "docs/metrics.md",
-        "docs/migration.md",
-        "docs/outages.md",
-        "docs/stores.md",
-        "docs/runbook.md",
-        "docs/safety.md",
-        "docs/restarts.md",
-        "docs/sizing.md",
-        "docs/troubleshooting.md",
-        "docs/tutorial.md");
+        "docs/reference/cli.md",
+        "docs/reference/configuration.md",
+        "docs/reference/daemon.md",
+        "docs/guide/libvirt.md",
+        "docs/guide/failover-check.md",
+        "docs/guide/maintenance.md",
+        "docs/reference/metrics.md",
+        "docs/guide/migration.md",
+        "docs/guide/outages.md",
+        "docs/guide/stores.md",
+        "docs/reference/runbook.md",
+        "docs/internals/safety.md",
+        "docs/guide/high-availability.md",
+        "docs/guide/sizing.md",
+        "docs/guide/troubleshooting.md",
+        "docs/guide/tutorial.md");
   }
 
   /** A block of commands, or of what they print. */
@@ -274,7 +274,7 @@ class DocumentsTest {
             .flatMap(DocumentsTest::commands)
             .toList();
     assertThat(readme).hasSize(4);
-    assertThat(blocks("docs/tutorial.md").stream().flatMap(DocumentsTest::commands))
+    assertThat(blocks("docs/guide/tutorial.md").stream().flatMap(DocumentsTest::commands))
         .containsAll(readme);
   }
 

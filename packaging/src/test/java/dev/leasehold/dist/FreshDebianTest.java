@@ -172,7 +172,7 @@ class FreshDebianTest {
     assertProtected(host);
   }
 
-  /** What docs/troubleshooting.md says then brings libvirt back, and the guest runs on. */
+  /** What docs/guide/troubleshooting.md says then brings libvirt back, and the guest runs on. */
   private static void somebodyRestartsLibvirtsLockSocket(DebianHost host) throws Exception {
     Tool.Result refused = host.type("systemctl restart virtlockd.socket");
     assertThat(refused.code()).as(refused.out()).isNotZero();

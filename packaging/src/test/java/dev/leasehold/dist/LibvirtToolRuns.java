@@ -11,7 +11,7 @@ import org.junit.jupiter.api.TestInstance;
 
 /**
  * The programs of Debian 13 that use libvirt work on one host, and harm no image from another host.
- * This takes too long for each build: docs/testing.md has the command.
+ * This takes too long for each build: docs/internals/testing.md has the command.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class LibvirtToolRuns {

@@ -10,8 +10,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Two hosts with Debian's sanlock: one changes to Leasehold, as docs/migration.md says, and the
- * other one goes on with the original.
+ * Two hosts with Debian's sanlock: one changes to Leasehold, as docs/guide/migration.md says, and
+ * the other one goes on with the original.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class MigrationTest {

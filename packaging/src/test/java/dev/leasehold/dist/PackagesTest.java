@@ -54,14 +54,14 @@ class PackagesTest {
           "/usr/share/man/man1/leasehold-cleanup.1.gz",
           "/usr/share/man/man5/leasehold.conf.5.gz",
           "/usr/share/man/man8/leasehold-daemon.8.gz",
-          "/usr/share/doc/leasehold/cli.md",
+          "/usr/share/doc/leasehold/reference/cli.md",
           "/usr/share/doc/leasehold/copyright",
-          "/usr/share/doc/leasehold/daemon.md",
-          "/usr/share/doc/leasehold/libvirt.md",
-          "/usr/share/doc/leasehold/migration.md",
-          "/usr/share/doc/leasehold/runbook.md",
-          "/usr/share/doc/leasehold/safety.md",
-          "/usr/share/doc/leasehold/tutorial.md",
+          "/usr/share/doc/leasehold/reference/daemon.md",
+          "/usr/share/doc/leasehold/guide/libvirt.md",
+          "/usr/share/doc/leasehold/guide/migration.md",
+          "/usr/share/doc/leasehold/reference/runbook.md",
+          "/usr/share/doc/leasehold/internals/safety.md",
+          "/usr/share/doc/leasehold/guide/tutorial.md",
           "/usr/share/bash-completion/completions/leasehold",
           "/usr/share/zsh/site-functions/_leasehold");
 
@@ -312,7 +312,7 @@ class PackagesTest {
             "--threshold=48",
             copies.resolve("leasehold.service").toString());
     assertThat(security.code()).as(security.out()).isZero();
-    assertThat(Files.readString(Tool.SOURCES.resolve("docs/daemon.md")))
+    assertThat(Files.readString(Tool.SOURCES.resolve("docs/reference/daemon.md")))
         .contains("says 4.8 (OK)", "`systemd-analyze security leasehold.service`");
     Tool.run("rm", "-rf", copies.toString());
   }

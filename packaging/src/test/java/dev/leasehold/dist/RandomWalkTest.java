@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** A short {@link RandomWalk}. docs/testing.md says how to run a long one. */
+/** A short {@link RandomWalk}. docs/internals/testing.md says how to run a long one. */
 @Execution(ExecutionMode.CONCURRENT)
 class RandomWalkTest {
   @Test

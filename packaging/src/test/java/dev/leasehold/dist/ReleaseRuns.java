@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What is tried before a release, and takes too long for each build: docs/testing.md. */
+/** What is tried before a release, and takes too long for each build: docs/internals/testing.md. */
 class ReleaseRuns {
   private static final String EARLIER = "leasehold.earlier";
 

@@ -13,8 +13,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Follows docs/tutorial.md word by word, on a host with Debian 12 and one with Debian 13: what both
- * are told is tried on both, and each of them is refused the disk that the other one has.
+ * Follows docs/guide/tutorial.md word by word, on a host with Debian 12 and one with Debian 13:
+ * what both are told is tried on both, and each of them is refused the disk that the other one has.
  */
 @Order(2) // This class takes long, so it begins early.
 @Execution(ExecutionMode.CONCURRENT)
@@ -27,7 +27,7 @@ class TutorialTest {
       </disk></devices></domain>
       """;
 
-  private final List<Block> blocks = DocumentsTest.blocks("docs/tutorial.md");
+  private final List<Block> blocks = DocumentsTest.blocks("docs/guide/tutorial.md");
   private int next;
 
   TutorialTest() throws Exception {}
@@ -35,7 +35,7 @@ class TutorialTest {
   /** The commands of the next block, which must have this mark. */
   private String commands(String mark) {
     Block block = blocks.get(next++);
-    assertThat(block.mark()).as("docs/tutorial.md:%d", block.line()).startsWith(mark);
+    assertThat(block.mark()).as("docs/guide/tutorial.md:%d", block.line()).startsWith(mark);
     return String.join("\n", block.lines());
   }
 

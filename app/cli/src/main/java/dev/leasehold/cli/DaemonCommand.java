@@ -56,13 +56,14 @@ final class DaemonCommand implements Command {
                 + " sanlock command work against it unchanged.",
             "Guests' leases are as /etc/leasehold/leasehold.conf says, else"
                 + " /etc/libvirt/qemu-sanlock.conf; both may be missing. The lockspace in the lease"
-                + " directory is made and joined by itself (docs/libvirt.md).",
+                + " directory is made and joined by itself (docs/guide/libvirt.md).",
             "Tells systemd when it is ready. Ends by SIGTERM, SIGINT and SIGHUP, but not while"
                 + " anybody has leases: then it goes on until they are given back, or another"
                 + " daemon is started, which takes over. \"leasehold sanlock client shutdown -f 1\""
                 + " kills the processes that have leases.",
             "Reads /etc/sanlock/sanlock.conf. SANLOCK_RUN_DIR names another run directory, and"
-                + " SANLOCK_PRIVILEGED=0 leaves user and limits as they are (docs/daemon.md).")
+                + " SANLOCK_PRIVILEGED=0 leaves user and limits as they are"
+                + " (docs/reference/daemon.md).")
         .with(
             Option.value("config", "FILE", "Read this file instead of sanlock.conf."),
             Option.value(
@@ -73,7 +74,7 @@ final class DaemonCommand implements Command {
                 "metrics-listen",
                 "HOST:PORT",
                 "Serve metrics and the status page there instead of where leasehold.conf says"
-                    + " (docs/metrics.md). Without HOST: the loopback."),
+                    + " (docs/reference/metrics.md). Without HOST: the loopback."),
             Option.flag(
                 "no-watchdog",
                 "Do without wdmd. Nothing resets this host then when leases are lost and their"

@@ -170,7 +170,8 @@ class CommandLineTest {
 
   @Test
   void exitCodesAreDifferentAndDocumented() throws IOException {
-    String page = Files.readString(Path.of(System.getProperty("leasehold.root"), "docs/cli.md"));
+    String page =
+        Files.readString(Path.of(System.getProperty("leasehold.root"), "docs/reference/cli.md"));
     assertThat(Arrays.stream(ExitCode.values()).map(ExitCode::number)).doesNotHaveDuplicates();
     for (ExitCode code : ExitCode.values()) {
       assertThat(page).contains("| " + code.number() + " |");
@@ -179,7 +180,8 @@ class CommandLineTest {
 
   @Test
   void everyOptionIsDocumented() throws IOException {
-    String page = Files.readString(Path.of(System.getProperty("leasehold.root"), "docs/cli.md"));
+    String page =
+        Files.readString(Path.of(System.getProperty("leasehold.root"), "docs/reference/cli.md"));
     for (Command command : Main.commands()) {
       for (var option : command.spec().options()) {
         assertThat(page).contains("`--" + option.name());

@@ -12,7 +12,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Who looks for a message in docs/troubleshooting.md finds it in the words that he has read. */
+/**
+ * Who looks for a message in docs/guide/troubleshooting.md finds it in the words that he has read.
+ */
 class QuotedMessagesTest {
   private static final Path ROOT = Path.of(System.getProperty("leasehold.root"));
 
@@ -21,7 +23,7 @@ class QuotedMessagesTest {
 
   @Test
   void messagesAreQuotedAsTheProgramHasThem() throws IOException {
-    String page = Files.readString(ROOT.resolve("docs/troubleshooting.md"));
+    String page = Files.readString(ROOT.resolve("docs/guide/troubleshooting.md"));
     String ours = page.substring(page.indexOf("\n## What Leasehold says\n"));
     String sources = sources();
     List<MatchResult> quoted = QUOTED.matcher(ours).results().toList();

@@ -3,7 +3,7 @@ package dev.leasehold.console;
 
 /**
  * The exit codes of {@code leasehold} itself, after sysexits.h where that has one. A command that
- * ran to its end gives its own code instead. The list for users is in docs/cli.md.
+ * ran to its end gives its own code instead. The list for users is in docs/reference/cli.md.
  */
 public enum ExitCode {
   /** The command succeeded. */

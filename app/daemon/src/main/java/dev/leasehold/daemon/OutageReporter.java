@@ -25,7 +25,7 @@ import java.util.stream.Stream;
 
 /**
  * Tells people whether the guests of this host would outlive an outage of each store, and that they
- * are outliving one (docs/outages.md). It answers from memory. Thread-safe.
+ * are outliving one (docs/guide/outages.md). It answers from memory. Thread-safe.
  */
 record OutageReporter(
     DaemonContext context, LeaseholdConfig config, Cluster cluster, WitnessSocket socket)

@@ -25,8 +25,9 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * Serves the daemon's {@link Report} at a Unix socket (docs/report.md). A client connects, receives
- * the report as one line of JSON, and then sees the end of the stream. No input is read.
+ * Serves the daemon's {@link Report} at a Unix socket (docs/reference/report.md). A client
+ * connects, receives the report as one line of JSON, and then sees the end of the stream. No input
+ * is read.
  *
  * <p>Each client is served on a platform thread of its own and for a limited time. A client that
  * does not read therefore delays neither renewals nor other clients.

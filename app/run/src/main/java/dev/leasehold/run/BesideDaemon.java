@@ -172,8 +172,8 @@ final class BesideDaemon {
   }
 
   /**
-   * Writes the holder note (docs/holder-note.md), which only serves messages. A repeated call
-   * writes only if the hold is still the same, because the daemon may have given the lease to
+   * Writes the holder note (docs/internals/holder-note.md), which only serves messages. A repeated
+   * call writes only if the hold is still the same, because the daemon may have given the lease to
    * another holder. Not thread-safe.
    *
    * @param since when the lease was acquired, in seconds since 1970

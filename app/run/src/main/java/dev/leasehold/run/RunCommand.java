@@ -32,9 +32,9 @@ public final class RunCommand implements Command {
   public CommandSpec spec() {
     return CommandSpec.of("run", "hold leases on disks while a command runs")
         .described(
-            "Takes a lease on every disk, runs COMMAND, and gives the leases back when it ends."
-                + " If somebody else holds one of the leases, nothing is started, and the message"
-                + " says who. The exit code is that of COMMAND; docs/cli.md lists the others.",
+            "Takes a lease on every disk, runs COMMAND, and gives the leases back when it ends. If"
+                + " somebody else holds one of the leases, nothing is started, and the message says"
+                + " who. The exit code is that of COMMAND; docs/reference/cli.md lists the others.",
             "COMMAND must stay in the foreground. Processes that it leaves behind keep the leases"
                 + " held until they end. If the leases are lost because the storage cannot be"
                 + " reached, COMMAND is ended before any other host may take them.")

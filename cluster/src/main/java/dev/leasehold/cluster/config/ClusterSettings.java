@@ -17,8 +17,8 @@ import java.util.stream.Stream;
 
 /**
  * The settings that must be the same on all hosts. They are kept once, as a record in the primary
- * store, and override a host's own files (docs/configuration.md). Each host keeps a copy, from
- * which its daemon starts: a daemon must be able to start while the storage hangs.
+ * store, and override a host's own files (docs/reference/configuration.md). Each host keeps a copy,
+ * from which its daemon starts: a daemon must be able to start while the storage hangs.
  *
  * @param values the values by their keys, as a person writes them, without quotes
  */

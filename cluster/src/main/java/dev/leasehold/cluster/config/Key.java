@@ -8,8 +8,8 @@ import java.util.Set;
 
 /**
  * Every key, in the order of the default file ({@code cluster/src/main/conf/leasehold.conf}), which
- * says what they mean. That file, the Augeas lens and docs/configuration.md are checked against
- * this list by tests.
+ * says what they mean. That file, the Augeas lens and docs/reference/configuration.md are checked
+ * against this list by tests.
  */
 public enum Key {
   AUTO_DISK_LEASES(true, KeyType.BOOL),

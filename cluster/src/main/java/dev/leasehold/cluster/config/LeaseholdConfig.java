@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
 
 /**
  * What {@code leasehold.conf} and {@code qemu-sanlock.conf} say, checked and with every default
- * filled in. The meanings are in {@link Key} and docs/configuration.md.
+ * filled in. The meanings are in {@link Key} and docs/reference/configuration.md.
  *
  * @param autoDiskLeases every disk has a lease by itself
  * @param diskLeaseDir absolute path of the lease directory, the first if several are named

@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * How guests leave a host for its maintenance (docs/maintenance.md).
+ * How guests leave a host for its maintenance (docs/guide/maintenance.md).
  *
  * @param rebootWait for how long the HA guests of a host that was shut down wait for that host
  * @param migrateUri the libvirt URI of another host, in which {@link #HOST} stands for its name

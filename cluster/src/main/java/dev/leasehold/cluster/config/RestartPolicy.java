@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
- * Which lost guests failover restarts (docs/restarts.md).
+ * Which lost guests failover restarts (docs/guide/high-availability.md).
  *
  * @param first names of the guests that are started before others; * stands for any text
  * @param reserve MiB of free memory that guests of other hosts do not get

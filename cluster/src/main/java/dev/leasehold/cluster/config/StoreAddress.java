@@ -11,7 +11,7 @@ import java.util.UUID;
 import java.util.regex.Pattern;
 
 /**
- * Where a lease store is, and which lockspace it has (docs/stores.md).
+ * Where a lease store is, and which lockspace it has (docs/guide/stores.md).
  *
  * @param path the absolute path of a directory or a device
  * @param lockspace the name of its lockspace. The primary store has the name that libvirt's sanlock

@@ -2,7 +2,8 @@
 
 /**
  * Configuration: libvirt's {@code .conf} syntax, and what {@code leasehold.conf} and {@code
- * qemu-sanlock.conf} may say in it (docs/configuration.md, docs/spec/libvirt-sanlock.md 2).
+ * qemu-sanlock.conf} may say in it (docs/reference/configuration.md, docs/spec/libvirt-sanlock.md
+ * 2).
  *
  * <p>It reads files and looks up users; it starts nothing and writes nothing.
  */

@@ -108,7 +108,7 @@ record DeviceKey(DiskFacts facts) {
   Optional<String> fileSystem(String type, Device device) {
     if (type.equals("nfs") || type.equals("nfs4")) {
       // The server makes this id. Its address is left out, because a server may have several. The
-      // id may differ between NFS versions (docs/configuration.md).
+      // id may differ between NFS versions (docs/reference/configuration.md).
       return facts.nfsExport(device).map(id -> "nfs:" + id);
     }
     return WITH_UUID.contains(type)

@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 
 /**
  * Decides which disks belong to this host alone, according to {@code local_directories}
- * (docs/configuration.md). The key of such a disk is {@code HOST:PATH}, so that different files
- * with the same path on two hosts have different leases.
+ * (docs/reference/configuration.md). The key of such a disk is {@code HOST:PATH}, so that different
+ * files with the same path on two hosts have different leases.
  *
  * <p>A shared disk that is mistaken for a local one has no protection against other hosts. In every
  * case of doubt a disk therefore keeps its plain path as its key.

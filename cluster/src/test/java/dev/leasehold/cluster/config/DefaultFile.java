@@ -55,7 +55,7 @@ final class DefaultFile {
     return text.toString();
   }
 
-  /** The rows of docs/configuration.md. */
+  /** The rows of docs/reference/configuration.md. */
   static String markdown() throws IOException {
     StringBuilder rows =
         new StringBuilder("| key | accepted | default | meaning |\n| --- | --- | --- | --- |\n");

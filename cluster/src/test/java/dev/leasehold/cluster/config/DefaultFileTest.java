@@ -15,7 +15,7 @@ class DefaultFileTest {
   private static final String MARK = "<!-- made from cluster/src/main/conf/leasehold.conf -->\n";
 
   private static final Path DOCUMENT =
-      Path.of(System.getProperty("leasehold.root"), "docs/configuration.md");
+      Path.of(System.getProperty("leasehold.root"), "docs/reference/configuration.md");
 
   private static LeaseholdConfig parse(String text) throws ConfException {
     ConfFile file = ConfFile.parse("default", text.getBytes(StandardCharsets.UTF_8));

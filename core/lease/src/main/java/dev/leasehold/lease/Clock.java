@@ -4,7 +4,7 @@ package dev.leasehold.lease;
 import java.time.Instant;
 
 /**
- * The clocks of this host (safety rule 4 of docs/design.md). Thread-safe.
+ * The clocks of this host (safety rule 4 of docs/internals/design.md). Thread-safe.
  *
  * <p>Durations that decide safety are taken from {@link #bootNanos()}; what other programs read
  * (the disk, wdmd) is {@link #monotonicSeconds()}.

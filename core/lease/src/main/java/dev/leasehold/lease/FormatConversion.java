@@ -12,8 +12,8 @@ import java.util.Optional;
 
 /**
  * Converts a lockspace between sanlock's format and Leasehold's while hosts use it
- * (docs/outage-design.md). A member converts its own delta lease with a renewal, and this class
- * converts those that no host uses.
+ * (docs/internals/outage-design.md). A member converts its own delta lease with a renewal, and this
+ * class converts those that no host uses.
  *
  * <p>sanlock 5 looks only at the delta lease of its own host id (docs/spec/sanlock-5.md). So every
  * delta lease needs Leasehold's format, and none gets sanlock's format back while a host states

@@ -117,8 +117,8 @@ record OwnerLiveness(
   /**
    * Whether the owner has left its lockspace or joined it anew. A record of yet another owner id,
    * or one that an older generation set free, is not taken for that, unlike in sanlock: somebody
-   * overwrote what the owner had written, and it may not have noticed yet (docs/bugs-found.md 7).
-   * Such an owner is waited for like an unresponsive one.
+   * overwrote what the owner had written, and it may not have noticed yet
+   * (docs/internals/bugs-found.md 7). Such an owner is waited for like an unresponsive one.
    */
   private static boolean hasLeft(LeaderRecord delta, long owner, long generation) {
     int age = Long.compareUnsigned(delta.ownerGeneration(), generation);

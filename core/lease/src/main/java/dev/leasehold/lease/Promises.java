@@ -6,7 +6,7 @@ import dev.leasehold.ondisk.OutageTerms;
 
 /**
  * What this host has promised to the other hosts of one lockspace, as their witness
- * (docs/outage-design.md). Thread-safe; the methods answer from memory.
+ * (docs/internals/outage-design.md). Thread-safe; the methods answer from memory.
  */
 public interface Promises {
   /** For a host that is nobody's witness, and so waits for the long time of every record. */

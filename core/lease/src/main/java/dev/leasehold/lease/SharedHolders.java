@@ -17,9 +17,9 @@ import java.util.OptionalLong;
  *
  * <p>Unlike sanlock, nobody overwrites a dead sharer's sector: its host id may be used again, and
  * such a write, landing after the lease of whoever sent it has run out, would wipe out what the new
- * user of the id has written: a shared mode, or an accepted value of a ballot (docs/bugs-found.md
- * 4). So what a dead sharer left stays until its host id acquires that lease again, and is judged
- * anew each time, which costs two more reads.
+ * user of the id has written: a shared mode, or an accepted value of a ballot
+ * (docs/internals/bugs-found.md 4). So what a dead sharer left stays until its host id acquires
+ * that lease again, and is judged anew each time, which costs two more reads.
  */
 record SharedHolders(DiskSet disks, LeaseEnvironment env) {
 
@@ -55,8 +55,8 @@ record SharedHolders(DiskSet disks, LeaseEnvironment env) {
   /**
    * Whether that generation of a host is gone. Sanlock decides from what it has cached; what is
    * cached may be as old as our own lease allows, and a late write may since have set the host's
-   * record back to a generation that is now used once more (docs/bugs-found.md 1). So no death is
-   * believed before the disk confirms it.
+   * record back to a generation that is now used once more (docs/internals/bugs-found.md 1). So no
+   * death is believed before the disk confirms it.
    */
   private boolean isDead(long hostId, long generation) throws LeaseException {
     Optional<HostSighting> cached = env.hosts().sighting(hostId);

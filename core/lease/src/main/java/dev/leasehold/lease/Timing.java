@@ -48,7 +48,7 @@ public record Timing(
   /**
    * The moment from which the usual 8No + W are counted for another host. For a record without
    * {@link OutageTerms} that is the moment at which it was first seen. Terms and promises move it,
-   * so that 8No later the host's leases have run out (docs/outage-design.md).
+   * so that 8No later the host's leases have run out (docs/internals/outage-design.md).
    *
    * @param generation of the member that is waited for
    * @param record the delta lease of its host id, as it was read last

@@ -8,8 +8,8 @@ import dev.leasehold.ondisk.LeaseException;
  *
  * <p>A host that was paused (GC, SIGSTOP, suspend) for longer than 8N may have lost everything it
  * believes in, its host id included, so it must not write another byte. Implemented by the owner of
- * the delta lease, judged by {@link Clock#bootNanos()} (safety rule 4 of docs/design.md). Must not
- * block and must not do I/O. Thread-safe.
+ * the delta lease, judged by {@link Clock#bootNanos()} (safety rule 4 of docs/internals/design.md).
+ * Must not block and must not do I/O. Thread-safe.
  */
 @FunctionalInterface
 public interface ValidityCheck {

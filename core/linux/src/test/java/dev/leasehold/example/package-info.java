@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/** Programs that embed the engine, as docs/library.md explains them. */
+/** Programs that embed the engine, as docs/guide/library.md explains them. */
 @NullMarked
 package dev.leasehold.example;
 

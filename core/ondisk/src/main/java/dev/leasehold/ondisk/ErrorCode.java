@@ -34,7 +34,7 @@ public enum ErrorCode {
   VERSION_INCOMPAT(
       -204,
       "The lockspace is in a format that has no room for this.",
-      "Make a lockspace in a newer format, see docs/migration.md, or do without."),
+      "Make a lockspace in a newer format, see docs/guide/migration.md, or do without."),
 
   DBLOCK_READ(
       -210,

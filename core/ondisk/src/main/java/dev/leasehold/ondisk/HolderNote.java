@@ -19,7 +19,7 @@ import java.util.UUID;
 /**
  * A human-readable description of a lease's holder. It is Leasehold's own record, in a sector of
  * the resource area that sanlock neither reads nor writes ({@link Geometry#noteOffset}). Its bytes
- * are described in {@code docs/holder-note.md}.
+ * are described in {@code docs/internals/holder-note.md}.
  *
  * <p>Safety never depends on a note, and a note is shown only if it matches the current state of
  * the lease ({@link #describes}). Texts that are too long for 512 bytes are cut when the record is

@@ -16,7 +16,8 @@ import java.util.UUID;
 
 /**
  * The guest that has run on a disk last. This record of Leasehold's own lies in a spare sector of
- * the disk's lease ({@link Geometry#lastWriterOffset}); {@code docs/holder-note.md} has its bytes.
+ * the disk's lease ({@link Geometry#lastWriterOffset}); {@code docs/internals/holder-note.md} has
+ * its bytes.
  *
  * <p>A {@link HolderNote} names whoever has had the lease, also for a start that failed. This
  * record changes only when a guest can have changed the data. It decides nothing about the lease.

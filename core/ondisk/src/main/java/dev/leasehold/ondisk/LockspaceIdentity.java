@@ -14,7 +14,7 @@ import java.util.UUID;
 /**
  * The identity by which a host recognises a lockspace that it has joined before. It is Leasehold's
  * own record, in a sector of the lockspace area that sanlock neither reads nor writes ({@link
- * Geometry#identityOffset}). Its bytes are described in {@code docs/holder-note.md}.
+ * Geometry#identityOffset}). Its bytes are described in {@code docs/internals/holder-note.md}.
  *
  * @param id a random identifier
  * @param madeAt wall-clock time in seconds since 1970

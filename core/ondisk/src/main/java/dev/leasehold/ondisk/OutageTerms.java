@@ -8,7 +8,7 @@ import java.util.TreeSet;
 
 /**
  * What a delta lease in Leasehold's format says about the time for which its host may keep its
- * leases without a renewal (docs/outage-design.md). Immutable.
+ * leases without a renewal (docs/internals/outage-design.md). Immutable.
  *
  * @param shortTime seconds after which a witness may assume that the leases have run out, unless it
  *     has promised to wait

@@ -135,7 +135,7 @@ class GeometryTest {
     }
   }
 
-  /** The table of docs/holder-note.md. */
+  /** The table of docs/internals/holder-note.md. */
   @ParameterizedTest
   @CsvSource({
     "512,1,2003,2035",

@@ -10,7 +10,7 @@ import java.lang.foreign.MemorySegment;
  * transfer whose outcome is {@link Outcome.Unknown} is still in flight: until it completes, {@link
  * #bytes()} throws, and {@link #close()} leaves the memory to the store, which takes it back when
  * the transfer completes. So a late transfer never touches memory that was handed out again (safety
- * rule 2 of docs/design.md), and try-with-resources is right in every case.
+ * rule 2 of docs/internals/design.md), and try-with-resources is right in every case.
  *
  * <p>Not thread-safe: one borrower at a time.
  */

@@ -5,7 +5,7 @@ package dev.leasehold.storage;
  * How a transfer ended, as far as its issuer may know.
  *
  * <p>A missed deadline is not a failure: the transfer may still land (safety rule 2 of
- * docs/design.md, algorithms.md 0.4). There is no fourth outcome.
+ * docs/internals/design.md, algorithms.md 0.4). There is no fourth outcome.
  */
 public sealed interface Outcome {
 

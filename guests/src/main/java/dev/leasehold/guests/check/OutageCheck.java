@@ -16,7 +16,8 @@ import java.util.stream.Stream;
 
 /**
  * Finds what would turn an outage of the storage into I/O errors of guests whose processes outlive
- * it, and what delays a fast failover (docs/outages.md). It does not touch the shared storage.
+ * it, and what delays a fast failover (docs/guide/outages.md). It does not touch the shared
+ * storage.
  */
 public final class OutageCheck {
   private static final String RECOVER_LOST_LOCKS = "/sys/module/nfs/parameters/recover_lost_locks";

@@ -15,8 +15,8 @@ import java.util.UUID;
 import java.util.function.BooleanSupplier;
 
 /**
- * Moves all guests off this host, one after the other (docs/maintenance.md). Each guest is placed
- * just before it moves, because other hosts may be drained, fill up or die meanwhile.
+ * Moves all guests off this host, one after the other (docs/guide/maintenance.md). Each guest is
+ * placed just before it moves, because other hosts may be drained, fill up or die meanwhile.
  *
  * <p>Nothing here is a matter of safety: the leases follow each guest as in any migration or start.
  * An object is used once, by one thread.

@@ -44,9 +44,9 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
- * The records for failover in the primary store (docs/restarts.md, "What is kept"). libvirt runs as
- * root what they say, so each is one of the {@link SealedFiles}. The file of a guest has its record
- * as the head and its {@link GuestArchive} as the body.
+ * The records for failover in the primary store (docs/guide/high-availability.md, "What is kept").
+ * libvirt runs as root what they say, so each is one of the {@link SealedFiles}. The file of a
+ * guest has its record as the head and its {@link GuestArchive} as the body.
  *
  * <p>A file is refused if its seal is wrong, or if this host has seen a newer record of the guest.
  * A refused file counts as missing. A host that cannot update the record of a running guest, for

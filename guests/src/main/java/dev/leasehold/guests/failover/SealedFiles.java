@@ -15,7 +15,8 @@ import java.util.UUID;
 
 /**
  * The records of the {@link GuestStore} as files, sealed with the cluster key. Whoever can write to
- * the shared storage can remove such a file, but can neither read nor forge it (docs/key.md).
+ * the shared storage can remove such a file, but can neither read nor forge it
+ * (docs/guide/cluster-key.md).
  *
  * <p>A file has a line with its format, the length of its sealed head (four bytes, big-endian), the
  * sealed head, and the sealed body. So a poll can check and read the head alone. The head is bound

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * Failover: restarts the guests that were lost with their host (docs/restarts.md).
+ * Failover: restarts the guests that were lost with their host (docs/guide/high-availability.md).
  *
  * <p>The leases say which guests are lost. A {@link dev.leasehold.guests.failover.GuestRecord}
  * beside them says what each guest is, and which leases it had. {@link

@@ -30,7 +30,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * What has happened to the disks of one guest, by the {@link LastWriter} records in their leases. A
  * lease keeps two guests from using a disk at the same time. This class keeps a guest from using a
  * disk that has changed behind its back: with stale memory state, or by a definition from before a
- * snapshot (docs/libvirt.md).
+ * snapshot (docs/guide/libvirt.md).
  *
  * <p>All methods block on storage. One call at a time.
  */

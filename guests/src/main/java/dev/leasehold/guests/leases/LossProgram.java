@@ -11,7 +11,7 @@ import java.util.UUID;
 /**
  * The program that ends a guest whose leases are lost, in place of SIGTERM. The engine runs it
  * once. If the guest still holds its leases after the grace period, the engine sends SIGKILL, so
- * the disks are safe even if libvirt does not answer (docs/libvirt.md).
+ * the disks are safe even if libvirt does not answer (docs/guide/libvirt.md).
  */
 public record LossProgram(LeaseholdConfig config) {
   /** Limits virsh to well below the grace period, so that none that hangs is left behind. */

@@ -25,7 +25,7 @@ import java.util.stream.Stream;
 
 /**
  * What a guest wants by its status file, and which leases each wanted thing needs
- * (docs/spec/libvirt-sanlock.md 4; docs/libvirt.md). Thread-safe.
+ * (docs/spec/libvirt-sanlock.md 4; docs/guide/libvirt.md). Thread-safe.
  */
 final class Planner {
   private static final int LONGEST_NAME = 47;

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * The system properties {@code leasehold.walk.*}, which docs/testing.md explains.
+ * The system properties {@code leasehold.walk.*}, which docs/internals/testing.md explains.
  *
  * @param sources the root of the source tree
  * @param packages the directory with the Debian packages to test

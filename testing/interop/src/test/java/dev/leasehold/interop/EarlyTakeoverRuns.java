@@ -12,9 +12,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * A fault of sanlock that matters in a mixed cluster (docs/safety.md): a daemon that is asked for a
- * lease in the first moment after its join waits only for about the watchdog's time, whatever the
- * owner's io timeout is. Run by name only, because a busy machine may miss that moment.
+ * A fault of sanlock that matters in a mixed cluster (docs/internals/safety.md): a daemon that is
+ * asked for a lease in the first moment after its join waits only for about the watchdog's time,
+ * whatever the owner's io timeout is. Run by name only, because a busy machine may miss that
+ * moment.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class EarlyTakeoverRuns {

@@ -22,7 +22,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * A host keeps its leases through an outage only because no host with sanlock's daemon can join a
- * lockspace in Leasehold's format (docs/outage-design.md). The real daemons are asked here.
+ * lockspace in Leasehold's format (docs/internals/outage-design.md). The real daemons are asked
+ * here.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class LeaseholdFormatTest {

@@ -12,8 +12,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Seeds that once showed a bug (docs/bugs-found.md). They guard less and less as the code changes,
- * since a seed means another run then; the mutants guard what they stood for.
+ * Seeds that once showed a bug (docs/internals/bugs-found.md). They guard less and less as the code
+ * changes, since a seed means another run then; the mutants guard what they stood for.
  */
 class RegressionSeedsTest {
 

@@ -173,7 +173,7 @@ record AreaDump(AreaReader reader, long offset) {
     return host;
   }
 
-  // ---- a resource's lease (section 6, docs/holder-note.md) ----
+  // ---- a resource's lease (section 6, docs/internals/holder-note.md) ----
 
   private void lease(Json dump, Geometry geometry) throws Failure {
     MemorySegment area = area(geometry);

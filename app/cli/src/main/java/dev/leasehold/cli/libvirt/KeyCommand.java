@@ -27,7 +27,10 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** {@code leasehold key}, which shows, copies and changes the cluster key (docs/key.md). */
+/**
+ * {@code leasehold key}, which shows, copies and changes the cluster key
+ * (docs/guide/cluster-key.md).
+ */
 public final class KeyCommand implements Command {
   private static final String PUSH = "leasehold key export | ssh HOST leasehold key import";
 

@@ -44,7 +44,7 @@ public final class EventsCommand implements Command {
             "Shows what the daemon of this host has noted, the last event at the end: leases at"
                 + " risk or lost, guests that were stopped, hosts that died. It needs no daemon"
                 + " that runs, and what was before a restart of the host is there, too."
-                + " docs/runbook.md says what to do about each.")
+                + " docs/reference/runbook.md says what to do about each.")
         .with(
             Option.value(
                 SINCE,
@@ -52,7 +52,7 @@ public final class EventsCommand implements Command {
                 "Only from then on: a time of day such as 02:50, a date, both (\"2026-12-20"
                     + " 02:50\"), or how long ago: 30m, 2h, 7d."),
             Option.flag("follow", "Go on, and show each event when it happens."),
-            Option.flag("json", "Write JSON, one line for each event (docs/cli.md)."))
+            Option.flag("json", "Write JSON, one line for each event (docs/reference/cli.md)."))
         .example("leasehold events --since 8h", "What happened tonight?");
   }
 

@@ -114,7 +114,9 @@ final class StatusText {
     };
   }
 
-  /** What resets this host for the leases of a directory: safety rule 3 of docs/design.md. */
+  /**
+   * What resets this host for the leases of a directory: safety rule 3 of docs/internals/design.md.
+   */
   static String watchdog(LeaseDirectory directory, DaemonAnswer daemon) {
     return switch (daemon) {
       case DaemonAnswer.Told(_, DaemonReport facts)

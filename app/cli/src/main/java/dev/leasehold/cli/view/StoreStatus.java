@@ -49,7 +49,7 @@ record StoreStatus(LeaseDirectory place, Optional<View> view, Optional<String> f
             .orElseGet(() -> StatusText.line("lockspace", "NOT READ: " + fault.orElse("")));
   }
 
-  /** This store's part of the JSON of {@code status} (docs/cli.md). */
+  /** This store's part of the JSON of {@code status} (docs/reference/cli.md). */
   Json json(boolean all) {
     return new Json()
         .put("lease_dir", place.path())

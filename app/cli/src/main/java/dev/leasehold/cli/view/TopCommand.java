@@ -50,7 +50,8 @@ public final class TopCommand implements Command {
             Option.value("count", "NUMBER", "End after so many looks."),
             Option.flag(
                 "json",
-                "Write one JSON object on one line for each look (its shape is in docs/cli.md)."))
+                "Write one JSON object on one line for each look (its shape is in"
+                    + " docs/reference/cli.md)."))
         .example("leasehold top --lease-dir /mnt/share/leases", "Shows a shared directory live.")
         .example(
             "leasehold top --json --interval 60 >>log.jsonl",

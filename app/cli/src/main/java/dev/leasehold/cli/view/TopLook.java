@@ -129,7 +129,7 @@ record TopLook(
   }
 
   /**
-   * The JSON of docs/cli.md.
+   * The JSON of docs/reference/cli.md.
    *
    * @param monotonicSeconds the current CLOCK_MONOTONIC
    */

@@ -20,7 +20,7 @@ import dev.leasehold.run.local.RunRecord;
 import java.util.List;
 import java.util.Optional;
 
-/** The JSON of {@code status}, of hosts and leases, as docs/cli.md promises it. */
+/** The JSON of {@code status}, of hosts and leases, as docs/reference/cli.md promises it. */
 final class ViewJson {
   private ViewJson() {}
 

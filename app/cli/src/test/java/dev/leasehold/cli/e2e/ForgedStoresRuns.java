@@ -27,7 +27,10 @@ import java.util.UUID;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/** The largest cluster that a writer of the lease directory can forge; see docs/testing.md. */
+/**
+ * The largest cluster that a writer of the lease directory can forge; see
+ * docs/internals/testing.md.
+ */
 class ForgedStoresRuns {
   private static final int STORES = 32;
   private static final int FIRST_FORGED = 10;

@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 
-/** The rules of {@code docs/design.md}, "The house", as ArchUnit rules. */
+/** The rules of {@code docs/internals/design.md}, "The house", as ArchUnit rules. */
 final class Walls {
   private Walls() {}
 
@@ -168,7 +168,7 @@ final class Walls {
           "RunDirectory", // sets the files of other users aside
           "FirmwareFile"); // sets the file aside that a failover replaces
 
-  /** Write-then-rename is easy to get wrong, so it is written once (docs/state.md). */
+  /** Write-then-rename is easy to get wrong, so it is written once (docs/reference/state.md). */
   static final ArchRule ONLY_STATE_RENAMES_FILES =
       noClasses()
           .that()

@@ -14,7 +14,8 @@ import java.util.Optional;
 public record Option(String name, Optional<String> value, boolean repeatable, String help) {
 
   /** The option {@code --json}, of every command that has output for programs. */
-  public static final Option JSON = flag("json", "Write JSON (its shape is in docs/cli.md).");
+  public static final Option JSON =
+      flag("json", "Write JSON (its shape is in docs/reference/cli.md).");
 
   /** An option without a value. */
   public static Option flag(String name, String help) {

@@ -8,7 +8,7 @@ import java.util.Map;
  * One thing that is wrong on a host. {@link ProblemKind#problem} creates a problem, and {@link
  * ProblemText} makes a sentence of it.
  *
- * @param fields what the problem is about; docs/report.md lists the fields of each kind
+ * @param fields what the problem is about; docs/reference/report.md lists the fields of each kind
  */
 public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fields) {
   /** How bad a problem is, the worst last. */

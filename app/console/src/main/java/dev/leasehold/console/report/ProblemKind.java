@@ -12,7 +12,7 @@ import java.util.Map;
  * <ol>
  *   <li>Add a constant here. Its name in lower case is the {@code kind} in JSON.
  *   <li>Give it a sentence in {@link ProblemText}; the compiler insists on that.
- *   <li>Add a row to the table in docs/report.md; a test insists on that.
+ *   <li>Add a row to the table in docs/reference/report.md; a test insists on that.
  *   <li>Report it from the daemon: in {@code Service.report} of the service that knows of it, or
  *       through {@code Troubles} if it belongs to no service.
  * </ol>

@@ -17,8 +17,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What a daemon knows of its host and of the cluster at one moment (docs/report.md). The state of
- * its lockspaces and leases is not repeated here, because the sanlock protocol tells it.
+ * What a daemon knows of its host and of the cluster at one moment (docs/reference/report.md). The
+ * state of its lockspaces and leases is not repeated here, because the sanlock protocol tells it.
  *
  * @param hosts the hosts that have published a record in the primary store
  * @param stores the lease stores that the daemon keeps joined, the primary store first
@@ -65,7 +65,8 @@ public record Report(
       long room) {}
 
   /**
-   * How this host stands with regard to an outage of the storage of one store (docs/outages.md).
+   * How this host stands with regard to an outage of the storage of one store
+   * (docs/guide/outages.md).
    *
    * @param store its path
    * @param obstacle why the guests would not outlive an outage, and what to do, in words for
@@ -113,7 +114,7 @@ public record Report(
       Ha ha,
       Optional<Instant> failoverAt,
       String cause) {
-    /** The states of a guest (docs/restarts.md). */
+    /** The states of a guest (docs/guide/high-availability.md). */
     public enum State {
       /** The guest runs on a live host. */
       RUNNING,

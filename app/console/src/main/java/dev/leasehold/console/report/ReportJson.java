@@ -16,9 +16,9 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * Converts a {@link Report} to and from the JSON of docs/report.md. A command may be older or newer
- * than the daemon, so unknown members are ignored, and a problem of an unknown kind keeps its
- * severity and its sentence.
+ * Converts a {@link Report} to and from the JSON of docs/reference/report.md. A command may be
+ * older or newer than the daemon, so unknown members are ignored, and a problem of an unknown kind
+ * keeps its severity and its sentence.
  */
 public final class ReportJson {
   /** Rises only when a member is removed or changes its meaning. */

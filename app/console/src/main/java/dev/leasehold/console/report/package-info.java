@@ -2,8 +2,8 @@
 
 /**
  * The typed report of a daemon: its host, the other hosts, the lease stores, the guests and the
- * problems (docs/report.md). The daemon serves the report as JSON, and commands, the status page
- * and the metrics decide by its kinds and fields, never by its sentences.
+ * problems (docs/reference/report.md). The daemon serves the report as JSON, and commands, the
+ * status page and the metrics decide by its kinds and fields, never by its sentences.
  *
  * <p>{@link dev.leasehold.console.report.ProblemKind} says how a new kind of problem is added.
  */

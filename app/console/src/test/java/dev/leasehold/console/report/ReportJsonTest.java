@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 
 class ReportJsonTest {
   private static final Path DOCUMENT =
-      Path.of(System.getProperty("leasehold.root"), "docs/report.md");
+      Path.of(System.getProperty("leasehold.root"), "docs/reference/report.md");
 
   private static Report everything() {
     Report.Builder report = new Report.Builder("kvm1");

@@ -126,7 +126,7 @@ public record DaemonEvent(
     }
   }
 
-  /** Returns the JSON for the status page and {@code leasehold events} (docs/cli.md). */
+  /** Returns the JSON for the status page and {@code leasehold events} (docs/reference/cli.md). */
   public Json json() {
     Json all = new Json();
     facts.forEach((key, value) -> all.put(key, value instanceof Number ? value : value.toString()));

@@ -4,8 +4,8 @@ package dev.leasehold.daemon.events;
 import java.util.Locale;
 
 /**
- * The kinds of event. The names are stable: logs, metrics and alerts use them, and docs/runbook.md
- * has a section for each.
+ * The kinds of event. The names are stable: logs, metrics and alerts use them, and
+ * docs/reference/runbook.md has a section for each.
  */
 public enum EventName {
   /** A lockspace was joined. */

@@ -12,7 +12,9 @@ import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.util.Optional;
 
-/** Decides in which of the named states a guest is (docs/restarts.md). Does no I/O. */
+/**
+ * Decides in which of the named states a guest is (docs/guide/high-availability.md). Does no I/O.
+ */
 final class GuestStates {
   private GuestStates() {}
 

@@ -51,8 +51,8 @@ import java.util.function.BiPredicate;
 
 /**
  * Brings the guests of this host back after an outage of a store that has Leasehold's format
- * (docs/outages.md). It resumes the guests that an I/O error has paused, and it starts the guests
- * that were stopped because their leases were lost, unless failover looks after them.
+ * (docs/guide/outages.md). It resumes the guests that an I/O error has paused, and it starts the
+ * guests that were stopped because their leases were lost, unless failover looks after them.
  *
  * <p>Nothing here is a matter of safety: libvirt asks for the leases as at any start. Thread-safe.
  */

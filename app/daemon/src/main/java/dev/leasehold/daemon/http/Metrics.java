@@ -40,8 +40,9 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * All metrics; a test checks docs/metrics.md against this list. Gauges are set at each scrape. The
- * counters of renewals and acquisitions are fed by the engine while this listens. Thread-safe.
+ * All metrics; a test checks docs/reference/metrics.md against this list. Gauges are set at each
+ * scrape. The counters of renewals and acquisitions are fed by the engine while this listens.
+ * Thread-safe.
  */
 final class Metrics implements LeaseListener {
   private static final double NANOS = 1e9;
@@ -155,7 +156,7 @@ final class Metrics implements LeaseListener {
         .register(registry);
     CounterWithCallback.builder()
         .name("leasehold_events")
-        .help("Events by name; docs/runbook.md explains each.")
+        .help("Events by name; docs/reference/runbook.md explains each.")
         .labelNames("event")
         .callback(this::events)
         .register(registry);

@@ -41,8 +41,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What the status page shows at one moment; its shape is in docs/metrics.md. All hosts of the
- * cluster are there as their delta leases and their host records show them.
+ * What the status page shows at one moment; its shape is in docs/reference/metrics.md. All hosts of
+ * the cluster are there as their delta leases and their host records show them.
  */
 final class StatusPage {
   private final DaemonView daemon;

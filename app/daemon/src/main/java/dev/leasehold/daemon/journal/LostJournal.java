@@ -55,7 +55,7 @@ import java.util.function.BooleanSupplier;
 /**
  * Rebuilds the previous daemon's journal if it is missing or unreadable. Guests of that daemon may
  * still run, and their disks would be free for all if this host joined as if it had no leases. The
- * leases themselves tell who holds them (docs/holder-note.md).
+ * leases themselves tell who holds them (docs/internals/holder-note.md).
  *
  * <p>This covers only the cluster's stores: what clients of the sanlock socket have joined is not
  * known.

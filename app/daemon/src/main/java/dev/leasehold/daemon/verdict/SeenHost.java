@@ -300,7 +300,7 @@ public record SeenHost(
         : StatusVerdict.warning(words, then);
   }
 
-  /** Returns the host as JSON (docs/cli.md). */
+  /** Returns the host as JSON (docs/reference/cli.md). */
   public Json json(Instant now) {
     boolean isWatched = age.known() != Known.EXACTLY && state != State.ALIVE;
     boolean isByTime = isSilent() && age.deadAfter() != HostAge.NEVER;

@@ -149,7 +149,7 @@ public record StatusVerdict(
         Level.WARNING, brief + ", but " + first.words, first.remedy, all, claim);
   }
 
-  /** Returns the verdict as JSON (docs/cli.md). */
+  /** Returns the verdict as JSON (docs/reference/cli.md). */
   public Json json() {
     return new Json()
         .put("level", level)

@@ -19,7 +19,8 @@ import java.util.UUID;
 
 /**
  * A message between a host and a witness, as one UDP datagram of {@link #SIZE} bytes. The layout is
- * in docs/outage-design.md. An answer is as long as a question, so the socket amplifies nothing.
+ * in docs/internals/outage-design.md. An answer is as long as a question, so the socket amplifies
+ * nothing.
  *
  * @param store the identity of the store that the message is about
  */

@@ -434,7 +434,7 @@ class EventLogTest {
   @Test
   void everyEventIsInTheRunbook() throws Exception {
     Path root = Path.of(System.getProperty("leasehold.root"));
-    String runbook = Files.readString(root.resolve("docs/runbook.md"));
+    String runbook = Files.readString(root.resolve("docs/reference/runbook.md"));
     for (EventName name : EventName.values()) {
       String level = name.level().getName().toLowerCase(Locale.ROOT);
       assertThat(runbook)

@@ -198,7 +198,7 @@ class HttpServiceTest {
             "leasehold_outage_remaining_seconds",
             "leasehold_outage_survivable",
             "leasehold_witness_promises"));
-    String document = Files.readString(SOURCES.resolve("docs/metrics.md"));
+    String document = Files.readString(SOURCES.resolve("docs/reference/metrics.md"));
     TreeSet<String> documented = new TreeSet<>();
     document
         .lines()

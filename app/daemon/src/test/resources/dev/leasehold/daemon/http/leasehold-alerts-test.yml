@@ -21,7 +21,7 @@ tests:
             exp_annotations:
               summary: kvm1 has renewed nothing in LS for half of its time
               description: In 39s its guests are stopped.
-              runbook: docs/runbook.md, lease_at_risk
+              runbook: docs/reference/runbook.md, lease_at_risk
 
   - name: events, once each at the second minute
     interval: 1m
@@ -46,7 +46,7 @@ tests:
           - exp_labels: {severity: critical, instance: kvm1, event: lease_lost}
             exp_annotations:
               summary: kvm1 has lost its leases; its guests were stopped
-              runbook: docs/runbook.md, lease_lost
+              runbook: docs/reference/runbook.md, lease_lost
       - {alertname: LeaseholdLeaseLost, eval_time: 62m, exp_alerts: []} # an hour later it is over
       - {alertname: LeaseholdHostIdConflict, eval_time: 1m, exp_alerts: []}
       - alertname: LeaseholdHostIdConflict
@@ -55,7 +55,7 @@ tests:
           - exp_labels: {severity: critical, instance: kvm1, event: host_id_conflict}
             exp_annotations:
               summary: another host uses the host id of kvm1
-              runbook: docs/runbook.md, host_id_conflict
+              runbook: docs/reference/runbook.md, host_id_conflict
       - {alertname: LeaseholdHolderStuck, eval_time: 1m, exp_alerts: []}
       - alertname: LeaseholdHolderStuck
         eval_time: 3m
@@ -63,7 +63,7 @@ tests:
           - exp_labels: {severity: critical, instance: kvm1, event: holder_stuck}
             exp_annotations:
               summary: a guest without a lease cannot be stopped on kvm1
-              runbook: docs/runbook.md, holder_stuck
+              runbook: docs/reference/runbook.md, holder_stuck
       - {alertname: LeaseholdLeaseTakenOver, eval_time: 1m, exp_alerts: []}
       - alertname: LeaseholdLeaseTakenOver
         eval_time: 3m
@@ -71,7 +71,7 @@ tests:
           - exp_labels: {severity: warning, instance: kvm1, event: lease_taken_over}
             exp_annotations:
               summary: kvm1 has taken leases over from a host that is gone
-              runbook: docs/runbook.md, lease_taken_over
+              runbook: docs/reference/runbook.md, lease_taken_over
       - {alertname: LeaseholdUnknownFormat, eval_time: 1m, exp_alerts: []}
       - alertname: LeaseholdUnknownFormat
         eval_time: 20m
@@ -79,7 +79,7 @@ tests:
           - exp_labels: {severity: warning, instance: kvm1, event: unknown_lease_format}
             exp_annotations:
               summary: kvm1 meets leases of a newer version
-              runbook: docs/runbook.md, unknown_lease_format
+              runbook: docs/reference/runbook.md, unknown_lease_format
 
   - name: a host that two others see go silent, then dead, until it comes back
     interval: 10s
@@ -100,7 +100,7 @@ tests:
           - exp_labels: {severity: warning, lockspace: LS, host: kvm3}
             exp_annotations:
               summary: host kvm3 shows no sign of life in LS
-              runbook: docs/runbook.md, host_silent
+              runbook: docs/reference/runbook.md, host_silent
       - {alertname: LeaseholdHostDead, eval_time: 100s, exp_alerts: []}
       - {alertname: LeaseholdHostSilent, eval_time: 140s, exp_alerts: []}
       - alertname: LeaseholdHostDead
@@ -109,7 +109,7 @@ tests:
           - exp_labels: {severity: critical, lockspace: LS, host: kvm3}
             exp_annotations:
               summary: host kvm3 is dead, and its disks are free; make sure that it is off before its guests are started elsewhere
-              runbook: docs/runbook.md, host_dead
+              runbook: docs/reference/runbook.md, host_dead
       - {alertname: LeaseholdHostDead, eval_time: 2h, exp_alerts: *dead}
       - {alertname: LeaseholdHostDead, eval_time: 3h, exp_alerts: []}
 
@@ -137,12 +137,12 @@ tests:
             exp_annotations:
               summary: the daemon of kvm2 does not answer, or the host is down
               description: 'If guests run there, nobody renews their leases: "leasehold status" there says until when the daemon must be started.'
-              runbook: docs/runbook.md
+              runbook: docs/reference/runbook.md
           - exp_labels: {severity: critical, job: alone, instance: kvm3}
             exp_annotations:
               summary: the daemon of kvm3 does not answer, or the host is down
               description: 'If guests run there, nobody renews their leases: "leasehold status" there says until when the daemon must be started.'
-              runbook: docs/runbook.md
+              runbook: docs/reference/runbook.md
       - {alertname: LeaseholdDaemonDown, eval_time: 6h, exp_alerts: *down}
 
   - name: a host whose guests are in danger
@@ -161,7 +161,7 @@ tests:
             exp_annotations:
               summary: guests of kvm1 are in danger, or none can be started
               description: '"leasehold status" there says why, and what to do.'
-              runbook: docs/runbook.md
+              runbook: docs/reference/runbook.md
       - {alertname: LeaseholdNotProtected, eval_time: 100m, exp_alerts: *danger}
       - {alertname: LeaseholdNotProtected, eval_time: 101m, exp_alerts: []}
 
@@ -194,7 +194,7 @@ tests:
           - exp_labels: {severity: warning, instance: kvm1, lockspace: LS}
             exp_annotations:
               summary: renewals of kvm1 take more than a quarter of the io timeout
-              runbook: docs/runbook.md, renewal_failed
+              runbook: docs/reference/runbook.md, renewal_failed
       - {alertname: LeaseholdStorageHangs, eval_time: 1m, exp_alerts: []}
       - alertname: LeaseholdStorageHangs
         eval_time: 3m
@@ -202,7 +202,7 @@ tests:
           - exp_labels: {severity: warning, instance: kvm2, kind: file}
             exp_annotations:
               summary: reads or writes of kvm2 missed their deadline
-              runbook: docs/runbook.md, renewal_failed
+              runbook: docs/reference/runbook.md, renewal_failed
 
   - name: a lost guest is not started
     interval: 1m
@@ -217,7 +217,7 @@ tests:
           - exp_labels: {severity: critical, instance: kvm2}
             exp_annotations:
               summary: a guest of a dead host is down, and kvm2 does not start it
-              runbook: docs/runbook.md, guest_down
+              runbook: docs/reference/runbook.md, guest_down
 
   - name: only who has joined needs a watchdog
     interval: 5m
@@ -240,5 +240,5 @@ tests:
           - exp_labels: {severity: warning, instance: kvm1}
             exp_annotations:
               summary: no watchdog resets kvm1 if its storage fails and a guest hangs
-              runbook: docs/safety.md
+              runbook: docs/internals/safety.md
       - {alertname: LeaseholdNoWatchdog, eval_time: 6h, exp_alerts: *unguarded}

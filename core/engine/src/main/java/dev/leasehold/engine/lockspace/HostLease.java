@@ -18,8 +18,8 @@ import java.util.Set;
  *
  * <p>It is good until its {@link LeaseTerm} ends, which is usually 8N after the last successful
  * renewal. That is judged by the boot-time clock, which counts suspended time (safety rule 4 of
- * docs/design.md). CLOCK_MONOTONIC, by whose truncated seconds the watchdog expires, must agree:
- * should it ever reach the end first, that counts. Once it was found to be bad it stays bad,
+ * docs/internals/design.md). CLOCK_MONOTONIC, by whose truncated seconds the watchdog expires, must
+ * agree: should it ever reach the end first, that counts. Once it was found to be bad it stays bad,
  * whatever is renewed later. Thread-safe.
  */
 final class HostLease {

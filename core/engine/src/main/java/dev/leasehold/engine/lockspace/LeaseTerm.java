@@ -19,10 +19,10 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Until when this host's delta lease in one lockspace is good (docs/outage-design.md). In sanlock's
- * format that is 8N after the last renewal. A delta lease that states {@link OutageTerms} is good
- * for their short time, and can be prolonged up to their long time for as long as every witness
- * promises to wait.
+ * Until when this host's delta lease in one lockspace is good (docs/internals/outage-design.md). In
+ * sanlock's format that is 8N after the last renewal. A delta lease that states {@link OutageTerms}
+ * is good for their short time, and can be prolonged up to their long time for as long as every
+ * witness promises to wait.
  *
  * <p>The end never moves back, and is never more than the short time ahead. So whatever the
  * watchdog, the guard and the journal were told stays true, however late they hear of a change.

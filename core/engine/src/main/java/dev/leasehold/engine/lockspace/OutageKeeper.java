@@ -36,10 +36,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Carries one lockspace through an outage of its storage (docs/outage-design.md). It connects this
- * host's {@link LeaseTerm} and its {@link Witness} to the {@link OutagePort}, by two tasks that
- * never touch the shared storage. One task asks the witnesses and prolongs the lease. The other one
- * chooses the terms of the next renewals, and saves the notes that must precede them.
+ * Carries one lockspace through an outage of its storage (docs/internals/outage-design.md). It
+ * connects this host's {@link LeaseTerm} and its {@link Witness} to the {@link OutagePort}, by two
+ * tasks that never touch the shared storage. One task asks the witnesses and prolongs the lease.
+ * The other one chooses the terms of the next renewals, and saves the notes that must precede them.
  *
  * <p>The tasks start when the lockspace first meets Leasehold's format or a wish for it, and when a
  * restart finds terms. Thread-safe.

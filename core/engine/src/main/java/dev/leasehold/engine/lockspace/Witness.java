@@ -18,8 +18,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * This host as a witness of the other hosts in one lockspace (docs/outage-design.md). It decides
- * which promises are given, remembers them, and says whose short time this host may use.
+ * This host as a witness of the other hosts in one lockspace (docs/internals/outage-design.md). It
+ * decides which promises are given, remembers them, and says whose short time this host may use.
  *
  * <p>Only two things here are a matter of safety: a promise is recorded before it is answered, and
  * a host that may rely on a farewell is doubted. When to promise is a matter of availability.

@@ -5,7 +5,9 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
 import java.util.Optional;
 
-/** Keeping leases through an outage of the storage (docs/outage-design.md). Thread-safe. */
+/**
+ * Keeping leases through an outage of the storage (docs/internals/outage-design.md). Thread-safe.
+ */
 public interface Outages {
   /**
    * From now on, the lockspace with this name and path uses this port. The lockspace may be joined

@@ -10,7 +10,7 @@ import java.util.OptionalInt;
 
 /**
  * How to make a lease file that does not exist yet. The new file appears complete, already naming
- * this host as its owner ("born held", docs/design.md), or not at all.
+ * this host as its owner ("born held", docs/internals/design.md), or not at all.
  *
  * @param geometry sizes of the new lease; empty for those of its lockspace, which is what hosts
  *     that run sanlock want (docs/spec/ondisk.md 11.3)
@@ -57,7 +57,7 @@ public record CreatePolicy(
   /**
    * For how many host ids a new lease is made. Few, because every ballot reads them all; but no
    * host that ever joined the lockspace may be locked out, and a few more are to come
-   * (docs/design.md, "Cheap leases").
+   * (docs/internals/design.md, "Cheap leases").
    *
    * @param highest host id that was ever used in the lockspace
    * @throws LeaseException LEADER_NUMHOSTS if that is above {@link #maxHosts}

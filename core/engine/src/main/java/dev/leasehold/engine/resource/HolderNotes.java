@@ -19,7 +19,7 @@ import java.util.function.Consumer;
  * waits a moment: only one write to a lease may be in flight, so a holder that releases the lease
  * at once would have to wait for a note that nobody reads. A note that could not be written is only
  * missing; one that is out of date is bound to an older version of the lease and not shown
- * (docs/holder-note.md), so none is ever erased.
+ * (docs/internals/holder-note.md), so none is ever erased.
  */
 record HolderNotes(EngineContext context) {
 

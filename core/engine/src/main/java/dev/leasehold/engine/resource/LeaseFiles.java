@@ -178,7 +178,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
 
   /**
    * Opens a lease, and makes its file if it is missing and that is wanted: complete, and already
-   * held by us, so that the creation is the acquisition (docs/design.md, "Cheap leases").
+   * held by us, so that the creation is the acquisition (docs/internals/design.md, "Cheap leases").
    *
    * @return with a {@link PaxosLease#hold} if the file was made by this call
    * @throws FileChanging somebody else made the file at the same moment

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds out who holds a lease, for people: from the leader record, from the holder's note
- * (docs/holder-note.md) and from the owner's delta record. What cannot be read is left out; nothing
- * here decides anything.
+ * (docs/internals/holder-note.md) and from the owner's delta record. What cannot be read is left
+ * out; nothing here decides anything.
  */
 record LeaseHolders(EngineContext context) {
 

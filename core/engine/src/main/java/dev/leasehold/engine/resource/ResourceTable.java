@@ -385,9 +385,9 @@ final class ResourceTable {
   }
 
   /**
-   * Remembers what makes the next acquisition of a released lease cheaper (docs/design.md, "Cheap
-   * leases"). A hint is valid only until we next try to acquire the lease, by whatever path, so
-   * hints are kept by name. The longest unused is forgotten first.
+   * Remembers what makes the next acquisition of a released lease cheaper
+   * (docs/internals/design.md, "Cheap leases"). A hint is valid only until we next try to acquire
+   * the lease, by whatever path, so hints are kept by name. The longest unused is forgotten first.
    */
   synchronized void remember(ResourceId id, AcquireHint hint) {
     hints.remove(id);

@@ -25,11 +25,11 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
- * Resumes the holders of the previous process and their leases (docs/design.md, "Going on after a
- * crash"). The journal says what may be held, and the disk says what is. A lease whose records
- * still name this member stays with each holder that had it or had asked for it, until that holder
- * ends or releases it. Only leases that were being released are released. Until all that is known,
- * a lockspace counts as used, and its journalled leases are granted to nobody else.
+ * Resumes the holders of the previous process and their leases (docs/internals/design.md, "Going on
+ * after a crash"). The journal says what may be held, and the disk says what is. A lease whose
+ * records still name this member stays with each holder that had it or had asked for it, until that
+ * holder ends or releases it. Only leases that were being released are released. Until all that is
+ * known, a lockspace counts as used, and its journalled leases are granted to nobody else.
  */
 record ResumeCommand(
     EngineContext context,

@@ -19,8 +19,8 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * A program that goes on with a host lease is one whose last renewal is older (docs/design.md). N =
- * 1, g = 5.
+ * A program that goes on with a host lease is one whose last renewal is older
+ * (docs/internals/design.md). N = 1, g = 5.
  */
 class GoingOnTest {
   /** A program of host "a" has just renewed, and ended. */

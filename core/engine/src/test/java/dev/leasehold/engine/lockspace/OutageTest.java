@@ -28,7 +28,7 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
-/** The rules of docs/outage-design.md that the simulator's clusters do not reach. */
+/** The rules of docs/internals/outage-design.md that the simulator's clusters do not reach. */
 class OutageTest {
   /** Some seconds more than 8 N + W, for an io timeout of 1. */
   private static final double USUAL_TIME = 75;

@@ -75,7 +75,9 @@ class RecoveryTest {
     }
   }
 
-  /** docs/bugs-found.md 1: landing after the next join, it would set the generation back. */
+  /**
+   * docs/internals/bugs-found.md 1: landing after the next join, it would set the generation back.
+   */
   @Test
   void isNotJoinedAgainBeforeAWriteOfTheFormerMembershipHasEnded() {
     Lab.run(

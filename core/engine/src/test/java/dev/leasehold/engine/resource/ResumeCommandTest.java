@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** A program goes on with what the one before it had (docs/design.md). */
+/** A program goes on with what the one before it had (docs/internals/design.md). */
 class ResumeCommandTest {
 
   @Test

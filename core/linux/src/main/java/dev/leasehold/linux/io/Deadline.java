@@ -13,7 +13,7 @@ import java.util.function.BooleanSupplier;
  *
  * <p>It uses the clock that stands still while the host is suspended, as the storage does then.
  * Whether a lease is still good after a wait is judged by boot time, and not here (safety rule 4 of
- * docs/design.md).
+ * docs/internals/design.md).
  *
  * @param nanos a moment of {@link System#nanoTime}
  */

@@ -10,7 +10,7 @@ import java.util.function.ObjLongConsumer;
 
 /**
  * Counts transfers since the start by their outcome at the deadline. A late transfer that landed
- * after all stays counted as unknown (safety rule 2 of docs/design.md). Thread-safe.
+ * after all stays counted as unknown (safety rule 2 of docs/internals/design.md). Thread-safe.
  */
 public final class IoCounts {
 

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Safety rule 2 of docs/design.md: what missed its deadline may still land. */
+/** Safety rule 2 of docs/internals/design.md: what missed its deadline may still land. */
 class HangingStorageTest {
 
   @TempDir(factory = BuildDirectory.class)

@@ -12,7 +12,8 @@ import java.util.Optional;
 
 /**
  * What one connection has said about itself, and what its calls do (docs/spec/libvirt-lockd.md 6),
- * also where that differs from virtlockd (its section 10; docs/libvirt.md). Used by one thread.
+ * also where that differs from virtlockd (its section 10; docs/guide/libvirt.md). Used by one
+ * thread.
  */
 final class Session implements RpcConversation.Calls {
   static final int EIO = 5;

@@ -20,7 +20,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** {@code host_id = "auto"}, the default: nobody gives hosts numbers (docs/configuration.md). */
+/**
+ * {@code host_id = "auto"}, the default: nobody gives hosts numbers
+ * (docs/reference/configuration.md).
+ */
 @Execution(ExecutionMode.CONCURRENT)
 @Order(1) // joins five times, one after the other
 class AutoHostIdTest {

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * {@code <lease>} elements of a guest's XML, in a lockspace that was joined by other means
- * (docs/libvirt.md). The lockspace of the disks is not needed for them, and not joined here.
+ * (docs/guide/libvirt.md). The lockspace of the disks is not needed for them, and not joined here.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class LeaseElementsTest {

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Drains, reboots and the retirement of a host, with two libvirt hosts and the real script of
- * libvirt-guests (docs/maintenance.md). The hosts have no systemd, so a script stands in for {@code
- * systemctl}. Run by name only.
+ * libvirt-guests (docs/guide/maintenance.md). The hosts have no systemd, so a script stands in for
+ * {@code systemctl}. Run by name only.
  */
 @Tag("lab")
 class DrainRuns {

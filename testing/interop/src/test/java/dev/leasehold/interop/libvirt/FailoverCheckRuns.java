@@ -12,9 +12,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * What the failover check promises is what happens (docs/restarts.md). Guests with different
- * obstacles run on one host, its power is cut, and exactly the promised guests run on the other.
- * Run by name only; it takes five minutes.
+ * What the failover check promises is what happens (docs/guide/high-availability.md). Guests with
+ * different obstacles run on one host, its power is cut, and exactly the promised guests run on the
+ * other. Run by name only; it takes five minutes.
  */
 @Tag("lab")
 class FailoverCheckRuns {

@@ -32,8 +32,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Failover with real libvirt on a lease device, and with two stores (docs/stores.md). Run by name
- * only. The stories mostly wait for hosts to count as dead, so they run side by side.
+ * Failover with real libvirt on a lease device, and with two stores (docs/guide/stores.md). Run by
+ * name only. The stories mostly wait for hosts to count as dead, so they run side by side.
  */
 @Tag("lab")
 @Execution(ExecutionMode.CONCURRENT)

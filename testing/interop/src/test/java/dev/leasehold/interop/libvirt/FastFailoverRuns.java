@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Measures the time from a power cut until the guest runs on the other host, with {@code
- * fast_failover} and the usual io timeout (docs/performance.md). Run by name only, on a quiet
- * machine; it takes four minutes.
+ * fast_failover} and the usual io timeout (docs/reference/performance.md). Run by name only, on a
+ * quiet machine; it takes four minutes.
  */
 @Tag("lab")
 class FastFailoverRuns {

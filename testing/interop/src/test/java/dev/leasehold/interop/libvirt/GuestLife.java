@@ -16,8 +16,8 @@ import java.util.stream.Stream;
 
 /**
  * What happens to guests of one host of the lab, step by step; after each step it is looked which
- * leases are held (docs/libvirt.md, "What happens when"). Two of these, one for each host, may run
- * at the same time: their guests and disks are different ones.
+ * leases are held (docs/guide/libvirt.md, "What happens when"). Two of these, one for each host,
+ * may run at the same time: their guests and disks are different ones.
  */
 final class GuestLife {
   /** The daemon says so when its sockets are open. */
@@ -386,7 +386,7 @@ final class GuestLife {
 
   /** libvirt does not hear of a Ctrl-C at virsh, only of the end of the guest's process. */
   private void aStartIsGivenUp(String guest) throws Exception {
-    String stop = "kill $(cat /run/libvirt/qemu/" + guest + ".pid)"; // as in docs/libvirt.md
+    String stop = "kill $(cat /run/libvirt/qemu/" + guest + ".pid)"; // as in docs/guide/libvirt.md
     SideBySide.both(
         () ->
             eventually(

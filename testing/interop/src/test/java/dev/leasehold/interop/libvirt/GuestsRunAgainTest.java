@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
 /**
- * {@code restart_guests} with two libvirt hosts (docs/restarts.md). The stories mostly wait for
- * hosts to count as dead, so they run side by side.
+ * {@code restart_guests} with two libvirt hosts (docs/guide/high-availability.md). The stories
+ * mostly wait for hosts to count as dead, so they run side by side.
  */
 @Tag("lab")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -355,7 +355,8 @@ class GuestsRunAgainTest {
     await(() -> lab.state("a", "paused").equals("shut off"));
     await(() -> lab.state("a", "asleep").equals("shut off"));
     // If a release of host a still hangs when it leaves, it joins again only after its dead time.
-    // Host b would start its guests by then (docs/restarts.md), so it gets the storage back later.
+    // Host b would start its guests by then (docs/guide/high-availability.md), so it gets the
+    // storage back later.
     storage(lab, "a", "ok");
     awaitLog(lab, "a", "guest stopped runs again");
     awaitLog(lab, "a", "guest paused runs again");

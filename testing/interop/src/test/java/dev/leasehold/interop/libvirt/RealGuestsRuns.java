@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Guests as virt-install and other tools make them survive one power cut of their host, with real
- * libvirt, swtpm and OVMF (docs/restarts.md, "What a guest takes along").
+ * libvirt, swtpm and OVMF (docs/guide/high-availability.md, "What a guest takes along").
  */
 @Tag("lab")
 class RealGuestsRuns {

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
  * Guests that use the same data under another name, or go on after somebody else has used it
- * (docs/libvirt.md, "Stale memory" and "Backing files").
+ * (docs/guide/libvirt.md, "Stale memory" and "Backing files").
  */
 @Tag("lab")
 @ResourceLock(LibvirtLab.MACHINE)

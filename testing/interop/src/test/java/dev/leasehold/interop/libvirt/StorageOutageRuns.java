@@ -24,9 +24,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
 /**
- * Two libvirt hosts lose the storage of their leases (docs/outages.md). The stories mostly wait, so
- * they run side by side. Run by name only: they take six minutes, and on an overloaded machine a
- * command that does not hear the daemon reads the storage, and hangs.
+ * Two libvirt hosts lose the storage of their leases (docs/guide/outages.md). The stories mostly
+ * wait, so they run side by side. Run by name only: they take six minutes, and on an overloaded
+ * machine a command that does not hear the daemon reads the storage, and hangs.
  */
 @Tag("lab")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
  * What a person reads at {@code virsh start} when a host is not set up as it should be, and what
- * becomes of guests that lose their leases, by {@code lost_lease_action} (docs/libvirt.md).
+ * becomes of guests that lose their leases, by {@code lost_lease_action} (docs/guide/libvirt.md).
  */
 @Tag("lab")
 @ResourceLock(LibvirtLab.FEW_GUESTS)

@@ -49,7 +49,10 @@ record ClusterPlan(
   private static final List<Integer> TIMEOUTS = List.of(1, 1, 2, 5, 10, 10, 20);
   private static final List<Integer> FIRES = List.of(60, 60, 30, 10);
 
-  /** Faults that nothing can make harmless without a watchdog (safety rule 3 of docs/design.md). */
+  /**
+   * Faults that nothing can make harmless without a watchdog (safety rule 3 of
+   * docs/internals/design.md).
+   */
   private static final Set<Fault> NEED_WATCHDOG =
       EnumSet.of(Fault.DAEMON_PAUSE, Fault.UNKILLABLE_GUEST, Fault.SUSPEND, Fault.VM_SAVE);
 
@@ -153,14 +156,14 @@ record ClusterPlan(
     Dice dice = Dice.named(seed, "plan");
     Map<Fault, Double> faults = pick(order, dice);
     if (faults.containsKey(Fault.C_HOSTS)) {
-      // The original makes no lease files, so there would soon be none (docs/testing.md).
+      // The original makes no lease files, so there would soon be none (docs/internals/testing.md).
       faults.remove(Fault.CLEANUP);
       faults.remove(Fault.NEW_FORMAT); // the modelled version cannot read it
       faults.remove(Fault.COMPARE_AND_WRITE);
-      // Nor does it survive that a late write takes room away again (docs/safety.md).
+      // Nor does it survive that a late write takes room away again (docs/internals/safety.md).
       faults.remove(Fault.RAISED_NUM_HOSTS);
       // Nor late writes of daemons that are gone: they set a leader record back, and it uses a
-      // version twice (docs/testing.md).
+      // version twice (docs/internals/testing.md).
       faults.keySet().removeAll(NOT_WITH_ORIGINALS);
       faults.remove(Fault.OUTAGE_TERMS); // it refuses Leasehold's format
       faults.remove(Fault.COMMON_OUTAGE);
@@ -219,7 +222,7 @@ record ClusterPlan(
    * What the first two machines have in common by mistake.
    *
    * @param ioTimeout of both if they have one host id: a late write of one can hide the other's
-   *     record, and with it how long that one may be silent (docs/testing.md)
+   *     record, and with it how long that one may be silent (docs/internals/testing.md)
    */
   private record Twins(boolean sameId, boolean sameName, int ioTimeout) {
 
@@ -262,7 +265,7 @@ record ClusterPlan(
       return common;
     }
     // The original takes shared holders for dead by what it saw last: one whose own lease is good
-    // for longer than another host may be silent clears live ones (docs/testing.md).
+    // for longer than another host may be silent clears live ones (docs/internals/testing.md).
     boolean originals = faults.containsKey(Fault.C_HOSTS);
     return originals ? (own > 5 ? 10 : 5) : own;
   }

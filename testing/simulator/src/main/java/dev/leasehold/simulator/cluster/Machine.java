@@ -130,7 +130,7 @@ final class Machine {
    * Whether a holder may still be at work although others have its lease by now, since nobody could
    * have ended it yet: the machine stands still, or has woken so short a time ago; or somebody has
    * just replaced the lockspace. Nothing on this side of the storage can do better
-   * (docs/testing.md).
+   * (docs/internals/testing.md).
    */
   boolean mayNotKnowYet(SimProcess holder, long since) {
     return suspended()
@@ -157,7 +157,7 @@ final class Machine {
 
   /**
    * Its leases were set free because somebody said that it is off. If it is not, and gets no answer
-   * from the storage or has no daemon that asks, it cannot know (docs/safety.md).
+   * from the storage or has no daemon that asks, it cannot know (docs/internals/safety.md).
    */
   void wasFenced() {
     if (up && (daemon == null || !healthy())) {
@@ -507,7 +507,7 @@ final class Machine {
   void pauseDaemon(long nanos) {
     Daemon now = daemon;
     if (now == null || now.seat().group().paused() || suspended() || plan.original()) {
-      // After a pause the original believes what it saw before it (docs/testing.md).
+      // After a pause the original believes what it saw before it (docs/internals/testing.md).
       return;
     }
     trouble();

@@ -21,7 +21,7 @@ import java.util.UUID;
  * <ul>
  *   <li>{@code runs-twice}: the guest never runs in two processes.
  *   <li>{@code was-stopped}: no failover starts a guest that was stopped on purpose, once that stop
- *       has reached the storage (docs/restarts.md, "What it cannot know").
+ *       has reached the storage (docs/guide/high-availability.md, "What it cannot know").
  *   <li>{@code too-often}: the limit of restarts in an hour holds.
  *   <li>{@code stays-down}: a guest that should run does so in the end, if a host has room for it
  *       and it has no {@link #excuse}.

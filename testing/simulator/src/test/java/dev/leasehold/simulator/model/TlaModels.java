@@ -16,9 +16,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Has TLC check the models of docs/tla (docs/tla.md): no error in them as they are, and every
- * variant that leaves out what safety rests on is found to break it. Run by name only, since only a
- * change of the models can change the result: {@link TlaModelsTest} notices that.
+ * Has TLC check the models of docs/tla (docs/internals/tla.md): no error in them as they are, and
+ * every variant that leaves out what safety rests on is found to break it. Run by name only, since
+ * only a change of the models can change the result: {@link TlaModelsTest} notices that.
  */
 class TlaModels {
 
