@@ -112,7 +112,7 @@ class TakeoverInteropTest {
         () -> cHeir.join(SPACE, 3, lockspace, IO_TIMEOUT),
         () -> ourHeir.join(SPACE, 4, lockspace, IO_TIMEOUT));
     // The C daemon judges sharers by what it has seen at its last renewal, even if that was before
-    // they joined (docs/internals/testing.md, "The original's rules").
+    // they joined (docs/internals/simulator.md, "sanlock's rules").
     sees(cHeir, 1);
     sees(cHeir, 2);
 

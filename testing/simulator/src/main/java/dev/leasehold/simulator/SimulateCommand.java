@@ -38,7 +38,7 @@ public final class SimulateCommand implements Command {
                 + " no two guests hold one disk. One seed decides everything: the same seed gives"
                 + " the same run on every machine. Touches no file and no process.",
             "The verdict is one line. After a violation, the smallest failing run that was found is"
-                + " told host by host, and the exit code is 70 (docs/internals/testing.md).")
+                + " told host by host, and the exit code is 70 (docs/internals/simulator.md).")
         .with(
             Option.value("seed", "N", "The first seed; a fresh one if not given. It is printed."),
             Option.value("seeds", "N", "How many seeds, one after the other; 1 if not given."),

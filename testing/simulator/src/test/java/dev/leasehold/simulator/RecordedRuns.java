@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 /**
  * Shows that a change of the code changes no behaviour: a fixed set of seeds must do the same I/O,
  * in the same order and at the same moments, before and after it. Run by name only
- * (docs/internals/testing.md, "Moving code"), since most changes are meant to change something.
+ * (docs/internals/simulator.md, "Moving code"), since most changes are meant to change something.
  */
 class RecordedRuns {
 

@@ -120,7 +120,7 @@ final class CPaxos implements AutoCloseable {
   private boolean sharerAlive(long host, long gen) {
     CHostStatus.Seen seen = space.status.of(host);
     // Kinder than the original, which takes a sharer that has just joined anew for dead as long as
-    // it has not seen that (docs/internals/testing.md).
+    // it has not seen that (docs/internals/simulator.md).
     if (seen.lastCheck == 0 || seen.generation < gen) {
       return true;
     }

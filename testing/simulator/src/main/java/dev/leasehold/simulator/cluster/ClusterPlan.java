@@ -156,14 +156,15 @@ record ClusterPlan(
     Dice dice = Dice.named(seed, "plan");
     Map<Fault, Double> faults = pick(order, dice);
     if (faults.containsKey(Fault.C_HOSTS)) {
-      // The original makes no lease files, so there would soon be none (docs/internals/testing.md).
+      // The original makes no lease files, so there would soon be none
+      // (docs/internals/simulator.md).
       faults.remove(Fault.CLEANUP);
       faults.remove(Fault.NEW_FORMAT); // the modelled version cannot read it
       faults.remove(Fault.COMPARE_AND_WRITE);
       // Nor does it survive that a late write takes room away again (docs/internals/safety.md).
       faults.remove(Fault.RAISED_NUM_HOSTS);
       // Nor late writes of daemons that are gone: they set a leader record back, and it uses a
-      // version twice (docs/internals/testing.md).
+      // version twice (docs/internals/simulator.md).
       faults.keySet().removeAll(NOT_WITH_ORIGINALS);
       faults.remove(Fault.OUTAGE_TERMS); // it refuses Leasehold's format
       faults.remove(Fault.COMMON_OUTAGE);
@@ -222,7 +223,7 @@ record ClusterPlan(
    * What the first two machines have in common by mistake.
    *
    * @param ioTimeout of both if they have one host id: a late write of one can hide the other's
-   *     record, and with it how long that one may be silent (docs/internals/testing.md)
+   *     record, and with it how long that one may be silent (docs/internals/simulator.md)
    */
   private record Twins(boolean sameId, boolean sameName, int ioTimeout) {
 
@@ -265,7 +266,7 @@ record ClusterPlan(
       return common;
     }
     // The original takes shared holders for dead by what it saw last: one whose own lease is good
-    // for longer than another host may be silent clears live ones (docs/internals/testing.md).
+    // for longer than another host may be silent clears live ones (docs/internals/simulator.md).
     boolean originals = faults.containsKey(Fault.C_HOSTS);
     return originals ? (own > 5 ? 10 : 5) : own;
   }

@@ -183,7 +183,7 @@ public final class ClusterRun {
   /**
    * Whether leases may be lost until an administrator steps in: if a sector was damaged, or if two
    * machines wrote to one host's record, since the older one's late write can set its generation
-   * back (docs/internals/testing.md).
+   * back (docs/internals/simulator.md).
    */
   private static boolean needsMending(ClusterPlan plan, Nemesis nemesis) {
     return nemesis.damaged() || plan.twinIds();

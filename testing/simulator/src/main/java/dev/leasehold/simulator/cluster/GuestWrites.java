@@ -170,7 +170,7 @@ final class GuestWrites {
 
   private void ended(Machine machine, SimProcess process) {
     writers.remove(process);
-    // The original gives a lease back all the same (docs/internals/testing.md).
+    // The original gives a lease back all the same (docs/internals/simulator.md).
     if (!outliveGuests || machine.plan().original()) {
       drop(process);
     }
@@ -212,7 +212,7 @@ final class GuestWrites {
         return;
       }
       asked = true;
-      // Without a watchdog nothing else could help (docs/internals/testing.md).
+      // Without a watchdog nothing else could help (docs/internals/simulator.md).
       if (world.plan().watchdog() && dice.chance(0.3)) {
         world.count(NOT_CUT_OFF);
         machine.say("what " + process.name() + " wrote cannot be cut off");

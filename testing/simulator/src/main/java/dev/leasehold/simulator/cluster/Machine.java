@@ -130,7 +130,7 @@ final class Machine {
    * Whether a holder may still be at work although others have its lease by now, since nobody could
    * have ended it yet: the machine stands still, or has woken so short a time ago; or somebody has
    * just replaced the lockspace. Nothing on this side of the storage can do better
-   * (docs/internals/testing.md).
+   * (docs/internals/simulator.md).
    */
   boolean mayNotKnowYet(SimProcess holder, long since) {
     return suspended()
@@ -507,7 +507,7 @@ final class Machine {
   void pauseDaemon(long nanos) {
     Daemon now = daemon;
     if (now == null || now.seat().group().paused() || suspended() || plan.original()) {
-      // After a pause the original believes what it saw before it (docs/internals/testing.md).
+      // After a pause the original believes what it saw before it (docs/internals/simulator.md).
       return;
     }
     trouble();

@@ -63,13 +63,13 @@ final class World implements AutoCloseable {
       machines.add(new Machine(this, host));
       if (host.twin()) {
         // A write that lands when the host id has a new user destroys what that one wrote: nothing
-        // on the disk can prevent it (docs/internals/testing.md).
+        // on the disk can prevent it (docs/internals/simulator.md).
         faults.mostLeaseAge(host.lane(), plan.watchdogFire() * SECOND);
       }
       if (host.original()) {
         faults.neverLate(host.lane());
         // What lands after its host counts as dead can set a lease back, which the original does
-        // not survive (docs/internals/testing.md).
+        // not survive (docs/internals/simulator.md).
         faults.mostAge(8L * plan.shortestTimeout() * SECOND);
       }
     }

@@ -18,7 +18,7 @@ import java.util.Optional;
 
 /**
  * The least time that docs/spec/algorithms.md 1.3 leaves between the reset of a holder's host and
- * the take-over of what it held, brought about on purpose (docs/internals/testing.md): the last
+ * the take-over of what it held, brought about on purpose (docs/internals/simulator.md): the last
  * renewal is written at the very beginning of a second and seen at once, then the holder's path is
  * gone, its watchdog fires at the last moment, its clocks are slow and everybody else's are fast,
  * and the others look just when the time has passed.
