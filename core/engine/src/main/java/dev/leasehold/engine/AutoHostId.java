@@ -6,10 +6,10 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * How a host id is to be found (docs/decisions/0032-which-host-id-is-taken.md).
+ * The options for choosing a host id automatically (docs/decisions/0032-which-host-id-is-taken.md).
  *
  * @param preferred the id that this host had last, if known: taken if it is free
- * @param highest the highest id to consider, if it is to be bounded
+ * @param highest the highest id to consider, if there is a limit
  * @param room the number of host ids that every lease has room for; a higher id that was never used
  *     is taken only if no lower one is available
  * @param claims keeps processes of one machine from trying the same id
@@ -18,7 +18,7 @@ public record AutoHostId(OptionalLong preferred, OptionalLong highest, int room,
   /** Leases have room for 2^k - 2 host ids; this is the room of the smallest. */
   private static final int LEAST_ROOM = 14;
 
-  /** Any free id. */
+  /** Accepts any free host id. */
   public static final AutoHostId ANY =
       new AutoHostId(OptionalLong.empty(), OptionalLong.empty(), LEAST_ROOM, Claims.NONE);
 
@@ -44,7 +44,7 @@ public record AutoHostId(OptionalLong preferred, OptionalLong highest, int room,
 
   /**
    * Keeps processes of one machine from trying one host id at the same moment, which costs the
-   * losers two io timeouts. Who gets it in the end is decided on the disk in any case.
+   * losers two io timeouts. The delta lease on the disk still decides which process gets the id.
    */
   @FunctionalInterface
   public interface Claims {
@@ -52,11 +52,11 @@ public record AutoHostId(OptionalLong preferred, OptionalLong highest, int room,
     Claims NONE = choice -> choice.without(Set.of());
 
     /**
-     * Lets a host id be chosen while no other process of this machine chooses one, and notes it
-     * down before it is tried.
+     * Lets a host id be chosen while no other process of this machine chooses one, and records the
+     * id before it is tried.
      *
-     * @return what was chosen
-     * @throws LeaseException if it cannot be noted down
+     * @return the chosen host id
+     * @throws LeaseException if the id cannot be recorded
      */
     OptionalLong claim(Choice choice) throws LeaseException;
   }

@@ -13,8 +13,8 @@ import java.util.Optional;
 /**
  * The settings of an engine. Immutable.
  *
- * @param hostName the name this engine signs its host leases with: it should be one that no other
- *     host and no earlier start ever had
+ * @param hostName the name this engine signs its host leases with: no other host and no earlier
+ *     start should ever have had this name
  * @param nodeName what people call this host, for holders' notes and messages; empty to derive it
  *     from {@code hostName}
  * @param uniqueToMachine whether the caller declares that no other machine can ever sign with
@@ -44,7 +44,7 @@ public record EngineConfig(
     IO_TIMEOUT(10, 1, 255),
     /** W, the watchdog fire timeout. It must be the same on all hosts; sanlock's hosts have 60. */
     WATCHDOG_FIRE_TIMEOUT(60, 1, 3600),
-    /** The least W that is assumed of another host that publishes none. */
+    /** The lowest W that is assumed for another host that has not published its own. */
     UNPUBLISHED_FIRE_TIMEOUT(0, 0, 3600),
     /** g: how long holders have to stop before SIGKILL. */
     GRACE_PERIOD(40, 0, 3600),
@@ -88,7 +88,7 @@ public record EngineConfig(
     }
   }
 
-  /** The defaults; times of day in UTC. */
+  /** Returns the default configuration, which shows times of day in UTC. */
   public static EngineConfig of(Name hostName) {
     return new EngineConfig(
         hostName, Optional.empty(), false, Map.of(), ZoneOffset.UTC, true, LeaseFormat.SANLOCK_3);
@@ -109,7 +109,7 @@ public record EngineConfig(
     return seconds == 0 ? ioTimeout() : seconds;
   }
 
-  /** What people call this host, in a holder's note. */
+  /** The display name of this host, as it is written into a holder's note. */
   public String notedHostName() {
     return nodeName.orElseGet(() -> HostNames.shown(hostName));
   }

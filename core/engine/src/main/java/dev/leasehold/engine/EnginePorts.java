@@ -13,15 +13,15 @@ import java.time.Duration;
 import java.util.random.RandomGenerator;
 
 /**
- * The outside world as the engine may see it.
+ * The interfaces through which the engine reaches the outside world.
  *
  * @param clock the clocks
- * @param tasks everything concurrent
- * @param storage shared storage
- * @param processes processes of this host
- * @param watchdog what resets this host
- * @param random for back-offs and the numbers of questions; must be thread-safe, and need not be
- *     secure
+ * @param tasks starts tasks and waits for them
+ * @param storage the shared storage
+ * @param processes the processes of this host
+ * @param watchdog resets this host
+ * @param random for back-offs and the nonces of questions to witnesses; must be thread-safe, and
+ *     need not be secure
  */
 public record EnginePorts(
     Clock clock,
@@ -32,9 +32,9 @@ public record EnginePorts(
     RandomGenerator random) {
 
   /**
-   * Opens an existing file or device, for writing too or for reading only.
+   * Opens an existing file or device, read-write or read-only.
    *
-   * @throws LeaseException the errno; AIO_TIMEOUT
+   * @throws LeaseException with the errno of the storage, or AIO_TIMEOUT if the deadline passed
    */
   public BlockStore open(String path, boolean writing, Duration timeout) throws LeaseException {
     try {

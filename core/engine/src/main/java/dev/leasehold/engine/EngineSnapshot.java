@@ -10,7 +10,7 @@ import java.util.List;
  *
  * @param hostName our name
  * @param bootId identity of this boot of the host
- * @param watchdogProtects whether a watchdog is there that resets this host when it must
+ * @param watchdogProtects whether this host has a watchdog that can reset it
  * @param watchdogArmed for how many lockspaces a reset is armed now
  * @param lockspaces joined, then removing, then adding
  * @param resources holders and leases

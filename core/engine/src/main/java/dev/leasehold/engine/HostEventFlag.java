@@ -3,9 +3,9 @@ package dev.leasehold.engine;
 
 /** The options of {@link Lockspaces#setEvent} (docs/spec/algorithms.md 4.5). */
 public enum HostEventFlag {
-  /** Fill a generation of 0 from what is known of the host. */
+  /** Replace a generation of 0 with the last known generation of the target host. */
   CURRENT_GENERATION,
-  /** Stop notifying that host; event and data are ignored. */
+  /** Stop notifying the target host; event and data are ignored. */
   CLEAR_HOST,
   /** Stop sending the event. */
   CLEAR_EVENT,

@@ -5,15 +5,15 @@ import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.ondisk.Name;
 
 /**
- * One host of a lockspace as it was last seen. Seconds are of our own boot-time clock, rounded
- * down, except {@code timestamp}; 0 means never.
+ * One host of a lockspace as it was last seen. All times except {@code timestamp} are whole seconds
+ * of our own boot-time clock; 0 means never.
  *
  * @param hostId the host id whose sector was read
  * @param ownerId as the record says; normally the host id, 0 if it was never used
  * @param generation rises with every join of that host
  * @param ownerName the host's name
  * @param timestamp in seconds of that host's own clock; 0 if it has left
- * @param ioTimeout seconds, of that host
+ * @param ioTimeout that host's io timeout in seconds
  * @param firstCheck when we first read its record
  * @param lastCheck when we last read its record
  * @param lastLive when we last saw its record change

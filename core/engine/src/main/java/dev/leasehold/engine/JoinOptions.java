@@ -12,7 +12,7 @@ import java.util.Optional;
  *     from it; it is written to disk, and the other hosts compute their waits from it
  * @param onLoss how the holders are stopped if the lockspace is lost
  * @param predecessor the member that this machine was before its last boot, if it is known and did
- *     not give its host id back: its record is watched for a renewal's length only
+ *     not release its host id; its record is watched for only one renewal interval
  * @param former the previous process, if its host lease is to be resumed; the host id is then not
  *     acquired anew, and the generation stays
  * @param user the uid of the user who joins, if that user has fewer rights than this process;
@@ -31,7 +31,7 @@ public record JoinOptions(
    */
   public static final int MOST_OF_ONE_USER = 16;
 
-  /** The engine's io timeout, holders stopped by signals. */
+  /** Uses the engine's io timeout, and stops holders with signals. */
   public static final JoinOptions DEFAULT =
       new JoinOptions(0, OnLoss.SIGNAL, Optional.empty(), Optional.empty(), 0);
 
@@ -44,14 +44,19 @@ public record JoinOptions(
    */
   public record Former(ProcessId program, Resumption.Joined noted) {}
 
-  /** How the graceful phase of recovery goes (docs/spec/algorithms.md 4.6). */
+  /**
+   * How holders are asked to stop in the graceful phase of recovery (docs/spec/algorithms.md 4.6).
+   */
   public enum OnLoss {
-    /** Killpath or SIGTERM at once, SIGKILL when the graceful period is over. */
+    /**
+     * Runs the kill program or sends SIGTERM at once, and sends SIGKILL when the graceful period is
+     * over.
+     */
     SIGNAL,
     /**
-     * For a program that embeds the engine and holds the leases itself: {@link LeaseListener#lost}
-     * is all that happens at first; the program is to stop its work and release the leases. If it
-     * has not when the graceful period is over, it is killed all the same, because nothing else
+     * For a program that embeds the engine and holds the leases itself. At first only {@link
+     * LeaseListener#lost} is called, and the program must stop its work and release the leases. If
+     * it still holds leases when the graceful period is over, it is killed, because nothing else
      * keeps the data safe.
      */
     TELL_THEN_KILL

@@ -40,9 +40,9 @@ public final class Lease {
 
   /**
    * The version of the lease. It is higher than that of every earlier exclusive owner, so it can
-   * serve as a fencing token. That holds of the versions that owners were given; the leader record
-   * on the disk may for a moment show an older one, when a slow host writes it late
-   * (docs/spec/algorithms.md 3.5). For a shared lease it gives no such guarantee.
+   * serve as a fencing token. This guarantee covers the versions that owners were given; the leader
+   * record on the disk may for a moment show an older one, when a slow host writes it late
+   * (docs/spec/algorithms.md 3.5). The version of a shared lease is no fencing token.
    */
   public long lver() {
     return held.lver();

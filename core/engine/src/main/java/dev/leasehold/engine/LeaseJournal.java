@@ -14,12 +14,13 @@ import java.util.Set;
 @FunctionalInterface
 public interface LeaseJournal {
 
-  /** For engines whose holders end with the program. */
+  /** A journal that records nothing, for engines whose holders end with the program. */
   LeaseJournal NONE = _ -> {};
 
   /**
    * Records changes of holders and leases. A lease that is to be acquired is reported before
-   * anything is written to its disk. One call at a time; must not wait for shared storage.
+   * anything is written to its disk. Calls never overlap. An implementation must not wait for
+   * shared storage.
    *
    * @throws LeaseException if the changes could not be recorded; nothing is acquired then, and they
    *     are reported again with the next ones
@@ -31,7 +32,7 @@ public interface LeaseJournal {
    *
    * @param now holders and leases as they are now
    * @param gone holders that no longer exist
-   * @param free leases that nobody here has any more
+   * @param free leases that no holder on this host has any more
    */
   record Changes(ResourceSnapshot now, Set<HolderId> gone, Set<ResourceId> free) {
     /** Copies the sets. */

@@ -57,16 +57,16 @@ public interface LeaseListener {
 
   /**
    * The leases of this lockspace will be lost soon: no renewal has succeeded for more than 4 io
-   * timeouts (two in a row are missing), half of the time there is. Called once when that is found,
-   * then every io timeout until a renewal succeeds or the lockspace is lost.
+   * timeouts (two renewals in a row are missing), which is half of the lease's lifetime. Called
+   * when that is detected, then every io timeout until a renewal succeeds or the lockspace is lost.
    *
-   * @param remaining until they are lost; the time to stop work in good order
+   * @param remaining the time until the leases are lost, in which work can be stopped cleanly
    */
   default void atRisk(Name lockspace, Duration remaining) {}
 
   /**
    * No renewal has succeeded, but the leases stay valid for longer, because the other hosts wait.
-   * Called about once a second for as long as that goes on; see {@link Outages#view}.
+   * Called about once a second while the leases are prolonged; see {@link Outages#view}.
    */
   default void prolonged(Name lockspace) {}
 
@@ -121,7 +121,7 @@ public interface LeaseListener {
   default void ownerSilent(ResourceId lease, OwnerWait owner, HolderLabel who) {}
 
   /**
-   * A lease was taken from a host that is gone and had not given it back. Called when the lease is
+   * A lease was taken from a host that is gone and had not released it. Called when the lease is
    * ours, also if the request as a whole is refused in the end because of another lease.
    */
   default void leaseTakenOver(TakeOver takeOver) {}

@@ -15,7 +15,7 @@ import java.util.Optional;
  * lease. Every method may be called from any task at any time.
  *
  * <p>Errors are {@link LeaseException}s with the code that sanlock gives in the same situation
- * (docs/spec/algorithms.md appendix A) and words for people.
+ * (docs/spec/algorithms.md appendix A) and a human-readable message.
  */
 public interface LeaseManager extends AutoCloseable {
 
@@ -31,7 +31,7 @@ public interface LeaseManager extends AutoCloseable {
   /** Operations on resource indexes. */
   ResourceIndexes resourceIndexes();
 
-  /** Adds a listener; it is told what happens from now on. */
+  /** Adds a listener, which receives all events from now on. */
   void addListener(LeaseListener listener);
 
   /** Removes a listener. Calls that are under way or queued may still reach it. */
@@ -70,7 +70,7 @@ public interface LeaseManager extends AutoCloseable {
   /**
    * Registers this very process as a holder, for programs that embed the engine.
    *
-   * @param label what it calls itself, for status, notes and messages
+   * @param label the name of the holder, for status, notes and messages
    * @throws LeaseException ESRCH (-3) if the process cannot be watched
    */
   LeaseSession session(HolderLabel label) throws LeaseException;
@@ -78,20 +78,20 @@ public interface LeaseManager extends AutoCloseable {
   /**
    * Ends the engine if no lockspace exists in any state, or by force.
    *
-   * <p>Without force nothing is disturbed when the answer is no (docs/spec/algorithms.md 7.5;
-   * unlike sanlock no waiting call is called off, section 8 item 28). With force every lockspace is
-   * left: holders of leases in it are killed at once (SIGKILL), waiting calls are called off, and
-   * the call returns when all lockspaces are gone, which takes as long as a holder cannot be killed
-   * or its storage hangs.
+   * <p>Without force, a refused shutdown changes nothing (docs/spec/algorithms.md 7.5; unlike
+   * sanlock no waiting call is called off, section 8 item 28). With force every lockspace is left:
+   * holders of leases in it are killed at once (SIGKILL), waiting calls are called off, and the
+   * call returns when all lockspaces are gone, which takes as long as a holder cannot be killed or
+   * its storage hangs.
    *
    * @throws LeaseException EBUSY (-16) if not forced and a lockspace exists
    */
   void shutdown(boolean force) throws LeaseException;
 
   /**
-   * Ends the engine in good order: releases the leases of every holder on disk, leaves every
+   * Shuts the engine down cleanly: releases the leases of every holder on disk, leaves every
    * lockspace, and returns when all are gone. A holder whose leases cannot be released is not
-   * killed: they are free for others with the host lease.
+   * killed: those leases become free together with the host lease.
    */
   @Override
   void close();

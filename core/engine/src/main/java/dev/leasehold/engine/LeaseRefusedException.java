@@ -4,7 +4,7 @@ package dev.leasehold.engine;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.ondisk.LeaseException;
 
-/** A lease was refused; {@link #refusal} says by whom it is held, where that is known. */
+/** A lease was refused; {@link #refusal} names its holder, if known. */
 public final class LeaseRefusedException extends LeaseException {
   private static final long serialVersionUID = 1L;
 

@@ -45,9 +45,10 @@ public final class LeaseSession implements AutoCloseable {
   }
 
   /**
-   * Acquires all of these leases or none. When it returns they are on disk in our name.
+   * Acquires all of these leases or none. When this method returns, the disk names this host as
+   * their holder.
    *
-   * @return in request order
+   * @return the leases, in request order
    * @throws LeaseRefusedException with the culprit where one is known
    * @throws LeaseException ENOSPC if a lockspace is not joined or was lost
    */

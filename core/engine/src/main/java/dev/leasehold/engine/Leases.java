@@ -28,10 +28,10 @@ import java.util.OptionalLong;
 import java.util.function.Predicate;
 
 /**
- * Leases: who may hold them, and every command on them and their resources.
+ * Registers holders, and runs all commands on leases and their resources.
  *
- * <p>Every method may be called from any task, without locks held. Those that say so block on
- * storage; each such wait is bounded by the io timeout of the lockspace concerned. A {@link
+ * <p>Every method may be called from any task, without locks held. Some methods block on storage,
+ * and say so; each such wait is bounded by the io timeout of the lockspace concerned. A {@link
  * LeaseException} carries the code that clients of the sanlock socket see (docs/spec/algorithms.md
  * A.3) and a sentence for people.
  *
@@ -46,7 +46,7 @@ public interface Leases {
    * Registers a live process.
    *
    * @param lifetime what ends the registration besides {@link #unregister}
-   * @param label what it calls itself, for status, notes and messages
+   * @param label the name of the holder, for status, notes and messages
    * @throws LeaseException ESRCH if there is no such process; EINVAL for a pid that is not positive
    */
   HolderId register(int pid, Lifetime lifetime, HolderLabel label) throws LeaseException;
@@ -82,8 +82,8 @@ public interface Leases {
   void keepForSuccessor(HolderId holder, Predicate<List<GrantedLease>> hasSuccessor);
 
   /**
-   * Sets the program to run in place of SIGTERM; leases acquired earlier keep theirs for GRACEFUL
-   * requests. Counts as a command of the holder, of which only one runs at a time.
+   * Sets the program to run in place of SIGTERM; leases acquired earlier keep their former program
+   * for GRACEFUL requests. Counts as a command of the holder, of which only one runs at a time.
    *
    * @throws LeaseException ESRCH, ESTALE, EBUSY
    */
@@ -105,8 +105,8 @@ public interface Leases {
   AcquireResult acquire(HolderId holder, AcquireRequest request);
 
   /**
-   * Releases these leases (docs/spec/algorithms.md 5.5), any number. The holder has lost them
-   * whatever the result; a release that could not be completed goes on in the background. Blocks on
+   * Releases any number of leases (docs/spec/algorithms.md 5.5). The holder has lost them whatever
+   * the result; a release that could not be completed continues in the background. Blocks on
    * storage.
    *
    * @throws LeaseException EPERM if one was not held (the others are released all the same); else
@@ -123,20 +123,20 @@ public interface Leases {
    */
   void forget(HolderId holder, List<ResourceId> resources) throws LeaseException;
 
-  /** Releases every lease of the holder; else like {@link #release}. */
+  /** Releases every lease of the holder; otherwise like {@link #release}. */
   void releaseAll(HolderId holder) throws LeaseException;
 
   /**
-   * Releases an exclusive lease, giving it a new resource name on the disk in the same write; else
-   * like {@link #release}.
+   * Releases an exclusive lease, giving it a new resource name on the disk in the same write;
+   * otherwise like {@link #release}.
    */
   void releaseRenamed(HolderId holder, ResourceId resource, Name newName) throws LeaseException;
 
   /**
    * Starts releasing orphans in the background (docs/spec/algorithms.md 5.5).
    *
-   * @param resource which one; all of the lockspace if empty
-   * @return how many there were
+   * @param resource the orphan to release; if empty, all orphans of the lockspace
+   * @return the number of matching orphans
    */
   int releaseOrphans(Name lockspace, Optional<Name> resource);
 
@@ -154,8 +154,8 @@ public interface Leases {
       throws LeaseException;
 
   /**
-   * Converts several exclusive leases of a holder to shared ones, side by side. Each is converted
-   * as by {@link #convert}, whatever becomes of the others. Blocks on storage.
+   * Converts several exclusive leases of a holder to shared ones, in parallel. Each is converted as
+   * by {@link #convert}, whatever becomes of the others. Blocks on storage.
    *
    * @throws LeaseException the fault of one lease whose conversion has failed
    */
@@ -176,14 +176,16 @@ public interface Leases {
   /**
    * Asks the owner of a lease, wherever it is, to give it up. Blocks on storage.
    *
-   * @param lver the version wanted; empty is the one after the present; 0 with {@link
-   *     ForceMode#NONE} withdraws a request
+   * @param lver the version wanted; empty means the next version; 0 with {@link ForceMode#NONE}
+   *     withdraws a request
    * @throws LeaseException ENOSPC lockspace not joined; REQUEST_OLD, REQUEST_LVER, REQUEST_MAGIC,
    *     REQUEST_VERSION, ERANGE, faults of reading the leader
    */
   void request(ResourceLocation where, OptionalLong lver, ForceMode mode) throws LeaseException;
 
-  /** Looks in the background whether somebody asks for this lease, if it is held here. */
+  /**
+   * Checks in the background whether another host has requested this lease, if this host holds it.
+   */
   void examine(ResourceId resource);
 
   // ---- lock value blocks (docs/spec/algorithms.md 5.7) ----
@@ -214,7 +216,7 @@ public interface Leases {
    */
   LeaderRecord readResource(ResourceLocation where) throws LeaseException;
 
-  /** Reads who owns a lease; else like {@link #readResource}. */
+  /** Reads who owns a lease; otherwise like {@link #readResource}. */
   LeaseOwners readOwners(ResourceLocation where) throws LeaseException;
 
   /**
@@ -272,7 +274,7 @@ public interface Leases {
    */
   void setLastWriter(HolderId holder, ResourceId resource, LastWriter writer) throws LeaseException;
 
-  // ---- the whole ----
+  // ---- the engine as a whole ----
 
   /** All holders and leases at one moment. */
   ResourceSnapshot snapshot();

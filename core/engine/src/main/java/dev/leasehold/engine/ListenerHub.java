@@ -10,10 +10,10 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
-/** Takes calls for listeners and makes them on a task per listener, in order. Thread-safe. */
+/** Queues events and delivers them in order, on one task per listener. Thread-safe. */
 final class ListenerHub implements EngineEvents {
 
-  /** Calls that wait for a slow listener; beyond that the oldest are dropped. */
+  /** The most events that are queued for a slow listener; beyond that, the oldest are dropped. */
   static final int QUEUE = 1024;
 
   private final Tasks tasks;
@@ -61,7 +61,7 @@ final class ListenerHub implements EngineEvents {
       tasks.start("listener", this::drain);
     }
 
-    // A listener that throws must not keep the next calls from being made, least of all "lost".
+    // A listener that throws must still get the next events, above all "lost".
     private void drain() {
       for (Optional<Consumer<LeaseListener>> call = next(); call.isPresent(); call = next()) {
         try {

@@ -7,7 +7,7 @@ import dev.leasehold.ondisk.Name;
  * Names a lockspace and this host's id in it. Two specs are equal if all four fields are.
  *
  * @param name lockspace name, not empty
- * @param hostId this host's id in it, 1 to 2000; 0 matches any where that is said
+ * @param hostId this host's id in it, 1 to 2000; some methods take 0 to match any id
  * @param path file or block device
  * @param offset bytes from its start
  */

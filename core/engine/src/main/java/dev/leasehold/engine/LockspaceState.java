@@ -3,10 +3,10 @@ package dev.leasehold.engine;
 
 /** The three lists of docs/spec/algorithms.md 4.2, in the order in which they are shown. */
 public enum LockspaceState {
-  /** Joined; it may be failing, see {@link LockspaceView#dead()}. */
+  /** The lockspace is joined, but may be failing; see {@link LockspaceView#dead()}. */
   JOINED,
   /** The lockspace has no users any more and is being left. */
   REMOVING,
-  /** Being joined. */
+  /** The lockspace is being joined. */
   ADDING
 }

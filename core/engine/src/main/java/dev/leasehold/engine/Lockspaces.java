@@ -12,7 +12,8 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * Lockspaces: joining, leaving, and what is seen of the other hosts (docs/spec/algorithms.md 4).
+ * Joins and leaves lockspaces, and reports the state of the other hosts (docs/spec/algorithms.md
+ * 4).
  */
 public interface Lockspaces {
 
@@ -29,15 +30,15 @@ public interface Lockspaces {
   LockspaceView addLockspace(LockspaceSpec spec, JoinOptions options) throws LeaseException;
 
   /**
-   * Starts to join and returns at once; {@link #inquireLockspace} and {@link #awaitLockspace} tell
-   * what becomes of it.
+   * Starts to join and returns at once; {@link #inquireLockspace} and {@link #awaitLockspace}
+   * report the result.
    *
    * @throws LeaseException the first four cases of {@link #addLockspace}
    */
   void startAddLockspace(LockspaceSpec spec, JoinOptions options) throws LeaseException;
 
   /**
-   * Joins with a host id that it finds by itself: the preferred one if it is free, else the lowest
+   * Joins with an automatically chosen host id: the preferred one if it is free, else the lowest
    * free one. The delta lease is the arbiter, so two hosts that race end with different ids.
    *
    * @return the joined lockspace with the id that was found
@@ -64,10 +65,10 @@ public interface Lockspaces {
   LockspaceView awaitLockspace(LockspaceSpec spec, Duration limit) throws LeaseException;
 
   /**
-   * Leaves a lockspace and returns when it is left. A write to our record that hangs keeps it on
-   * the removing list after that, until it has landed or failed. Holders of leases in it are killed
-   * at once (SIGKILL); their leases are not released one by one, they are free because the host
-   * lease is.
+   * Leaves a lockspace and returns when it is left. A write to our record that hangs keeps the
+   * lockspace on the removing list after that, until the write has landed or failed. Holders of
+   * leases in the lockspace are killed at once (SIGKILL); their leases are not released one by one,
+   * but become free together with the host lease.
    *
    * @param spec matched as in {@link #inquireLockspace}
    * @param onlyIfUnused refuse if a resource of the lockspace is known in any state
@@ -100,12 +101,12 @@ public interface Lockspaces {
   Optional<LockspaceView> find(Name name);
 
   /**
-   * Makes a lockspace file, mode 0600, that appears complete or not at all.
+   * Creates a lockspace file atomically, with mode 0600.
    *
    * @param format its offset must be 0
    * @return false if a file of that name was there already: nothing was changed
-   * @throws LeaseException EINVAL (-22) offset; AIO_TIMEOUT (-202): it may be there or not, look
-   *     again later; the errno of the storage
+   * @throws LeaseException EINVAL (-22) offset; AIO_TIMEOUT (-202): the file may exist or not, so
+   *     check again later; the errno of the storage
    */
   boolean createLockspace(LockspaceFormat format) throws LeaseException;
 
@@ -211,8 +212,8 @@ public interface Lockspaces {
   List<HostView> hostStatus(Name lockspace) throws LeaseException;
 
   /**
-   * Says whether the lockspace is in use although nobody holds a lease: as long as it is, a failed
-   * lockspace is not let go and the watchdog fires (docs/spec/algorithms.md 4.7).
+   * Declares whether the lockspace is in use although nobody holds a lease. While it is in use, a
+   * failed lockspace is not left, and the watchdog fires (docs/spec/algorithms.md 4.7).
    *
    * @throws LeaseException ENOENT (-2) not joined; ENOSPC (-28) failing, for the two "used" forms
    */
@@ -241,8 +242,8 @@ public interface Lockspaces {
   EventSubscription subscribeEvents(Name lockspace) throws LeaseException;
 
   /**
-   * Looks in the background whether others ask for any lease of this lockspace that is held here.
-   * Unknown lockspaces are ignored.
+   * Checks in the background whether other hosts have requested any lease that this host holds in
+   * the lockspace. Unknown lockspaces are ignored.
    */
   void examineLockspace(Name lockspace);
 

@@ -20,7 +20,7 @@ import java.util.OptionalLong;
  *
  * @param program that process, which has exited
  * @param resources its holders, alive or not, and the leases that they had, were acquiring or were
- *     giving back; {@link dev.leasehold.engine.resource.LeaseSnapshot#hold} is not needed
+ *     releasing; {@link dev.leasehold.engine.resource.LeaseSnapshot#hold} is not needed
  */
 public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSnapshot resources) {
 
@@ -49,9 +49,10 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
    * A lockspace that was joined.
    *
    * @param renewed a renewal that reached the disk; later ones may have followed
-   * @param lost it was being left, or the host lease was lost: its holders were being stopped
-   * @param used it was declared used
-   * @param usedByOrphans orphans count as use
+   * @param lost whether the lockspace was being left, or the host lease was lost: its holders were
+   *     being stopped
+   * @param used whether the lockspace was declared used
+   * @param usedByOrphans whether orphans count as use
    * @param file the id of the lockspace's file, as {@link dev.leasehold.storage.BlockStore#fileId}
    *     has it
    * @param hosts what was seen of the other hosts
@@ -92,7 +93,10 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
           : Duration.ofSeconds(8L * options.ioTimeout());
     }
 
-    /** When its leases run out, as the watchdog counts: in whole seconds of CLOCK_MONOTONIC. */
+    /**
+     * When the lockspace's leases expire, in whole seconds of CLOCK_MONOTONIC, as the watchdog
+     * counts.
+     */
     public long expirySeconds(Clock clock) {
       long byRenewal = renewed.timestamp() + goodFor().toSeconds();
       if (goodUntil.isEmpty()) {

@@ -50,7 +50,8 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
    * @param ownMode the mode block to write beside our dblock
    */
   Won core(AcquireTerms terms, ModeBlock ownMode, Footprint footprint) throws AcquireException {
-    BackOff backOff = new BackOff(env.random(), Duration.ZERO); // grows with the tries
+    // The back-off grows with the number of tries.
+    BackOff backOff = new BackOff(env.random(), Duration.ZERO);
     try {
       return new PaxosAcquire(disks, env, terms, ownMode, footprint, pause, listener, backOff)
           .run();
@@ -173,7 +174,7 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
 
   // --- taking back what failed, also for conversions -------------------------------------------
 
-  /** A failure after which nothing has to be taken back. */
+  /** Builds the exception for a failure after which nothing has to be retracted. */
   static AcquireException failed(LeaseException cause) {
     return new AcquireException(cause, Optional.empty());
   }

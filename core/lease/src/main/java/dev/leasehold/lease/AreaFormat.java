@@ -20,8 +20,8 @@ public final class AreaFormat {
   private AreaFormat() {}
 
   /**
-   * Writes a lockspace in which no host id was ever used. Two writes, so that an interrupted
-   * initialisation is no lockspace.
+   * Writes a lockspace in which no host id was ever used. It takes two writes, so that an
+   * interrupted initialisation leaves no valid lockspace.
    *
    * @param slot the record of every host id
    * @param timeout deadline of each write (60 s by default, whatever N is)
@@ -69,7 +69,7 @@ public final class AreaFormat {
       Duration timeout,
       Clock clock)
       throws LeaseException {
-    // A host that joins in this very moment reads its record back, and finds ours.
+    // A host that joins at this moment reads its record back, and finds our record instead.
     ValidityDeadline fresh = new ValidityDeadline(clock, clock.bootNanos() + timeout.toNanos());
     LeaderRecord found = DeltaRecords.read(area, lockspace, host.hostId(), timeout);
     String which = area.store().path() + ": host " + host.hostId() + " of lockspace " + lockspace;
@@ -127,7 +127,7 @@ public final class AreaFormat {
         try {
           neverExpires(area, lockspace, i + 1, was, timeout, clock);
         } catch (LeaseException f) {
-          e.addSuppressed(f); // a host that has joined since keeps what it found
+          e.addSuppressed(f); // A host that has joined since keeps the flag that it found.
         }
       }
       throw e;

@@ -23,9 +23,9 @@ final class BackOff {
   }
 
   /**
-   * The next wait.
+   * Returns the length of the next wait.
    *
-   * @param tryNanos how long the try took that has just failed
+   * @param tryNanos the duration of the try that has just failed
    */
   Duration next(long tryNanos) {
     bound = Math.clamp(Math.max(bound, 2 * tryNanos), LEAST, MOST);

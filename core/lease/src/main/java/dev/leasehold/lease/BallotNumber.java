@@ -5,8 +5,8 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 
 /**
- * Ballot numbers, which no two hosts share: number modulo max_hosts tells the host
- * (docs/spec/algorithms.md 3.1). Unsigned.
+ * Computes ballot numbers, which no two hosts share: the number modulo max_hosts identifies the
+ * host (docs/spec/algorithms.md 3.1). The numbers are unsigned.
  */
 final class BallotNumber {
   private BallotNumber() {}

@@ -103,7 +103,8 @@ final class DeltaAcquire {
     int recorded = first.record().ioTimeout();
     long seen = clock.bootNanos();
     boolean rebooted = wroteBeforeReboot(first.record());
-    // Only a running daemon prolongs its lease, so this machine's former daemon has not.
+    // Only a running daemon prolongs its lease, so this machine's former daemon has not prolonged
+    // this one.
     boolean wasHere = predecessor.filter(member -> member.signed(first.record())).isPresent();
     long generation = first.record().ownerGeneration();
     while (true) {
@@ -159,7 +160,7 @@ final class DeltaAcquire {
   private boolean wroteBeforeReboot(LeaderRecord record) {
     return predecessor.map(member -> member.holds(record)).orElse(false)
         || (policy != ReacquirePolicy.WAIT
-            && !record.isClaim() // it may have landed on the record of a rival
+            && !record.isClaim() // A claim may have landed on the record of a rival.
             && record.resourceName().sameName(own.name())
             && Long.compareUnsigned(record.timestamp(), clock.monotonicSeconds()) > 0);
   }
@@ -276,7 +277,7 @@ final class DeltaAcquire {
     try (LockspaceReader.AreaRead read = own.reader().read(Long.MAX_VALUE)) {
       read.show(observer);
     } catch (LeaseException e) {
-      // Not needed for the join; the reads that decide report their own faults.
+      // The join does not need this read; the reads that decide report their own faults.
       own.reader().abandon();
     }
   }

@@ -260,7 +260,7 @@ public final class DeltaLease {
   }
 
   /**
-   * Gives the host id back (2.4). Unlike sanlock it reads the record first: a host that was paused
+   * Releases the host id (2.4). Unlike sanlock it reads the record first: a host that was paused
    * may not know yet that another host has its id, and would free that host's record. Before this
    * nobody may use any lease of the lockspace any more, and no write to any of its leases may be in
    * flight.
@@ -300,7 +300,11 @@ public final class DeltaLease {
     return followsOwnClaim;
   }
 
-  /** What was last written with success; throws IllegalStateException before the join. */
+  /**
+   * The hold that was last written successfully.
+   *
+   * @throws IllegalStateException before the join
+   */
   public DeltaHold hold() {
     return written().hold();
   }

@@ -20,8 +20,8 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * The disks of one Paxos lease: what they agree on, and writes that count only if a majority took
- * them (docs/spec/algorithms.md 3.10). Nearly every lease has one disk; then that disk's fault is
+ * The disks of one Paxos lease, on which a read or a write counts only if it succeeds on a majority
+ * (docs/spec/algorithms.md 3.10). Nearly every lease has one disk; then that disk's fault is
  * reported unchanged.
  */
 final class DiskSet {

@@ -6,7 +6,7 @@ import dev.leasehold.ondisk.Dblock;
 import java.util.Optional;
 
 /**
- * What an acquisition has left on the disk so far, so that it can be continued or taken back
+ * What an acquisition has left on the disk so far, so that it can be continued or retracted
  * (docs/spec/algorithms.md 3.6).
  */
 final class Footprint {
@@ -95,7 +95,7 @@ final class Footprint {
   /**
    * Proposes us as the owner, with a timestamp later than that of every earlier proposal known
    * here. A value that an earlier attempt proposed and gave up must never be mistaken for a new
-   * one, because others may have gone on to the next version on the strength of its RELEASED flag.
+   * one, because others may have moved on to the next version on the strength of its RELEASED flag.
    *
    * @param now CLOCK_MONOTONIC seconds
    */

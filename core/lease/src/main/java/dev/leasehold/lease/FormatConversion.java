@@ -23,7 +23,7 @@ public final class FormatConversion {
   private FormatConversion() {}
 
   /**
-   * Converts what can be converted now, and leaves the delta leases alone that are in use.
+   * Converts the delta leases that no host uses now, and leaves the others alone.
    *
    * @param timeout the deadline of each transfer
    * @throws LeaseException what {@link DeltaRecords#read} throws; I/O

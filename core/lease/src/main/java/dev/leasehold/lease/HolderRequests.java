@@ -12,8 +12,9 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * Requests to the holder of a lease: written by a host that wants it, examined by the one that has
- * it (docs/spec/algorithms.md 3.9). Only the first disk of a lease has a request record.
+ * Reads and writes the request record of a lease. A host that wants the lease writes a request, and
+ * the holder examines it (docs/spec/algorithms.md 3.9). Only the first disk of a lease has a
+ * request record.
  *
  * <p>Not thread-safe: one call per lease at a time.
  */
@@ -33,7 +34,8 @@ public final class HolderRequests {
   /**
    * Writes a request.
    *
-   * @param lver the version asked for, or 0; 0 together with {@link RequestRecord#NONE} erases
+   * @param lver the version asked for, or 0; 0 together with {@link RequestRecord#NONE} erases the
+   *     request
    * @param nextLver with {@code lver} 0: ask for the version after the current one
    * @param forceMode {@link RequestRecord#FORCE}, {@link RequestRecord#GRACEFUL} or NONE
    * @return the owner's host id, whose notification bit is to be set now; empty if the request that

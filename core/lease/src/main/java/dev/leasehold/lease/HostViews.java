@@ -7,17 +7,20 @@ import java.util.Optional;
 
 /**
  * The other hosts of a joined lockspace, as a Paxos lease needs to know them to judge whether an
- * owner is alive. Implemented by whoever renews the delta lease. Thread-safe.
+ * owner is alive. Implemented by the code that renews the delta lease. Thread-safe.
  */
 public interface HostViews {
 
-  /** How many hosts the lockspace has room for: delta leases exist for ids 1 to this. */
+  /**
+   * How many hosts the lockspace has room for: delta leases exist for the ids from 1 to this
+   * number.
+   */
   int maxHosts();
 
   /**
    * What has been seen of a host so far; no I/O.
    *
-   * @return empty if that host's record was never looked at
+   * @return empty if that host's record was never read
    */
   Optional<HostSighting> sighting(long hostId);
 

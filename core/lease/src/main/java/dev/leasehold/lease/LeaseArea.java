@@ -24,8 +24,8 @@ import java.util.function.Consumer;
  * that missed its deadline has settled (docs/spec/algorithms.md 8, item 27). Thread-safe as far as
  * its store is, but the writes to one lease are to come from one task at a time.
  *
- * @param store where it is; not closed by this object
- * @param offset where it starts, in bytes
+ * @param store the file or device of the area; not closed by this object
+ * @param offset where the area starts, in bytes
  */
 public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
 
@@ -33,7 +33,7 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
    * Reads {@code length} bytes.
    *
    * @param at bytes from the start of the area
-   * @return to be closed by the caller
+   * @return a block that the caller must close
    * @throws LeaseException AIO_TIMEOUT or the errno
    */
   public Block read(long at, int length, Duration timeout) throws LeaseException {
@@ -54,7 +54,7 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
    * Reads one sector.
    *
    * @param at bytes from the start of the area
-   * @return to be closed by the caller
+   * @return a block that the caller must close
    * @throws LeaseException AIO_TIMEOUT or the errno
    */
   public Block readSector(long at, Duration timeout) throws LeaseException {

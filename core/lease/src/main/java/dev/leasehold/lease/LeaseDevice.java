@@ -27,7 +27,7 @@ import java.util.function.Consumer;
  * getting two owners (docs/decisions/0080):
  *
  * <ol>
- *   <li><b>A slot is one lease for ever.</b> Its ballots are never wiped, and its version goes on
+ *   <li><b>A slot is one lease for ever.</b> Its ballots are never wiped, and its version keeps
  *       counting when it gets another name. So a late write of a slow host is no different from one
  *       to any other lease, and Disk Paxos tolerates it.
  *   <li><b>A name has one slot.</b> Entries are written only by the holder of the guard (the
@@ -51,7 +51,7 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
   /**
    * Reads how a device is laid out.
    *
-   * @return empty if it is no lease device, or none yet
+   * @return empty if the store is not a lease device, or is not completely formatted yet
    * @throws LeaseException I/O; RINDEX_… a header is damaged
    */
   public static Optional<LeaseDevice> on(BlockStore store, Duration timeout) throws LeaseException {
@@ -125,7 +125,7 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
     }
   }
 
-  // ---- looking ----
+  // ---- reading ----
 
   /** The names in all slots, in their order; empty ones for those that are free. */
   public List<Name> names() throws LeaseException {
@@ -252,7 +252,8 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
           requireUnheld(slot, lease, names.get(slot));
         }
       } else if (leader.magic() == 0) {
-        return cleared.isEmpty() ? slot : cleared.getFirst(); // it was never put further on
+        // The lease was never put into a slot beyond this one.
+        return cleared.isEmpty() ? slot : cleared.getFirst();
       } else if (isOwn) {
         return slot;
       } else if (isSound(leader) && leader.isCleared()) {
@@ -384,7 +385,7 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
         .writeSector(offset, content, timeout, timeout, validity);
   }
 
-  /** A copy of bytes of a device. */
+  /** Reads bytes of a device, and returns a copy of them. */
   private static MemorySegment read(BlockStore store, long offset, int length, Duration timeout)
       throws LeaseException {
     try (Block block = new LeaseArea(store, 0, Geometry.SECTOR_512).read(offset, length, timeout)) {

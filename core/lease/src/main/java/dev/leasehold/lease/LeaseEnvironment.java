@@ -6,11 +6,11 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /**
- * Everything a Paxos lease needs to know of the lockspace it belongs to and of the world. One per
- * joined lockspace; fixed while it is joined.
+ * Everything that a Paxos lease needs from its lockspace and from the outside world. There is one
+ * instance per joined lockspace, and it does not change.
  *
  * @param lockspace name of the joined lockspace
- * @param member who we are in it
+ * @param member this host's id and generation in the lockspace
  * @param timing its N and W
  * @param hosts the other hosts
  * @param validity asked before every write

@@ -15,14 +15,15 @@ import java.util.OptionalLong;
  * What an acquisition starts from: the lease as the first read found it (docs/spec/algorithms.md
  * 3.1, "read of the lease").
  *
- * @param leader verified
+ * @param leader the verified leader record
  * @param maxMbal the largest mbal of all dblocks, 0 if none
  * @param own our own dblock; {@link Dblock#EMPTY} if it was never used or was not read
  * @param highestSeen the highest host whose sector holds anything, 0 if none; empty if not all were
  *     read
  */
 record LeaseStart(LeaderRecord leader, long maxMbal, Dblock own, OptionalLong highestSeen) {
-  // Leader, request record and the first hosts; few leases need more (8, item 15).
+  // Enough for the leader record, the request record and the first hosts; few leases need more (8,
+  // item 15).
   private static final int FIRST_READ = 32 * 1024;
 
   /**
@@ -34,9 +35,10 @@ record LeaseStart(LeaderRecord leader, long maxMbal, Dblock own, OptionalLong hi
     if (hint.isPresent()) {
       LeaderRecord leader = disks.readLeader();
       if (leader.equals(hint.get().lastLeader()) && leader.isFree()) {
-        // Safe whatever happened since: maxMbal only has to be a guess, because a ballot number
-        // that is too low ends in an abort, and nothing that we proposed for the next version can
-        // be forgotten, because we have not proposed anything since we freed this very record.
+        // This is safe whatever has happened since. maxMbal only has to be a guess, because a
+        // ballot number that is too low ends in an abort. And nothing that we proposed for the next
+        // version can be forgotten, because we have not proposed anything since we freed this very
+        // record.
         disks.adopt(leader);
         return new LeaseStart(leader, hint.get().maxMbal(), Dblock.EMPTY, OptionalLong.empty());
       }

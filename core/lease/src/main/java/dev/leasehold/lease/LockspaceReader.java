@@ -51,7 +51,7 @@ final class LockspaceReader {
   }
 
   /**
-   * Reads, or takes the result of the late read of the call before.
+   * Reads the area, or takes the result of the previous call's late read.
    *
    * @param notAfter bootNanos; a late read that completes then or later is not used
    * @throws LeaseException I/O; after AIO_TIMEOUT the next call waits for this read first

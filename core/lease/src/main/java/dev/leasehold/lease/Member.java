@@ -2,7 +2,8 @@
 package dev.leasehold.lease;
 
 /**
- * Who this host is in a lockspace, for as long as it is joined (docs/spec/algorithms.md 3.11).
+ * The identity of a host in a lockspace, from its join until it leaves (docs/spec/algorithms.md
+ * 3.11).
  *
  * @param hostId 1 to the lockspace's max_hosts
  * @param generation owner_generation of our delta lease; one more with every join

@@ -27,16 +27,16 @@ record OwnerLiveness(
   /**
    * The result of {@link #judge}. A live owner is not a result: it is reported by an exception.
    *
-   * @param leaderChanged the leader record changed meanwhile: start again. Else the owner does not
-   *     hold the lease any more: run a ballot
-   * @param lost the owner, if it is gone without having given the lease back
+   * @param leaderChanged true if the leader record changed meanwhile, so that the caller must start
+   *     again; false if the owner no longer holds the lease, so that the caller can run a ballot
+   * @param lost the owner, if it is gone without having released the lease
    */
   record Verdict(boolean leaderChanged, Optional<LostOwner> lost) {
     private static final Verdict GIVEN_BACK = new Verdict(false, Optional.empty());
   }
 
   /**
-   * Judges the owner.
+   * Decides whether the owner is gone, and waits if that is not known yet.
    *
    * @param leader a leader record that names another host as owner
    * @throws LeaseException ACQUIRE_IDLIVE, ACQUIRE_OWNED_RETRY with the leader; EPERM if called
@@ -116,8 +116,8 @@ record OwnerLiveness(
 
   /**
    * Whether the owner has left its lockspace or joined it anew. A record of yet another owner id,
-   * or one that an older generation set free, is not taken for that, unlike in sanlock: somebody
-   * overwrote what the owner had written, and it may not have noticed yet
+   * or one that an older generation set free, does not count as proof, unlike in sanlock: somebody
+   * overwrote what the owner had written, and the owner may not have noticed yet
    * (docs/internals/bugs-found.md 7). Such an owner is waited for like an unresponsive one.
    */
   private static boolean hasLeft(LeaderRecord delta, long owner, long generation) {
@@ -165,8 +165,9 @@ record OwnerLiveness(
     }
 
     /**
-     * Starts the watch with this read, unless it has begun; returns whether it had. The time counts
-     * from the end of the read, since the owner may have written in the middle of it.
+     * Starts the watch with this read if necessary, and returns whether the watch had already
+     * begun. The time counts from the end of the read, since the owner may have written in the
+     * middle of it.
      */
     boolean begin(LeaderRecord delta) {
       if (begun) {

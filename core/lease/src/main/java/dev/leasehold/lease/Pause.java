@@ -3,7 +3,7 @@ package dev.leasehold.lease;
 
 import java.time.Duration;
 
-/** The way a lease algorithm waits, and how its owner calls the wait off. Thread-safe. */
+/** The waits of a lease algorithm, which its caller can cancel. Thread-safe. */
 public interface Pause {
 
   /**
@@ -13,6 +13,8 @@ public interface Pause {
    */
   boolean sleep(Duration duration);
 
-  /** Whether the owner has asked to stop: every further {@link #sleep} returns false at once. */
+  /**
+   * Whether the waits were cancelled. If so, every further {@link #sleep} returns false at once.
+   */
   boolean calledOff();
 }

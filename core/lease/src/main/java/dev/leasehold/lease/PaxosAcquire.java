@@ -36,10 +36,10 @@ record PaxosAcquire(
   private static final int WINNER_LOOKS = 3;
 
   /**
-   * The lease is ours.
+   * The result of a successful acquisition.
    *
-   * @param leader as it is on the disk now; names us
-   * @param dblock our own as it is on the disk
+   * @param leader the leader record as it is on the disk now, which names us
+   * @param dblock our own dblock as it is on the disk
    * @param sharers hosts that said they hold it shared when the ballot was run
    * @param maxMbal the highest ballot number seen
    */
@@ -157,7 +157,7 @@ record PaxosAcquire(
 
   /**
    * Writes the leader record without a ballot: the storage lets only one host write the version
-   * after the one that all have read. Empty if another was faster.
+   * after the one that all have read. Returns empty if another host was faster.
    */
   private Optional<Won> swap(LeaseStart start) throws LeaseException {
     LeaderRecord found = start.leader();
@@ -199,7 +199,8 @@ record PaxosAcquire(
    */
   private static boolean isUnsent(LeaseException e) {
     return switch (e.code()) {
-      case CAW_IOCTL, EINVAL -> true; // unsupported, or there are several disks
+      // The device does not support the command, or the lease has several disks.
+      case CAW_IOCTL, EINVAL -> true;
       default -> false;
     };
   }
@@ -317,7 +318,7 @@ record PaxosAcquire(
       if (now.ownerId() != env.member().hostId()) {
         throw disks.refused(ErrorCode.ACQUIRE_OWNED, "another host has just taken it", now);
       }
-      // Only what we proposed in this very campaign is a lease that we hold.
+      // We hold the lease only if the winning value is one that we proposed in this campaign.
       boolean proposed =
           new Proposal(now.ownerId(), now.ownerGeneration(), now.timestamp()).equals(proposal);
       return proposed

@@ -19,8 +19,8 @@ import java.util.Optional;
  * this host; it remembers what is held and what the last ballot left on the disk.
  *
  * <p>Every transfer has the deadline N. The caller has made sure that nobody else on this host
- * works on the same lease (3.7), and asks the lockspace once more whether it is valid before it
- * reports a lease as held. Not thread-safe: one call at a time.
+ * works on the same lease (3.7), and checks once more that the lockspace is valid before it reports
+ * a lease as held. Not thread-safe: one call at a time.
  */
 public final class PaxosLease {
   private static final int MAX_DISKS = 4;
@@ -36,8 +36,8 @@ public final class PaxosLease {
    * @param resource the name of the resource
    * @param disks 1 to 4 disks, all with the same content; the first one alone has request record
    *     and lock value block
-   * @param firstGuess sizes to assume for the first read: those of the lockspace. The leader record
-   *     has the last word
+   * @param firstGuess sizes to assume for the first read: those of the lockspace. The sizes in the
+   *     leader record override them
    * @param env the joined lockspace
    * @throws LeaseException ERANGE unless there are 1 to 4 disks
    */
@@ -64,8 +64,7 @@ public final class PaxosLease {
 
   /**
    * Resumes the lease that a previous process held. That process must have exited and have been the
-   * same member of the lockspace, and none of its writes may be in flight. Reads, and writes
-   * nothing.
+   * same member of the lockspace, and none of its writes may be in flight. This method only reads.
    *
    * @param mode the mode in which that process held the lease, or was acquiring it
    * @param pause ends the wait for a host that may own the lease only for a moment
@@ -223,7 +222,8 @@ public final class PaxosLease {
   private static LeaderPart leaderPart(PaxosHold held) {
     return switch (held.mode()) {
       case EXCLUSIVE -> new LeaderPart.Free(held.leader());
-      // Not free: a conversion failed half-way, and the release erases everything (3.8).
+      // If the leader record is not free, a conversion failed half-way, and the release erases
+      // everything (3.8).
       case SHARED -> held.leader().isFree() ? new LeaderPart.Leave() : new LeaderPart.Retract();
     };
   }
@@ -272,7 +272,7 @@ public final class PaxosLease {
    * @return what is held now
    * @throws AcquireException EALREADY if shared, EINVAL if not held, RELEASE_LVER, RELEASE_OWNER,
    *     LEADER_*, I/O. What is on disk is then between the two modes: the caller keeps the lease,
-   *     reckons with shared mode at best, and its release erases everything
+   *     must assume that it has at most shared mode, and its release erases everything
    */
   public PaxosHold convertToShared(Optional<byte[]> lvb, Pause pause) throws AcquireException {
     PaxosHold held = requireMode(HoldMode.EXCLUSIVE);

@@ -29,7 +29,7 @@ final class PaxosRelease {
   private boolean doubtful;
   private Optional<LeaderRecord> freed = Optional.empty();
 
-  /** What is to become of the leader record. */
+  /** What the release does with the leader record. */
   sealed interface LeaderPart {
 
     /** Leave the leader record alone: it does not show a shared lease. */
@@ -77,7 +77,7 @@ final class PaxosRelease {
     return of(disks, dblock, mode, new LeaderPart.Retract(), ReleaseTerms.PLAIN);
   }
 
-  /** A release of the leader record alone: our own sector stays as it is (3.8). */
+  /** Creates a release of the leader record alone: our own sector stays as it is (3.8). */
   static PaxosRelease ofLeader(DiskSet disks, LeaderRecord held) {
     return new PaxosRelease(disks, Optional.empty(), new LeaderPart.Free(held), ReleaseTerms.PLAIN);
   }
@@ -235,7 +235,7 @@ final class PaxosRelease {
       now = disks.readLeader();
     } catch (LeaseException e) {
       if (e.code() == ErrorCode.LEADER_RESOURCE && freed.isPresent()) {
-        return; // An earlier attempt has freed and renamed it.
+        return; // An earlier attempt has already freed and renamed the leader record.
       }
       throw e;
     }

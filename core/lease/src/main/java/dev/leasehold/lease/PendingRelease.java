@@ -6,8 +6,8 @@ import java.util.Optional;
 
 /**
  * A release or retract that may take several attempts (docs/spec/algorithms.md 3.5, 3.6). The
- * storage may hang for long; as long as it is pending this host must not acquire the lease again,
- * and others must take us for its possible owner.
+ * storage may hang for long; while the release is pending, this host must not acquire the lease
+ * again, and others must take us for its possible owner.
  *
  * <p>Not thread-safe: one call at a time, and no other call on the same lease meanwhile.
  */
@@ -27,7 +27,7 @@ public final class PendingRelease {
     record StillPending(LeaseException cause) implements Attempt {}
 
     /**
-     * The disk is not as we left it, or our host lease has run out: nothing more to do.
+     * The disk is not as we left it, or our host lease has run out, so no further attempt is made.
      *
      * @param cause RELEASE_LVER, RELEASE_OWNER, a check of the leader record, or what {@link
      *     ValidityCheck} threw
@@ -50,8 +50,8 @@ public final class PendingRelease {
   }
 
   /**
-   * Makes one attempt, from the start. After {@link Attempt.Done} or {@link Attempt.GivenUp} does
-   * nothing and returns the same again.
+   * Makes one attempt, from the start. After {@link Attempt.Done} or {@link Attempt.GivenUp}, it
+   * does nothing and returns the same result again.
    */
   public Attempt attempt() {
     if (settled.isPresent()) {

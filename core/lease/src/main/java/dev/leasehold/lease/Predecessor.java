@@ -6,9 +6,9 @@ import dev.leasehold.ondisk.Name;
 import java.util.OptionalLong;
 
 /**
- * A member that this very machine was, and of which nothing is left: neither a process that it held
- * leases for, nor a write. Either the journal shows that the machine was rebooted since, or this
- * process had that host lease and has stopped its holders. This is never concluded from the disk.
+ * A former membership of this machine, of which neither a holder nor a pending write is left.
+ * Either the journal shows that the machine was rebooted since, or this process had that host lease
+ * and has stopped its holders. This is never concluded from the disk.
  *
  * @param owner the owner name in the member's delta lease
  * @param generation the member's generation, which no other owner of the host id has

@@ -9,7 +9,10 @@ import dev.leasehold.ondisk.OutageTerms;
  * (docs/internals/outage-design.md). Thread-safe; the methods answer from memory.
  */
 public interface Promises {
-  /** For a host that is nobody's witness, and so waits for the long time of every record. */
+  /**
+   * The promises of a host that is nobody's witness, and that therefore waits for the long time of
+   * every record.
+   */
   Promises NONE =
       new Promises() {
         @Override

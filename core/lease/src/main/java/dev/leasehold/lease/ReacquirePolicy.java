@@ -9,7 +9,10 @@ package dev.leasehold.lease;
  * <p>All but {@link #WAIT} require that no other machine can have our host name.
  */
 public enum ReacquirePolicy {
-  /** Conclude nothing, and wait as for another host's name. For names that two hosts may have. */
+  /**
+   * Conclude nothing, and wait as for another host's name. Use this for a name that two hosts may
+   * have.
+   */
   WAIT,
   /**
    * If the record's timestamp is greater than our monotonic clock, this machine was rebooted since,

@@ -21,7 +21,8 @@ public sealed interface RenewalResult {
       implements RenewalResult {}
 
   /**
-   * Not renewed; try again soon. Whether a write took effect is not known.
+   * The renewal has failed, and the caller should try again soon. Whether a write took effect is
+   * not known.
    *
    * @param cause AIO_TIMEOUT or another I/O error
    */

@@ -3,7 +3,7 @@ package dev.leasehold.lease;
 
 import dev.leasehold.ondisk.LeaderRecord;
 
-/** What a renewal must know of a delta lease that may be good for another time than 8N. */
+/** Tells a renewal the terms of a delta lease that may be valid for a time other than 8N. */
 public interface RenewalTerms {
   /** When the delta lease runs out, in boot-time nanoseconds. The time may grow at any moment. */
   long runsOut();

@@ -17,7 +17,7 @@ import java.time.Duration;
 record RivalOwner(DiskSet disks, LeaseEnvironment env, Pause pause) {
   private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
 
-  /** After an outage, a transfer that has hung may end so much later than the first renewal. */
+  /** After an outage, a transfer that has hung may end this much later than the first renewal. */
   private static final Duration CATCH_UP = Duration.ofSeconds(30);
 
   /**

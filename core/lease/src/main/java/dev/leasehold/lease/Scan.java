@@ -81,7 +81,7 @@ final class Scan {
     return Long.compareUnsigned(a.bal(), b.bal()) >= 0;
   }
 
-  /** The larger one, unsigned. */
+  /** Returns the larger of two unsigned numbers. */
   static long max(long a, long b) {
     return Long.compareUnsigned(a, b) > 0 ? a : b;
   }

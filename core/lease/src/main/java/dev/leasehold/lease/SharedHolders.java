@@ -16,10 +16,10 @@ import java.util.OptionalLong;
  * (docs/spec/algorithms.md 3.7): live ones stand in the way, dead ones do not.
  *
  * <p>Unlike sanlock, nobody overwrites a dead sharer's sector: its host id may be used again, and
- * such a write, landing after the lease of whoever sent it has run out, would wipe out what the new
- * user of the id has written: a shared mode, or an accepted value of a ballot
- * (docs/internals/bugs-found.md 4). So what a dead sharer left stays until its host id acquires
- * that lease again, and is judged anew each time, which costs two more reads.
+ * such a write, landing after its sender's lease has expired, would wipe out what the new user of
+ * the id has written: a shared mode, or an accepted value of a ballot (docs/internals/bugs-found.md
+ * 4). So what a dead sharer left stays until its host id acquires that lease again, and is judged
+ * anew each time, which costs two more reads.
  */
 record SharedHolders(DiskSet disks, LeaseEnvironment env) {
 
@@ -28,7 +28,8 @@ record SharedHolders(DiskSet disks, LeaseEnvironment env) {
    *
    * @param seen hosts whose mode block said SHARED; our own is ignored
    * @return their host ids
-   * @throws LeaseException I/O, or faults of a delta record: then it is not known who lives
+   * @throws LeaseException I/O, or faults of a delta record: it is then unknown which hosts are
+   *     alive
    */
   List<Long> living(HostBitmap seen) throws LeaseException {
     List<Long> living = new ArrayList<>();

@@ -6,7 +6,8 @@ import dev.leasehold.ondisk.OutageTerms;
 import java.time.Duration;
 
 /**
- * The times that keep two hosts apart, all derived from two numbers (docs/spec/algorithms.md 1.1).
+ * The timeouts that keep two hosts from holding one lease, all derived from two numbers
+ * (docs/spec/algorithms.md 1.1).
  *
  * <p>Immutable. All durations are of {@link Clock#bootNanos()}.
  *
@@ -21,7 +22,7 @@ public record Timing(
   /** The W in seconds that is assumed while a host's own is not known: a year. */
   private static final int UNKNOWN_FIRE = 365 * 24 * 3600;
 
-  /** What sanlock's hosts use unless told otherwise. */
+  /** The default timeouts of sanlock. */
   public static final Timing DEFAULT = new Timing(10, 60);
 
   private static final long NANOS = 1_000_000_000L;
@@ -100,15 +101,16 @@ public record Timing(
   }
 
   /**
-   * These times with the W of another host as it was last known, to tell people when it is dead.
+   * Returns these times with the last known W of another host, for messages that say when that host
+   * will count as dead.
    */
   public Timing expectedOf(long hostId) {
     return new Timing(ioTimeout, Math.max(watchdogFire, published.fireTimeoutOf(hostId)));
   }
 
   /**
-   * These times with the W by which another host may be found dead. A host can take a longer W for
-   * as long as its lease lasts, so only what was read of it after that time counts.
+   * Returns these times with the W by which another host may be found dead. A host can take a
+   * longer W for as long as its lease lasts, so only what was read of it after that time counts.
    *
    * @param sinceBootNanos our clock when the host's last renewal had just been read
    * @param ownerIoTimeout No of that host; 0 stands for our own N
@@ -177,8 +179,8 @@ public record Timing(
 
   /**
    * Whether a host that has not renewed since {@code sinceBootNanos} is provably gone: more than
-   * 8No + W whole seconds have passed. Whole seconds, because hosts that run C compare truncated
-   * values, and nobody may be declared dead earlier by us than by them.
+   * 8No + W whole seconds have passed. Whole seconds, because hosts that run sanlock compare
+   * truncated values, and nobody may be declared dead earlier by us than by them.
    *
    * @param sinceBootNanos our clock when the last renewal had just been read, or later
    * @param nowBootNanos our clock before the read that still found no newer renewal was started

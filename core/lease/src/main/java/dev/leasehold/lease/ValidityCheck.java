@@ -4,7 +4,7 @@ package dev.leasehold.lease;
 import dev.leasehold.ondisk.LeaseException;
 
 /**
- * Asked immediately before every write to a lease: is our own host lease still valid?
+ * Checks, immediately before every write to a lease, that our own host lease is still valid.
  *
  * <p>A host that was paused (GC, SIGSTOP, suspend) for longer than 8N may have lost everything it
  * believes in, its host id included, so it must not write another byte. Implemented by the owner of

@@ -4,9 +4,9 @@
  * The two algorithms: the delta lease (a host's claim on its host id) and the Paxos lease (a
  * resource's lease), as {@code docs/spec/algorithms.md} sections 2 and 3 have them.
  *
- * <p>It talks to its ports only: no clock, sleep, random number, thread, file or process of its
- * own. It keeps no lists of who holds what on this host, retries nothing in the background, and
- * does not judge when a lockspace is lost: that is the engine's.
+ * <p>This package uses only its ports: it has no clock, sleep, random number, thread, file or
+ * process of its own. It keeps no lists of who holds what on this host, retries nothing in the
+ * background, and does not judge when a lockspace is lost: the engine does that.
  *
  * <p>Where to begin reading: {@link DeltaLease} with {@code DeltaAcquire}; {@link PaxosLease} with
  * {@code PaxosAcquire}, {@code Ballot} and {@code Scan} for the ballot, {@code OwnerLiveness} for
@@ -18,7 +18,7 @@
  *
  * <ul>
  *   <li>A value that an earlier attempt of ours proposed and gave up is never taken for a lease.
- *       Others may have seen its RELEASED flag and gone on to the next version ({@code
+ *       Others may have seen its RELEASED flag and moved on to the next version ({@code
  *       PaxosAcquire}).
  *   <li>Before the leader is written for another host it is read once more, so that it is not set
  *       back if that host has already finished.

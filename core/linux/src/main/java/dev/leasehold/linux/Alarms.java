@@ -106,9 +106,10 @@ public final class Alarms {
   private static void look() {
     while (true) {
       try {
-        planned = false; // an alarm that this scan misses wakes this thread again
+        planned = false; // An alarm that this scan misses wakes this thread again.
         VarHandle.fullFence();
-        long now = System.nanoTime(); // first: this thread may have to wait for a processor
+        // Read the clock first, because this thread may have to wait for a processor.
+        long now = System.nanoTime();
         long next = ringDue();
         nextLook = now + next;
         planned = next != NEVER;

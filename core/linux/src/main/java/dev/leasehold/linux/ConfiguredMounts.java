@@ -87,7 +87,7 @@ public final class ConfiguredMounts {
    */
   public Optional<Missing> missingAbove(String directory) {
     if (mounted.byId().isEmpty()) {
-      return Optional.empty(); // not known
+      return Optional.empty(); // The mount table could not be read.
     }
     for (Path point = Path.of(directory); point != null; point = point.getParent()) {
       String path = point.toString();

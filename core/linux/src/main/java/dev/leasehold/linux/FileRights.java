@@ -91,7 +91,10 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
     return rights.isEmpty() ? call.get() : rights.get().get(call, refused);
   }
 
-  /** The rights with which the storage reaches files for this work; empty: the process's own. */
+  /**
+   * The rights with which the storage accesses files for this work; empty for the process's own
+   * rights.
+   */
   static Optional<FileRights> ofStorage() {
     return current().or(() -> usual);
   }

@@ -16,8 +16,8 @@ import java.util.Random;
 import java.util.function.BiConsumer;
 
 /**
- * The real world: the ports of this host. A port costs next to nothing before its first use.
- * Thread-safe.
+ * The real implementations of the ports on this host. A port costs next to nothing before its first
+ * use. Thread-safe.
  *
  * @param storage files and devices
  * @param counts what was read and written there

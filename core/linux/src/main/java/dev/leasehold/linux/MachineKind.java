@@ -15,8 +15,9 @@ import java.util.stream.Stream;
  * Tells a physical machine from a virtual one, which a hypervisor may pause or start twice. In
  * doubt a machine counts as virtual, which is safe and only makes some waits longer.
  *
- * <p>An x86 processor says which it is. Any other machine is physical if it can run guests with
- * KVM, its firmware describes it, and nothing in that description names a hypervisor.
+ * <p>An x86 processor reports whether it runs under a hypervisor. Any other machine is physical if
+ * it can run guests with KVM, its firmware describes it, and nothing in that description names a
+ * hypervisor.
  *
  * @param root the directory that has {@code proc} and {@code sys}
  */

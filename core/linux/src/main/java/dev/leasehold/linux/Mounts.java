@@ -183,17 +183,17 @@ public record Mounts(Map<Integer, Mount> byId) {
         .replaceAll(one -> Matcher.quoteReplacement("" + (char) Integer.parseInt(one.group(1), 8)));
   }
 
-  /** The mount of that number. */
+  /** The mount with this id. */
   public Optional<Mount> get(int id) {
     return Optional.ofNullable(byId.get(id));
   }
 
-  /** All file systems, {@code major:minor}. */
+  /** The device numbers of all mounted file systems, as {@code major:minor}. */
   public Set<String> devices() {
     return byId.values().stream().map(Mount::device).collect(Collectors.toSet());
   }
 
-  /** What is seen at a mount point: the mount that no other one covers. */
+  /** The mount that is visible at a mount point, because no other mount covers it. */
   public Optional<Mount> at(String point) {
     Set<Integer> covered =
         byId.values().stream()
@@ -207,7 +207,7 @@ public record Mounts(Map<Integer, Mount> byId) {
         .findFirst();
   }
 
-  /** The mount that a path leads to, without its links. */
+  /** The mount that contains a path. Symbolic links are not resolved. */
   public Optional<Mount> above(String path) {
     for (Path point = Path.of(path); point != null; point = point.getParent()) {
       Optional<Mount> mount = at(point.toString());

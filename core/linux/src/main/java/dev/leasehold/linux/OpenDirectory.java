@@ -68,7 +68,7 @@ public final class OpenDirectory implements Closeable {
   private boolean isClosed;
 
   /**
-   * What a name in a directory is. A symbolic link is described itself.
+   * The attributes of a directory entry. For a symbolic link they are those of the link itself.
    *
    * @param mode the type and the permission bits, as in stat(2)
    * @param links how many names the file has
@@ -220,7 +220,7 @@ public final class OpenDirectory implements Closeable {
     String place = at(name);
     int result = call(() -> FileSystemCalls.mkdir(place, OWNER_MAY_ALL));
     if (result == -Errno.EEXIST) {
-      return child(name); // another writer was faster
+      return child(name); // Another writer has created the directory first.
     }
     checked(result, path.resolve(name));
     OpenDirectory child = child(name);
@@ -255,7 +255,7 @@ public final class OpenDirectory implements Closeable {
     }
   }
 
-  // ---- looking ----
+  // ---- reading attributes and names ----
 
   /** The path that the directory had when it was opened, for messages. */
   public Path path() {
@@ -269,7 +269,7 @@ public final class OpenDirectory implements Closeable {
 
   /** The bytes that are free in the file system. */
   public long usableSpace() throws IOException {
-    if (handle().toFile().getTotalSpace() == 0) { // which is how File reports a failure
+    if (handle().toFile().getTotalSpace() == 0) { // File reports a failure as a size of 0.
       throw new FileSystemException(path.toString(), null, "its size is not known");
     }
     return handle().toFile().getUsableSpace();
@@ -482,7 +482,8 @@ public final class OpenDirectory implements Closeable {
     int opened = openName(".", OpenFlags.READ_ONLY | OpenFlags.DIRECTORY, 0);
     int result = FileSystemCalls.fsync(opened);
     FileSystemCalls.close(opened);
-    if (result != -Errno.EINVAL) { // else the file system does not flush directories
+    // EINVAL only means that the file system does not flush directories.
+    if (result != -Errno.EINVAL) {
       checked(result, path);
     }
   }
@@ -554,7 +555,7 @@ public final class OpenDirectory implements Closeable {
     throw new IllegalStateException(task.exceptionNow());
   }
 
-  /** Turns a negative errno into the exception, and the words, that the JDK has for it. */
+  /** Turns a negative errno into the exception, and the message, that the JDK has for it. */
   private static int checked(int result, Path file) throws IOException {
     if (result >= 0) {
       return result;

@@ -137,7 +137,10 @@ public final class PathWalk {
     }
   }
 
-  /** Whoever can replace a directory above a link can replace the link. */
+  /**
+   * Records the users who can replace a link. A user who can replace a directory above the link can
+   * also replace the link.
+   */
   private void noteWhoCanReplace(String link) throws IOException {
     for (int i = 0; i < steps.size(); i++) {
       Step step = steps.get(i);

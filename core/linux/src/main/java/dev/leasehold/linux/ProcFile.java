@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 
-/** What /proc tells of a process. */
+/** Reads information about a process from /proc. */
 public final class ProcFile {
 
   /** For {@link #id}: the real id, of the user who started the process. */
@@ -37,7 +37,7 @@ public final class ProcFile {
   /**
    * What /proc/PID/stat says (proc_pid_stat(5)).
    *
-   * @param fields those behind the name: the first is field 3
+   * @param fields the fields after the process name; the first is field 3
    */
   public record Stat(List<String> fields) {
     private static final long PF_EXITING = 4;
@@ -102,7 +102,7 @@ public final class ProcFile {
     try {
       return Optional.of(Stat.of(process));
     } catch (IOException e) {
-      return Optional.empty(); // ENOENT and ESRCH both mean: gone
+      return Optional.empty(); // ENOENT and ESRCH both mean that the process is gone.
     }
   }
 
@@ -159,7 +159,7 @@ public final class ProcFile {
             .filter(child -> !child.isEmpty())
             .forEach(child -> children.add(Integer.parseInt(child)));
       } catch (IOException e) {
-        if (Files.exists(list)) { // else the thread has ended
+        if (Files.exists(list)) { // If the file is missing, the thread has ended.
           throw e;
         }
       }
@@ -174,7 +174,7 @@ public final class ProcFile {
   }
 
   /**
-   * A user or group id.
+   * Reads a user or group id of a process.
    *
    * @param process its directory in /proc
    * @param line "Uid:" or "Gid:"
@@ -204,7 +204,7 @@ public final class ProcFile {
     return List.of(new String(text, StandardCharsets.UTF_8).split("\n", -1));
   }
 
-  /** Identity of this boot. */
+  /** The id of the current boot. */
   public static String bootId() {
     Path file = Path.of("/proc/sys/kernel/random/boot_id");
     try {

@@ -47,7 +47,8 @@ public final class SeLinux {
   }
 
   /**
-   * @param answer six numbers: first the permissions that are allowed, last the flags
+   * Whether the kernel's answer refuses a permission.
+   *
    * @param permission which bit, from 1
    */
   static boolean refuses(String answer, int permission) {

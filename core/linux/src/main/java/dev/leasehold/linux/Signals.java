@@ -12,8 +12,8 @@ import java.util.function.IntConsumer;
  *
  * <p>The JDK has no supported way to handle a signal, except that these three start the JVM's
  * shutdown, which waits for its hooks. So this is a hook that stays until the process ends by
- * {@link Runtime#halt}. Which signal it was is told by the name of the thread that the JVM started
- * for it, and so are later signals. SIGQUIT cannot be handled: the JVM prints its threads then.
+ * {@link Runtime#halt}. The name of the thread that the JVM starts for a signal tells which signal
+ * it was, also for later signals. SIGQUIT cannot be handled: the JVM prints its threads then.
  */
 public final class Signals {
   private static final int SIGHUP = 1;
@@ -55,7 +55,7 @@ public final class Signals {
     while (true) {
       int number = next();
       if (number == 0 && first) {
-        number = SIGTERM; // a JVM that names its threads otherwise
+        number = SIGTERM; // This JVM names its signal threads differently.
       }
       first = false;
       if (number == 0) {

@@ -6,13 +6,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 
-/** What a path leads to. */
+/** The file that a path leads to. */
 public sealed interface Target {
   record Block(Device device) implements Target {}
 
   record Regular(Device fileSystem, long inode) implements Target {}
 
-  /** Anything else, such as a directory. */
+  /** A file that is neither a regular file nor a block device, such as a directory. */
   record Other(Device fileSystem, long inode) implements Target {}
 
   /**

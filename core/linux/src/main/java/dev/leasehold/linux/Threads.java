@@ -4,7 +4,7 @@ package dev.leasehold.linux;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/** Threads for what may hang in the kernel. They never keep the program from ending. */
+/** Starts threads for work that may hang in the kernel. They never keep the program from ending. */
 public final class Threads {
   private Threads() {}
 

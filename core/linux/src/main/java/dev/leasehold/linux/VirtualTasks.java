@@ -80,7 +80,8 @@ public record VirtualTasks(
   /** Nanoseconds of boot time that are left from now on. */
   private LongSupplier leftOf(Duration duration) {
     long now = clock.bootNanos();
-    long length = Math.max(0, TimeUnit.NANOSECONDS.convert(duration)); // saturated
+    // The conversion saturates instead of overflowing.
+    long length = Math.max(0, TimeUnit.NANOSECONDS.convert(duration));
     long end = now + Math.min(length, Long.MAX_VALUE - now);
     return () -> end - clock.bootNanos();
   }
@@ -108,7 +109,7 @@ public record VirtualTasks(
 
     @Override
     public boolean await(long seen, Duration timeout) {
-      waiters.add(Thread.currentThread()); // before the version is checked
+      waiters.add(Thread.currentThread()); // Register this thread before the version is checked.
       try {
         return Alarms.park(this, leftOf(timeout), () -> version.get() != seen);
       } finally {

@@ -14,7 +14,7 @@ import java.util.function.Consumer;
  */
 public record AreaImage(Geometry geometry, SortedMap<Long, byte[]> pieces) {
 
-  /** Writes the whole area at {@code offset}: pieces and zeros. */
+  /** Writes the whole area at {@code offset}, with zeros between the pieces. */
   public void writeTo(MemorySegment segment, long offset) {
     Bytes.zero(segment, offset, geometry.alignSize());
     pieces.forEach(

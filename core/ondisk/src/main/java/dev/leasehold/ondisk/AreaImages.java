@@ -12,8 +12,8 @@ public final class AreaImages {
 
   /**
    * A lockspace in which no host id was ever used. It is written in two steps, so that an
-   * interrupted initialisation is no lockspace: first {@link #lockspaceFirstStep} over the whole
-   * area, then the first sector of this one.
+   * interrupted initialisation leaves no valid lockspace: first {@link #lockspaceFirstStep} over
+   * the whole area, then the first sector of this one.
    *
    * @param ioTimeout seconds; see {@link LeaderRecord#freshDelta}
    */

@@ -94,7 +94,7 @@ public final class BallotArea {
   }
 
   /**
-   * Whether the owner that the leader record names has given the lease back, and a third host wrote
+   * Whether the owner that the leader record names has released the lease, and a third host wrote
    * the record for it later (docs/spec/algorithms.md 3.2, 3.5).
    */
   public boolean isGivenBack() {
@@ -106,7 +106,7 @@ public final class BallotArea {
         && dblock(owner).provesGivenUp(leader.lver());
   }
 
-  /** Whether a host's dblock was never used; its mode block is not looked at. */
+  /** Whether a host's dblock was never used; its mode block is ignored. */
   public boolean isUnused(long hostId) {
     return Dblock.isUnused(segment, offset(hostId));
   }

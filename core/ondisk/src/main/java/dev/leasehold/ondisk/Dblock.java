@@ -17,13 +17,13 @@ import java.lang.foreign.MemorySegment;
  */
 public record Dblock(
     long mbal, long bal, long inp, long inp2, long inp3, long lver, int checksum, int flags) {
-  /** Bytes of the record. */
+  /** The size of the record in bytes. */
   public static final int SIZE = 56;
 
   /** How many bytes of the record the checksum covers. */
   public static final int CHECKSUM_LENGTH = 48;
 
-  /** The host has given up what it won in this ballot. */
+  /** The flag that says that the host has released what it won in this ballot. */
   public static final int RELEASED = 0x1;
 
   /** A block that was never used: all zero. */
@@ -64,7 +64,7 @@ public record Dblock(
 
   /**
    * Whether the dblock at {@code offset} was never used, without making an object of it: checksum,
-   * mbal, bal, inp and lver are all zero; inp2, inp3 and flags are not looked at (6.4).
+   * mbal, bal, inp and lver are all zero; inp2, inp3 and flags are ignored (6.4).
    */
   public static boolean isUnused(MemorySegment segment, long offset) {
     // mbal first: in a used block it is almost always not zero, and then nothing else is read.
@@ -92,8 +92,8 @@ public record Dblock(
   }
 
   /**
-   * This block under another ballot number, keeping what it proposed: the first write of a further
-   * ballot for the same version as the textbook has it. Flags are clear.
+   * Returns this block with another ballot number and the same proposal. As in textbook Disk Paxos,
+   * this is the first write of a further ballot for the same version. Flags are clear.
    */
   public Dblock withMbal(long newMbal) {
     return new Dblock(newMbal, bal, inp, inp2, inp3, lver, 0, 0).withChecksum();

@@ -11,7 +11,7 @@ package dev.leasehold.ondisk;
  */
 public record DeviceLayout(Name lockspace, Geometry geometry, int slots) {
 
-  /** Bytes of each area. */
+  /** The size of each area in bytes. */
   public static final int AREA = 1 << 20;
 
   /** The most entries that sanlock reads of an index of that size. */
@@ -21,8 +21,8 @@ public record DeviceLayout(Name lockspace, Geometry geometry, int slots) {
   public static final int MOST_SLOTS = 4 * PER_INDEX - 1;
 
   /**
-   * For how many host ids every lease has room. It never changes: a late write could set it back,
-   * and a ballot would miss a host.
+   * The number of host ids that every lease has room for. It never changes, because a late write
+   * could set it back, and a ballot would then miss a host.
    */
   public static final int HOSTS = 250;
 

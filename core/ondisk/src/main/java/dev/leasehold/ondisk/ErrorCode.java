@@ -342,8 +342,8 @@ public enum ErrorCode {
   }
 
   /**
-   * Whether a refused acquisition means that somebody else uses the lease, now; that may change by
-   * itself.
+   * Whether this code means that another holder uses the lease now, so that a later attempt may
+   * succeed.
    */
   public boolean isInUse() {
     return switch (this) {

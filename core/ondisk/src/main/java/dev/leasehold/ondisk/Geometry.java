@@ -93,12 +93,12 @@ public record Geometry(int sectorSize, int alignSize) {
     return FLAG_1M * (alignSize / MIB);
   }
 
-  /** Sectors in the area. */
+  /** The number of sectors in the area. */
   public int sectors() {
     return alignSize / sectorSize;
   }
 
-  /** How many hosts the area has room for; host ids are 1 to this. */
+  /** How many hosts the area has room for; host ids range from 1 to this number. */
   public int maxHosts() {
     return sectorSize == 512 ? 2000 : 250 * (alignSize / MIB);
   }

@@ -51,7 +51,7 @@ public record HolderNote(
     Optional<UUID> guestUuid,
     String hostName,
     String diskPath) {
-  /** Bytes of the record, whatever the sector size. */
+  /** The size of the record in bytes, whatever the sector size. */
   public static final int SIZE = 512;
 
   /** The most bytes of UTF-8 that a holder's name keeps. */

@@ -18,7 +18,7 @@ public final class HostBitmap {
   /** Where in the delta sector the bitmap is. */
   public static final int OFFSET = 256;
 
-  /** Bytes of the bitmap. */
+  /** The size of the bitmap in bytes. */
   public static final int SIZE = 256;
 
   /** The highest host id there is a bit for. No area has room for more than 2000 hosts. */
@@ -74,7 +74,7 @@ public final class HostBitmap {
     return bits.isEmpty();
   }
 
-  /** This set and one more host. */
+  /** Returns this set with one more host. */
   public HostBitmap with(long hostId) {
     return and(of(List.of(hostId)));
   }

@@ -15,8 +15,8 @@ public record HostSector(Dblock dblock, ModeBlock mode) {
   public static final HostSector EMPTY = new HostSector(Dblock.EMPTY, ModeBlock.NONE);
 
   /**
-   * Reads the sector at {@code offset}. Only the named fields are looked at: the rest may hold
-   * left-over memory (docs/spec/ondisk.md 6.7).
+   * Reads the sector at {@code offset}. Only the named fields are read: the rest may hold left-over
+   * memory (docs/spec/ondisk.md 6.7).
    */
   public static HostSector decode(MemorySegment segment, long offset) {
     return new HostSector(

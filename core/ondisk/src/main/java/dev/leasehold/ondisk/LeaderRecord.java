@@ -42,7 +42,7 @@ public record LeaderRecord(
     long writeId,
     long writeGeneration,
     long writeTimestamp) {
-  /** Bytes of the record. */
+  /** The size of the record in bytes. */
   public static final int SIZE = 200;
 
   /** How many bytes of the record the checksum covers. */
@@ -291,7 +291,7 @@ public record LeaderRecord(
   }
 
   /**
-   * Checks a delta lease in the order of docs/spec/ondisk.md 5.7. The sizes are not looked at.
+   * Checks a delta lease in the order of docs/spec/ondisk.md 5.7. The sizes are not checked.
    *
    * @param space the lockspace expected; an empty name skips that check
    * @throws LeaseException LEADER_MAGIC, LEADER_VERSION (also for unknown flags), LEADER_LOCKSPACE,
@@ -376,9 +376,10 @@ public record LeaderRecord(
   }
 
   /**
-   * A join: this delta lease taken by a host, with the next generation (5.3). The bitmap of the
-   * sector is to be written as zero. In Leasehold's format the terms of the former owner are
-   * dropped, and the record is a {@link #isClaim claim}, unless compare-and-write excludes a rival.
+   * Returns the record that a join writes: this delta lease, taken by a host with the next
+   * generation (5.3). The bitmap of the sector is to be written as zero. In Leasehold's format the
+   * terms of the former owner are dropped, and the record is a {@link #isClaim claim}, unless
+   * compare-and-write excludes a rival.
    *
    * @param ownerName see {@link Name#ofOwner}; the whole field is replaced (11.10)
    * @param now CLOCK_MONOTONIC seconds; a clock at 0 is stored as 1, since 0 means free
@@ -460,8 +461,8 @@ public record LeaderRecord(
   }
 
   /**
-   * A leave: this delta lease, the last one that this host wrote, set free (5.3). The bitmap of the
-   * sector is to be written as zero.
+   * Returns the record that a host writes when it leaves: its last delta lease, set free (5.3). The
+   * bitmap of the sector is to be written as zero.
    */
   public LeaderRecord deltaReleased() {
     return toBuilder().timestamp(0).build();

@@ -6,11 +6,14 @@ package dev.leasehold.ondisk;
  * the version that it has, whoever writes to it.
  */
 public enum LeaseFormat {
-  /** 3.4 and 6.4: what every host can read. */
+  /** Versions 3.4 and 6.4, which every host can read. */
   SANLOCK_3(LeaderRecord.DELTA_VERSION, LeaderRecord.PAXOS_VERSION, 0),
-  /** 5.0 and 7.0: refused by hosts with sanlock 3. */
+  /** Versions 5.0 and 7.0, which hosts with sanlock 3 refuse. */
   SANLOCK_5(0x00050000, 0x00070000, 0),
-  /** 5.0 and 7.0 for devices with SCSI COMPARE AND WRITE, which the area needs from then on. */
+  /**
+   * Versions 5.0 and 7.0 for devices with SCSI COMPARE AND WRITE, which the area needs from then
+   * on.
+   */
   COMPARE_AND_WRITE(0x00050000, 0x00070000, LeaderRecord.COMPARE_AND_WRITE);
 
   private final int delta;

@@ -59,7 +59,7 @@ public record LockspaceIdentity(UUID id, long madeAt) {
         .map(id -> new LockspaceIdentity(id, made));
   }
 
-  /** Whether nothing is there, so that a record may be written. */
+  /** Whether the bytes of the record are all zero, so that a record may be written. */
   public static boolean isVacant(MemorySegment segment, long offset) {
     return segment.asSlice(offset, SIZE).mismatch(MemorySegment.ofArray(new byte[SIZE])) < 0;
   }

@@ -10,13 +10,13 @@ import java.lang.foreign.MemorySegment;
  * @param generation the host's generation when it took the lease
  */
 public record ModeBlock(int flags, long generation) {
-  /** Bytes of the record. */
+  /** The size of the record in bytes. */
   public static final int SIZE = 16;
 
   /** Set when the host holds the lease shared. */
   public static final int SHARED = 0x1;
 
-  /** Not shared. */
+  /** The block of a host that does not share the lease. */
   public static final ModeBlock NONE = new ModeBlock(0, 0);
 
   /** The block of a host that takes the lease shared. */

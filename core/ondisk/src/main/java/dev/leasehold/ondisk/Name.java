@@ -18,7 +18,7 @@ import java.util.Arrays;
  * is what every check of an expected name wants. Immutable.
  */
 public final class Name {
-  /** Bytes of the field. */
+  /** The size of the field in bytes. */
   public static final int SIZE = 48;
 
   /** The name without characters: 48 NUL bytes. */

@@ -12,7 +12,7 @@ import java.lang.foreign.MemorySegment;
  * @param forceMode {@link #NONE}, {@link #FORCE} or {@link #GRACEFUL}; other values are kept
  */
 public record RequestRecord(int magic, int version, long lver, int forceMode) {
-  /** Bytes of the record. */
+  /** The size of the record in bytes. */
   public static final int SIZE = 24;
 
   /** First four bytes of every request record. */

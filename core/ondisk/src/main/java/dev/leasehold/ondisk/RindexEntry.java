@@ -10,7 +10,7 @@ import java.lang.foreign.MemorySegment;
  *     number instead
  */
 public record RindexEntry(long resOffset, int flags, int unused, Name name) {
-  /** Bytes of the record. */
+  /** The size of the record in bytes. */
   public static final int SIZE = 64;
 
   /** A free entry: all zero. */
@@ -40,7 +40,7 @@ public record RindexEntry(long resOffset, int flags, int unused, Name name) {
     name.encode(segment, offset + NAME);
   }
 
-  /** Whether the entry is free: no offset and no name; the other fields are not looked at. */
+  /** Whether the entry is free: no offset and no name; the other fields are ignored. */
   public boolean isFree() {
     return resOffset == 0 && name.isEmpty();
   }

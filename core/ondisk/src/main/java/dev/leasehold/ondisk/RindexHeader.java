@@ -20,7 +20,7 @@ public record RindexHeader(
     int unused,
     long rxOffset,
     Name lockspaceName) {
-  /** Bytes of the record. */
+  /** The size of the record in bytes. */
   public static final int SIZE = 80;
 
   /** First four bytes of every resource index. */

@@ -6,7 +6,7 @@ import java.util.function.Supplier;
 
 /**
  * An open file or block device that holds lease areas: reads and writes of whole sectors, each with
- * a deadline, past every cache (direct, synchronous).
+ * a deadline, bypassing every cache (direct, synchronous I/O).
  *
  * <p>Guarantees: a {@code Done} write is on stable storage before the call returns. A read that
  * starts after that, on any host, sees it. Transfers of one sector are atomic as far as the storage
@@ -50,7 +50,7 @@ public interface BlockStore extends AutoCloseable {
   Block block(int length);
 
   /**
-   * Reads {@code into.length()} bytes.
+   * Reads {@code into.length()} bytes into the block.
    *
    * @param offset bytes from the start, a multiple of the sector size
    */

@@ -45,12 +45,12 @@ public record NewFile(
     }
   }
 
-  /** A file that is one area. */
+  /** Describes a file that consists of one area. */
   public static NewFile of(AreaImage image, int mode, OptionalInt uid, OptionalInt gid) {
     return new NewFile(image.geometry().alignSize(), image.pieces(), mode, uid, gid);
   }
 
-  /** A file of one area, with mode 0600. */
+  /** Describes a file that consists of one area, with mode 0600. */
   public static NewFile of(AreaImage image) {
     return of(image, OWNER_ONLY, OptionalInt.empty(), OptionalInt.empty());
   }

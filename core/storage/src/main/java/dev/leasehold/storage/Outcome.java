@@ -11,13 +11,13 @@ public sealed interface Outcome {
 
   /** All bytes were transferred; a write is on stable storage. */
   record Done() implements Outcome {
-    /** The only value needed. */
+    /** The shared instance. */
     public static final Done DONE = new Done();
   }
 
   /**
-   * The transfer ended without effect that may be relied on. A failed write may have changed the
-   * sector or not, but it will not change it later.
+   * The transfer failed. A failed write may have changed the sector or not, but it will not change
+   * it later.
    *
    * @param errno Linux error number, positive; {@link #SHORT} for a short transfer
    * @param operation what was tried, for messages, e.g. "read of 512 bytes at 1024"

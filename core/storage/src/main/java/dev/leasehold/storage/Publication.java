@@ -3,7 +3,7 @@ package dev.leasehold.storage;
 
 import java.util.function.BooleanSupplier;
 
-/** What became of {@link Storage#publish}. */
+/** The outcome of {@link Storage#publish}. */
 public sealed interface Publication {
 
   /**
@@ -32,7 +32,8 @@ public sealed interface Publication {
    */
   record Unknown(BooleanSupplier underWay) implements Publication {
     /**
-     * An unknown outcome on which the kernel no longer works; what the server received shows soon.
+     * Returns an unknown outcome whose request the kernel has stopped working on. If the server
+     * received the request, the file appears soon.
      */
     public static Unknown ended() {
       return new Unknown(() -> false);

@@ -14,8 +14,8 @@ import java.util.Objects;
 import java.util.stream.Stream;
 
 /**
- * Why something failed, for people who do not know Java: the JDK's own messages are often the path
- * alone, or the name of a class.
+ * Explains exceptions to people who do not know Java. The JDK's own messages are often only a path,
+ * or the name of a class.
  */
 public final class Reason {
   private static final String OURS = "dev.leasehold.";

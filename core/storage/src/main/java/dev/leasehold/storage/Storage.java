@@ -28,9 +28,9 @@ public interface Storage {
   BlockStore openReadOnly(String path, Duration timeout) throws StorageException;
 
   /**
-   * Makes a file appear under {@code path} complete or not at all: content and allocation first,
-   * then the name, only if it is free. With {@link Publication.Created} content and name are on
-   * stable storage.
+   * Creates a file atomically under {@code path}. The content is written and allocated first, and
+   * then the file gets its name, unless that name is taken. With {@link Publication.Created}
+   * content and name are on stable storage.
    */
   Publication publish(String path, NewFile file, Duration timeout);
 
@@ -43,8 +43,8 @@ public interface Storage {
   boolean unlink(String path, BlockStore expected, Duration timeout) throws StorageException;
 
   /**
-   * Whether {@code path} still leads to the file that {@code store} has open: it may have been
-   * cleaned up, and made anew, since.
+   * Whether {@code path} still leads to the file that {@code store} has open: the file may have
+   * been removed and recreated since it was opened.
    *
    * @throws StorageException on a failure other than "no such file"
    */

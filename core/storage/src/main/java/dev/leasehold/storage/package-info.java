@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * The port through which sectors are read and written with a deadline, and the life of a lease
- * file.
+ * The port that reads and writes sectors with a deadline, and that creates and removes lease files.
  *
- * <p>It knows input and output only: no lease algorithm, no host, no holder. The native calls
- * behind the port are in {@code dev.leasehold.linux}.
+ * <p>This package does only I/O, and knows nothing of lease algorithms, hosts or holders. The
+ * native calls behind the port are in {@code dev.leasehold.linux}.
  */
 @NullMarked
 package dev.leasehold.storage;

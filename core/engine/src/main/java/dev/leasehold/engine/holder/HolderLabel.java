@@ -5,7 +5,7 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * What a holder calls itself: for status, for messages, and for the note that other hosts read.
+ * The name of a holder, for status, for messages, and for the note that other hosts read.
  *
  * @param name a guest's name, else a command; may be empty
  * @param guest whether it is a guest
@@ -14,27 +14,27 @@ import java.util.UUID;
 public record HolderLabel(String name, boolean guest, Optional<UUID> guestUuid) {
   private static final String GUEST = "guest ";
 
-  /** A process that says nothing about itself. */
+  /** The label of a process that has not given a name. */
   public static final HolderLabel NONE = command("");
 
-  /** A process that is no guest. */
+  /** Creates the label of a process that is not a guest. */
   public static HolderLabel command(String command) {
     return new HolderLabel(command, false, Optional.empty());
   }
 
-  /** A virtual machine. */
+  /** Creates the label of a guest. */
   public static HolderLabel guest(String name, Optional<UUID> uuid) {
     return new HolderLabel(name, true, uuid);
   }
 
-  /** Reads what {@link #inWords} has written. */
+  /** Parses the result of {@link #inWords}. */
   public static HolderLabel ofWords(String words) {
     return words.startsWith(GUEST)
         ? guest(words.substring(GUEST.length()), Optional.empty())
         : command(words);
   }
 
-  /** For example {@code guest web1}; empty if it has no name. */
+  /** The label as text, for example {@code guest web1}; empty if the holder has no name. */
   public String inWords() {
     return guest && !name.isEmpty() ? GUEST + name : name;
   }

@@ -5,13 +5,14 @@ import dev.leasehold.engine.port.Processes.ProcessId;
 import java.util.Optional;
 
 /**
- * One registration as it was at one moment, for status and for resuming after a restart.
+ * A snapshot of one registration, for status and for resuming after a restart.
  *
- * @param ended its process or connection has ended; it stays until its running command is done
- * @param commandActive a command is running for it
- * @param killAttempts how often it was signalled or its kill program run; 0 when it is not being
- *     killed
- * @param memo what the server of its socket must know to serve it again after a restart
+ * @param ended whether its process or connection has ended; the registration stays until its
+ *     running command is done
+ * @param commandActive whether a command is running for the holder
+ * @param killAttempts how often the holder was signalled or its kill program was run; 0 if it is
+ *     not being killed
+ * @param memo what the socket server needs to serve the holder again after a restart
  */
 public record HolderSnapshot(
     HolderId id,

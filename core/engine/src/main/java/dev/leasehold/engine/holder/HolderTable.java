@@ -13,9 +13,9 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * The registrations. A registration is bound to one process by its pidfd, so that a later process
- * with the same pid is never taken for it, and it can be the target of one command at a time
- * (docs/spec/algorithms.md 5.1).
+ * The table of registered holders. A registration is bound to one process by its pidfd, so that a
+ * later process with the same pid is never taken for it, and it can be the target of one command at
+ * a time (docs/spec/algorithms.md 5.1).
  *
  * <p>Thread-safe: guarded by a lock that is shared with the resources, so that both can be seen at
  * one moment. No port is called with the lock held.
@@ -40,7 +40,7 @@ public final class HolderTable {
   /**
    * Registers a live process.
    *
-   * @param onExit told once if the process ends, when its end is the end of the registration
+   * @param onExit called once when the process exits, if that exit ends the registration
    * @throws LeaseException EINVAL pid not positive; ESRCH no such process
    */
   public HolderId register(int pid, Lifetime lifetime, HolderLabel label, Consumer<HolderId> onExit)
@@ -98,7 +98,7 @@ public final class HolderTable {
     }
   }
 
-  /** All registrations by number. */
+  /** All registrations, sorted by number. */
   public List<HolderSnapshot> all() {
     synchronized (lock) {
       return holders.values().stream().map(Holder::snapshot).toList();
@@ -199,7 +199,7 @@ public final class HolderTable {
   }
 
   /**
-   * Whether a command could begin now, without beginning one.
+   * Checks that a command could begin now, without beginning one.
    *
    * @throws LeaseException ESRCH, ESTALE, EBUSY
    */

@@ -2,7 +2,7 @@
 package dev.leasehold.engine.holder;
 
 /**
- * What a holder asked not to be done to it (docs/spec/algorithms.md 5.1, 4.6).
+ * The messages and signals that a holder has asked to be spared (docs/spec/algorithms.md 5.1, 4.6).
  *
  * @param all its connection takes no further message; kept here for status, enforced by the server
  * @param sigkill SIGTERM is sent where SIGKILL would be
@@ -19,8 +19,8 @@ public record Restrictions(boolean all, boolean sigkill, boolean sigterm) {
   public static final int SIGTERM = 15;
 
   /**
-   * The signal to send instead of {@code signal}. With both restricted a SIGKILL stays one: the two
-   * rules are applied one after the other (docs/spec/algorithms.md 4.6).
+   * The signal to send instead of {@code signal}. If both are restricted, SIGKILL stays SIGKILL:
+   * the two rules are applied one after the other (docs/spec/algorithms.md 4.6).
    */
   public int substitute(int signal) {
     int first = signal == SIGKILL && sigkill ? SIGTERM : signal;

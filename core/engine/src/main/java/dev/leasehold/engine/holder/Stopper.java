@@ -42,7 +42,8 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
    *
    * @param graceful true to run the holder's kill program (once) or send SIGTERM, false to send
    *     SIGKILL; the holder's restrictions apply
-   * @return empty if it was not yet time, or too often tried, or the holder has ended
+   * @return empty if the next step is not due yet, the attempts are used up, or the holder has
+   *     ended
    */
   public Optional<Step> step(HolderId id, boolean graceful) {
     long now = clock.bootNanos();
@@ -147,7 +148,7 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
         writes -> killed || (!writes.mayLandOn().isEmpty() && writes.mustBeAwaited()));
   }
 
-  /** A holder that has given up all its leases is no longer to be stopped (4.6). */
+  /** Stops the attempts to kill a holder that has given up all its leases (4.6). */
   public void cancelStop(HolderId id) {
     synchronized (table.lock()) {
       table.find(id).ifPresent(Holder::cancelStop);

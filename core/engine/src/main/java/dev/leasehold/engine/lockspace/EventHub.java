@@ -19,7 +19,7 @@ final class EventHub {
   /** The most subscriptions of one lockspace, as in sanlock. */
   static final int PLACES = 32;
 
-  /** Events that wait for a subscriber before it counts as too slow. */
+  /** The most events that are queued for a subscriber before it counts as too slow. */
   static final int QUEUE = 1024;
 
   private final Tasks tasks;

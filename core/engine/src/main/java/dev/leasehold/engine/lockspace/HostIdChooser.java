@@ -96,7 +96,8 @@ final class HostIdChooser {
             .toList();
     Optional<Slot> ours = open.stream().filter(slot -> slot.use() == Use.OURS).findFirst();
     if (ours.isPresent()) {
-      return OptionalLong.of(ours.get().hostId()); // else other hosts take that id for a dead host
+      // Otherwise other hosts would take that id for a dead host.
+      return OptionalLong.of(ours.get().hostId());
     }
     List<Long> candidates =
         open.stream()
@@ -142,7 +143,8 @@ final class HostIdChooser {
       }
     }
     if (stale.isEmpty()) {
-      return claims.stream().mapToLong(Long::longValue).findFirst(); // these take the longest time
+      // A claim comes last, because taking it over takes the longest time.
+      return claims.stream().mapToLong(Long::longValue).findFirst();
     }
     long preferred = choice.preferred().orElse(0);
     return OptionalLong.of(stale.contains(preferred) ? preferred : stale.getFirst());

@@ -20,10 +20,10 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * Joins a lockspace with a host id that is found on the way. Ids that are held are considered only
- * when none is free that leases have room for: first the area is watched for as long as any live
- * host needs to renew, then an id that did not change is taken over by the ordinary join, with its
- * long wait (docs/decisions/0032-which-host-id-is-taken.md).
+ * Joins a lockspace with a host id that is chosen automatically. Ids that are held are considered
+ * only when none is free that leases have room for: first the area is watched for as long as any
+ * live host needs to renew, then an id that did not change is taken over by the ordinary join, with
+ * its long wait (docs/decisions/0032-which-host-id-is-taken.md).
  */
 final class HostIdSearch {
 

@@ -61,7 +61,7 @@ final class HostLease {
     return hold;
   }
 
-  /** Boot-time nanoseconds at which the lease runs out unless it is renewed. */
+  /** Boot-time nanoseconds at which the lease expires unless it is renewed. */
   synchronized long expiresAt() {
     return term.runsOut() - missedNanos;
   }
@@ -252,11 +252,11 @@ final class HostLease {
   }
 
   /**
-   * Until when holders may stop in good order: 8N and the graceful period after the last success. A
-   * renewal that succeeds after the loss moves it forward (docs/spec/algorithms.md 1.2), but only
-   * if other hosts had not been free to take the leases before it; and not for ever, or a holder
-   * that will not stop would keep the lockspace from being joined again: 8N and the graceful period
-   * after the loss at the latest.
+   * The time until which holders may stop cleanly: 8N plus the graceful period after the last
+   * successful renewal. A renewal that succeeds after the loss moves this time forward
+   * (docs/spec/algorithms.md 1.2), but only if other hosts had not been free to take the leases
+   * before that renewal. The time is never later than 8N plus the graceful period after the loss,
+   * because a holder that does not stop would otherwise keep the lockspace from being joined again.
    *
    * @param gracePeriod g in seconds
    * @return boot-time nanoseconds; already past if there is no time left

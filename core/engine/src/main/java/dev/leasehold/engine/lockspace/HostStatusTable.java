@@ -108,7 +108,7 @@ final class HostStatusTable {
           examine |= entry.acceptRequest(ended, requestIntervalNanos);
         }
       } else if (!entry.everUsed() && entry.trusted()) {
-        hosts.remove(host); // most of an area was never used: not worth keeping
+        hosts.remove(host); // Most records of an area were never used, and are not worth keeping.
       }
     }
     if (!looked) {
@@ -168,7 +168,10 @@ final class HostStatusTable {
     return looked;
   }
 
-  /** For the lease algorithms: empty while there is nothing reliable to say about that host. */
+  /**
+   * The state of a host for the lease algorithms; empty while nothing reliable is known about that
+   * host.
+   */
   synchronized Optional<HostSighting> sighting(long hostId) {
     if (!looked || !geometry.isHostId(hostId)) {
       return Optional.empty();

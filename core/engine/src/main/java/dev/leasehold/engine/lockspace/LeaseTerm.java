@@ -32,10 +32,10 @@ import java.util.TreeMap;
 final class LeaseTerm implements RenewalTerms {
   private static final long SECOND = 1_000_000_000L;
 
-  /** The credit from a farewell. */
+  /** The credit that a witness's farewell gives: it has no end. */
   private static final long FOR_GOOD = Long.MAX_VALUE;
 
-  /** Answers are accepted to so many of the latest rounds of questions. */
+  /** The number of most recent rounds of questions to which answers are accepted. */
   private static final int OPEN_ROUNDS = 8;
 
   /**
@@ -59,7 +59,10 @@ final class LeaseTerm implements RenewalTerms {
   /** The strictest terms of all records that may be on the disk; empty if one may have none. */
   private Optional<OutageTerms> counted = Optional.empty();
 
-  /** Empty while the record is to stay as it is found. */
+  /**
+   * How the next renewals are to be written; empty while the record is to keep the format and terms
+   * that it has.
+   */
   private Optional<Offer> offer = Optional.empty();
 
   /**
@@ -237,7 +240,7 @@ final class LeaseTerm implements RenewalTerms {
     return counted;
   }
 
-  /** For how long a renewal is good by itself. */
+  /** How long a renewal keeps the lease valid without any promise. */
   synchronized Duration shortTime() {
     return goodFor(counted);
   }

@@ -90,7 +90,8 @@ final class Lockspace {
   }
 
   /**
-   * How long a notification bit stays set; also the least time between accepted requests of a host.
+   * How long a notification bit stays set. This is also the minimum time between two accepted
+   * requests of a host.
    */
   Duration tellsFor() {
     int configured = services.config().get(Setting.SET_BITMAP);

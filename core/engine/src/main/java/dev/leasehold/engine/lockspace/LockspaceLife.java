@@ -28,7 +28,7 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * The task of one lockspace: joins, renews until told to stop, gives the host id back
+ * The task of one lockspace: joins, renews until told to stop, releases the host id
  * (docs/spec/algorithms.md 4.2, 2.2 to 2.4). Whether the lockspace is lost is judged by {@link
  * LockspaceMonitor} on a task of its own, so that a transfer which hangs here delays nothing there.
  */
@@ -187,10 +187,11 @@ final class LockspaceLife {
     }
   }
 
-  // Whoever waits for the end of the join or of the removal gets the answer now. But the lockspace
-  // stays on the removing list until no write to our record is in flight any more, however long
-  // that takes: landing after the next join, it would set the record back to an older generation,
-  // and the join after that would use a generation for the second time.
+  // A caller that waits for the end of the join or of the removal gets the answer now. But the
+  // lockspace stays on the removing list until no write to our record is in flight any more,
+  // however long that takes: if such a write landed after the next join, it would set the record
+  // back to an older generation, and the join after that would use a generation for the second
+  // time.
   private void settle(BlockStore store, Optional<LeaseException> failure) {
     if (store.unsettledWrites() == 0) {
       return;
@@ -370,7 +371,7 @@ final class LockspaceLife {
     }
   }
 
-  /** Something that reads, with a deadline. */
+  /** A read operation with a deadline. */
   @FunctionalInterface
   private interface Read<T> {
     T get(Duration timeout) throws LeaseException;

@@ -59,7 +59,9 @@ public final class LockspaceManager implements Lockspaces {
   private final Services services;
   private final LockspaceTable table;
 
-  /** Joins that look for a host id: between two tries their lockspace is on no list. */
+  /**
+   * The joins that are searching for a host id. Between two tries, their lockspace is on no list.
+   */
   private final List<HostIdSearch> searches = new ArrayList<>();
 
   /**
@@ -150,7 +152,8 @@ public final class LockspaceManager implements Lockspaces {
   LockspaceView join(LockspaceSpec spec, JoinOptions options, StopSwitch search)
       throws LeaseException {
     Lockspace lockspace = start(spec, options);
-    // Whoever called the search off may have looked for the lockspace just before.
+    // The caller that cancelled the search may have looked for the lockspace just before it was
+    // added.
     if (search.calledOff()) {
       lockspace.leave(LossReason.REMOVED);
     }
@@ -294,7 +297,7 @@ public final class LockspaceManager implements Lockspaces {
         }
       } catch (LeaseException e) {
         if (e.code() == ErrorCode.WRONG_GENERATION) {
-          return; // it has joined again since
+          return; // The host has joined again since.
         }
       }
     }

@@ -10,8 +10,8 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Watches over one joined lockspace on a task of its own, which does no I/O: whether its host lease
- * is still good, and if not, that its holders are stopped before it is let go
+ * Monitors one joined lockspace on a task of its own, which does no I/O. It checks that the host
+ * lease is still valid, and otherwise stops the holders before the lockspace is left
  * (docs/spec/algorithms.md 4.3, 4.6).
  */
 final class LockspaceMonitor {
@@ -114,7 +114,7 @@ final class LockspaceMonitor {
     return nextAlarm;
   }
 
-  /** One step of recovery; true when nobody uses the lockspace any more. */
+  /** Runs one step of recovery, and returns true when nobody uses the lockspace any more. */
   private boolean recover(Loss loss) {
     announce(loss);
     if (inUse()) {
@@ -124,7 +124,7 @@ final class LockspaceMonitor {
       return false;
     }
     lateWrites.over();
-    // In this order: the task that joined gives the host id back and closes the watchdog's
+    // The order matters: the task that joined releases the host id and closes the watchdog's
     // connection as soon as it is told to stop, so the watchdog must be disarmed by then (6.3).
     disarm();
     table.toRemoving(lockspace);
@@ -179,8 +179,8 @@ final class LockspaceMonitor {
     int half = services.config().get(Setting.WATCHDOG_FIRE_TIMEOUT) / 2;
     return switch (loss.reason()) {
       case EXPIRED, CORRUPT, REPLACED -> lease.graceEnds(Math.min(grace, half));
-      // Whoever asks to leave wants no graceful phase (4.6); only an embedded holder, which would
-      // be the caller itself, is given the time to let go.
+      // A request to leave skips the graceful phase (4.6). Only an embedded holder, which would be
+      // the caller itself, gets time to release its leases.
       case REMOVED, SHUTDOWN ->
           tellOnly ? loss.atBootNanos() + Duration.ofSeconds(grace).toNanos() : loss.atBootNanos();
     };

@@ -71,7 +71,8 @@ public final class LockspaceTable implements LockspaceDirectory {
    */
   synchronized void notGivenBack(Lockspace lockspace) {
     LockspaceView last = lockspace.view();
-    if (last.corruptResult().isEmpty()) { // else another host writes there, perhaps with our name
+    // Otherwise another host writes to that record, perhaps under our name.
+    if (last.corruptResult().isEmpty()) {
       left.put(lockspace.spec().withHostId(0), Resumption.Joined.of(last, "", List.of()));
     }
   }
@@ -117,8 +118,8 @@ public final class LockspaceTable implements LockspaceDirectory {
   }
 
   /**
-   * Adds the record that this host has left in the lockspace as predecessor, so that the join
-   * returns to it.
+   * Returns the options with the record that this host has left in the lockspace as their
+   * predecessor, so that the join reuses that record.
    */
   synchronized JoinOptions knowing(LockspaceSpec spec, JoinOptions options) {
     Resumption.Joined last = left.get(spec.withHostId(0));
@@ -286,13 +287,13 @@ public final class LockspaceTable implements LockspaceDirectory {
     changed.raise();
   }
 
-  /** Accepts no lockspace any more, if there is none now. */
+  /** Stops accepting lockspaces if there is none now. */
   synchronized boolean closeIfEmpty() {
     closed |= expected.isEmpty() && lockspaces.isEmpty();
     return closed;
   }
 
-  /** Accepts no lockspace any more, and asks to leave all there are. */
+  /** Stops accepting lockspaces, and asks all existing ones to be left. */
   void close(LossReason reason) {
     List<Lockspace> leaving;
     synchronized (this) {

@@ -10,6 +10,6 @@ import dev.leasehold.engine.LossReason;
  * @param words the reason as a message
  * @param atBootNanos when the loss was detected
  * @param leasesMayBeTaken whether another host may have taken our leases already, so that holders
- *     get no time to stop in good order
+ *     get no time to stop cleanly
  */
 record Loss(LossReason reason, String words, long atBootNanos, boolean leasesMayBeTaken) {}

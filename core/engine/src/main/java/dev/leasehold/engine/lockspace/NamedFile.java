@@ -51,7 +51,7 @@ final class NamedFile {
     HERE,
     NOWHERE,
     ELSEWHERE,
-    /** The storage did not say. */
+    /** The storage gave no answer. */
     UNKNOWN
   }
 
@@ -162,7 +162,8 @@ final class NamedFile {
   /**
    * Checks the path now.
    *
-   * @throws LeaseException ENOSPC if the file is not there; AIO_TIMEOUT if the storage does not say
+   * @throws LeaseException ENOSPC if the file is not there; AIO_TIMEOUT if the storage does not
+   *     answer
    */
   void lookAndEnsureThere() throws LeaseException {
     PathTarget place = look(timing.io());

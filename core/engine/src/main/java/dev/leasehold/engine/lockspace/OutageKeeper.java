@@ -59,7 +59,7 @@ final class OutageKeeper {
 
   private static final Duration URGENT_ROUND = Duration.ofSeconds(1);
 
-  /** A witness counts as not answering after so many rounds without an answer. */
+  /** The number of unanswered rounds after which a witness counts as unresponsive. */
   private static final int MISSED_ROUNDS = 4;
 
   /** A renewal waits this long for the notes, so that it can name a new member at once. */
@@ -95,14 +95,15 @@ final class OutageKeeper {
   private volatile long answersUntil = Long.MAX_VALUE;
 
   /**
-   * When a host last asked whose renewal was overdue, and which therefore cannot read the storage.
+   * The last time at which a question came from a host whose renewal was overdue, and which
+   * therefore cannot read the storage.
    */
   private volatile long overdueAskerAt = Long.MIN_VALUE;
 
   /** When each host has last asked. It relies on this host, even if this host names no witness. */
   private final Map<Long, Long> askedAt = new ConcurrentHashMap<>();
 
-  /** Whether this host has begun to give its host id back, or has given that up. */
+  /** Whether this host has begun to release its host id, or has abandoned the release. */
   private volatile boolean isGoing;
 
   /** By how many generations the notes of this machine's last membership precede this one. */
@@ -147,7 +148,10 @@ final class OutageKeeper {
     }
   }
 
-  /** Takes a read of the area by a renewal, which the table of hosts has evaluated already. */
+  /**
+   * Processes the lockspace area that a renewal has read. The table of hosts has already evaluated
+   * it.
+   */
   void look(MemorySegment area, HostStatusTable hosts) {
     readFormat(area, hosts.geometry());
     hasLooked = true;
@@ -231,10 +235,10 @@ final class OutageKeeper {
   }
 
   /**
-   * Stays until the other hosts have asked, and so have their farewells. They need those even if
-   * the host id is given back, because an outage may begin before they have read that. In an outage
-   * this host stays for two questions. A host that has renewed later than this one is not overdue
-   * yet, and still asks at the calm pace.
+   * Waits until the other hosts have asked, and so have received their farewells. They need the
+   * farewells even if the host id is released, because an outage may begin before they have read
+   * that. In an outage this host stays for two questions. A host that has renewed later than this
+   * one is not overdue yet, and still asks at the calm pace.
    */
   void sayFarewell(boolean isReleased) {
     isGoing = true;
@@ -488,8 +492,8 @@ final class OutageKeeper {
   }
 
   /**
-   * Finds out whom this host must doubt. Its notes tell that if no other machine has had the host
-   * id since they were written.
+   * Finds out which hosts this host must doubt. Its notes name them, provided that no other machine
+   * has had the host id since they were written.
    *
    * @return false if that cannot be known before the area is read
    */
@@ -507,7 +511,7 @@ final class OutageKeeper {
       }
       witness.doubt(notes.get().doubted());
     } else if (own.generation() == 1 && lockspace.options().former().isEmpty()) {
-      witness.doubt(Set.of()); // nobody has had this host id before
+      witness.doubt(Set.of()); // Nobody has had this host id before.
     } else if (hasLooked) {
       witness.doubt(
           others()

@@ -9,7 +9,7 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
 import java.util.Optional;
 
-/** Passes what a program says about outages to the lockspace that it concerns. Thread-safe. */
+/** Forwards each call about outages to the lockspace that it concerns. Thread-safe. */
 record OutageManager(Services services, LockspaceTable table) implements Outages {
   @Override
   public void use(Name lockspace, String path, OutagePort port) {

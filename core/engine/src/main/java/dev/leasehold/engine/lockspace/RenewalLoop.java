@@ -33,10 +33,11 @@ record RenewalLoop(
   }
 
   void run() {
-    // A resumed lease is renewed at once. That read also shows its age, and which hosts are alive.
+    // A resumed lease is renewed at once. The read of that renewal also shows the lease's age, and
+    // which hosts are alive.
     boolean go = !membership.table().looked() || awaitDue();
     while (go) {
-      // A pause may have ended just now: the first thing is to see whether the lease still holds.
+      // This process may have been paused until now, so first check that the lease is still valid.
       lease().check();
       attempt();
       go = awaitDue();
@@ -114,7 +115,7 @@ record RenewalLoop(
     // Do this before the renewal is written, after which the lease would look good again.
     lease().missed(look.missed());
     if (!look.missed().isZero()) {
-      lockspace.changed().raise(); // the lease runs out earlier than its monitor knows
+      lockspace.changed().raise(); // The lease expires earlier than its monitor knows.
     }
     lockspace.outages().look(area, membership.table());
     for (HostView host : look.changed()) {

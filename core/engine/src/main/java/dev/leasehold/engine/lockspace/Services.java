@@ -15,7 +15,7 @@ import java.time.Duration;
 import java.util.function.Consumer;
 
 /**
- * What every lockspace of an engine uses.
+ * The services that all lockspaces of an engine share.
  *
  * @param holders finds and stops the holders
  */

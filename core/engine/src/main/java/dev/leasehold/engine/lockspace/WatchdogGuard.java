@@ -19,7 +19,7 @@ final class WatchdogGuard {
   }
 
   /**
-   * Arms until {@code expireSeconds}, unless cleared.
+   * Arms the watchdog test until {@code expireSeconds}, unless the test was cleared.
    *
    * @param timestamp CLOCK_MONOTONIC seconds as on disk: never "now" (docs/spec/algorithms.md 6.3)
    */
@@ -33,7 +33,9 @@ final class WatchdogGuard {
     }
   }
 
-  /** Disarms for good: nobody uses the lockspace any more. May be repeated. */
+  /**
+   * Disarms the watchdog test permanently, because nobody uses the lockspace any more. Idempotent.
+   */
   void clear() throws WatchdogException {
     cleared = true;
     test.clear();

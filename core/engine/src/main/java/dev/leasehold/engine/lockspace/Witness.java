@@ -34,7 +34,10 @@ final class Witness implements Promises {
   /** A question may seem this much older than it is, since timestamps are whole seconds. */
   private static final Duration SLACK = Duration.ofSeconds(5);
 
-  /** One renewal may have been under way when a farewell was given. The second one has ended it. */
+  /**
+   * One renewal may have been in flight when a farewell was given, so only the second renewal is
+   * certain to have ended the farewell.
+   */
   private static final int RENEWALS_THAT_END_DOUBT = 2;
 
   /**
@@ -83,7 +86,7 @@ final class Witness implements Promises {
   /** The hosts that are due a farewell. They stay doubted for as long as this membership lasts. */
   private final Set<Long> parting = new TreeSet<>();
 
-  /** The hosts that the notes on this host's own disk doubt, and will go on doubting. */
+  /** The hosts that the notes on this host's own disk doubt, and will continue to doubt. */
   private Set<Long> notedParting = Set.of();
 
   private boolean knowsDoubts;
@@ -121,7 +124,8 @@ final class Witness implements Promises {
   public synchronized boolean spares(long hostId, LeaderRecord record, long usualEnd) {
     long now = clock.bootNanos();
     boolean isProlonged = promised.getOrDefault(hostId, Long.MIN_VALUE) > Math.max(now, usualEnd);
-    // A claim may have landed on the record of another host, which has the leases and stays on.
+    // A claim may have landed on the record of another host, which has the leases and keeps
+    // running.
     return record.isClaim()
         || (record.outageTerms().isPresent()
             && (isProlonged || isAnnounced || isReconnecting(now)));

@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * What the administrator wants of one lockspace.
+ * The administrator's outage settings for one lockspace.
  *
  * @param leaseholdFormat whether the lockspace is to have Leasehold's format, which sanlock's
  *     daemon refuses; empty if it is to keep the format that it has

@@ -9,12 +9,12 @@ import java.util.Optional;
  * Thread-safe. No method may wait for the shared storage.
  */
 public interface OutagePort {
-  /** What this host is to do now; empty while that is not known yet. Answers from memory. */
+  /** The current policy of this host; empty while it is not known yet. Does no I/O. */
   Optional<OutagePolicy> policy();
 
   /**
-   * Sends a question to its witness, and does not wait. It may be lost, delayed or repeated. Only
-   * messages that a host of the cluster has really sent may be given to the engine.
+   * Sends a question to its witness, and does not wait. The question may be lost, delayed or
+   * repeated. Only messages that a host of the cluster has really sent may be given to the engine.
    */
   void send(PromiseMessage.Question question);
 

@@ -28,10 +28,10 @@ public sealed interface PromiseMessage {
       implements PromiseMessage {}
 
   /**
-   * What a witness answers.
+   * A witness's answer to a question.
    *
    * @param witness the host id that answers
-   * @param nonce that of the question
+   * @param nonce the nonce of the question
    * @param length for how long it promises, counted from the moment when the question was sent
    */
   record Answer(Member asker, long witness, long nonce, Verdict verdict, Duration length)

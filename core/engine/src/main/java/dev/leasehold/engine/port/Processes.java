@@ -59,8 +59,8 @@ public interface Processes {
   record ProcessId(int pid, long startTicks) {}
 
   /**
-   * One pinned process, and what it leaves behind in the kernel: the end of a process does not end
-   * the writes that it had begun. Close to stop watching. Thread-safe.
+   * A handle for one pinned process and for the writes that it leaves in the kernel, which may land
+   * after the process has exited. Close the handle to stop watching. Thread-safe.
    */
   interface Handle extends AutoCloseable {
     /** The identity of the process. */

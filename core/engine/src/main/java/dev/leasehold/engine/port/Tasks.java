@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 
 /**
- * Everything concurrent that the engine does: starting tasks, sleeping, waiting for a change.
+ * The engine's port for concurrency: it starts tasks, sleeps, and waits for changes.
  *
  * <p>Rule for users: never call a port (this one, storage, processes, watchdog) while holding a
  * lock, so that a scheduler may run all tasks of a cluster on one thread. Thread-safe.
@@ -21,7 +21,7 @@ public interface Tasks {
   void sleep(Duration duration);
 
   /**
-   * Runs jobs side by side and returns when all have ended. A single one runs on the calling task.
+   * Runs jobs in parallel and returns when all have ended. A single one runs on the calling task.
    * The stacks of thousands of jobs would fill the heap, so after every 128 jobs it waits for the
    * last one, but for at most a second, since that job may hang.
    *

@@ -5,8 +5,8 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * What resets this host when a lease was lost and its holders could not be stopped (algorithms.md
- * 6). Thread-safe.
+ * The watchdog, which resets this host when a lease was lost and its holders could not be stopped
+ * (algorithms.md 6). Thread-safe.
  */
 public interface Watchdog {
 
@@ -70,7 +70,7 @@ public interface Watchdog {
      */
     void live(long renewalSeconds, long expireSeconds) throws WatchdogException;
 
-    /** Disarms: nobody uses the lockspace any more. */
+    /** Disarms the test, because nobody uses the lockspace any more. */
     void clear() throws WatchdogException;
 
     @Override
@@ -98,7 +98,7 @@ public interface Watchdog {
     }
   }
 
-  /** The watchdog did not do as asked. */
+  /** The watchdog could not be reached, or has refused a request. */
   final class WatchdogException extends Exception {
     private static final long serialVersionUID = 1L;
 

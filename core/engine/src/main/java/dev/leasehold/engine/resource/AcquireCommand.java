@@ -21,9 +21,8 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 
 /**
- * The acquire command: all leases of a request or none (docs/spec/algorithms.md 5.4), tried again
- * as long as the caller has patience. Thread-safe; the leases of one attempt are acquired side by
- * side.
+ * The acquire command: all leases of a request or none (docs/spec/algorithms.md 5.4), retried until
+ * the caller's time limit. Thread-safe; the leases of one attempt are acquired in parallel.
  */
 record AcquireCommand(
     EngineContext context,
@@ -55,7 +54,7 @@ record AcquireCommand(
     }
   }
 
-  /** Whether to try again; waits a little if so. */
+  /** Decides whether to try again, and if so, waits a moment first. */
   private boolean patient(HolderId holder, Refusal refusal, AcquireRequest request, long deadline) {
     if (request.options().patience().isEmpty()
         || !refusal.code().isInUse()
@@ -71,10 +70,10 @@ record AcquireCommand(
   }
 
   /**
-   * One attempt.
+   * Makes one attempt to acquire all leases.
    *
    * @param doubtful the lease that was refused in the attempt before: it is tried first, and the
-   *     others only if it can be had, so that a long wait for one does not keep taking the others
+   *     others only if it is acquired, so that a long wait for one does not keep taking the others
    */
   private AcquireResult attempt(
       HolderSnapshot holder, AcquireRequest request, long deadline, OptionalInt doubtful) {
@@ -203,7 +202,7 @@ record AcquireCommand(
       }
     }
 
-    /** The checks without I/O; what comes after a refused resource is not looked at (5.4). */
+    /** Runs the checks that need no I/O, and stops at the first resource that is refused (5.4). */
     private void placeAll() {
       List<Resource> mine = new ArrayList<>();
       for (int i = 0; i < request.leases().size(); i++) {
@@ -353,7 +352,7 @@ record AcquireCommand(
       return parts.stream().flatMap(part -> part.token().stream()).toList();
     }
 
-    /** Gives back what this attempt got, and nothing else. */
+    /** Releases the leases that this attempt has acquired, and no others. */
     private void undo() {
       List<Resource> toRelease = new ArrayList<>();
       for (Part part : parts) {

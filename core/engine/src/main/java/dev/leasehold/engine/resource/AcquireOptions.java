@@ -13,7 +13,7 @@ import java.util.Set;
  * @param choices the deviations from the default behaviour
  * @param patience if present, a lease that is in use is tried again until this much boot time has
  *     passed, and no wait lasts longer
- * @param label if present, replaces what the holder called itself
+ * @param label if present, replaces the holder's label
  * @param progress is told what the command waits for
  */
 public record AcquireOptions(
@@ -44,7 +44,7 @@ public record AcquireOptions(
     UNEXPLAINED
   }
 
-  /** Plain: waits for dead owners only, as sanlock does. */
+  /** The default options: wait only for dead owners, as sanlock does. */
   public static final AcquireOptions DEFAULT =
       new AcquireOptions(Set.of(), Optional.empty(), Optional.empty(), AcquireProgress.SILENT);
 

@@ -7,7 +7,7 @@ import java.util.List;
 public sealed interface AcquireResult {
   /**
    * All leases are held: their leader records (or shared mode blocks) are on the disk, and the
-   * lockspaces were still good after that. In request order.
+   * lockspaces were still good after that. The leases are in request order.
    */
   record Granted(List<GrantedLease> leases) implements AcquireResult {
     /** Copies the list. */

@@ -88,7 +88,7 @@ final class CommandWaits {
     return wait;
   }
 
-  /** Ends every wait, now and later. */
+  /** Cancels all current and future waits. */
   void stop() {
     stopped = true;
     callOff(wait -> true, Reason.STOPPED);
@@ -103,7 +103,7 @@ final class CommandWaits {
     callOff(wait -> wait.holder.equals(holder), Reason.HOLDER_ENDED);
   }
 
-  /** The lockspace is dead: commands in it end, and so does work in the background. */
+  /** Cancels the waits of all commands and background work in a lockspace that is dead. */
   void lockspaceDead(MemberLockspace lockspace) {
     callOff(wait -> wait.members.contains(lockspace), Reason.LOCKSPACE_DEAD);
     lockspaceEnded.raise();

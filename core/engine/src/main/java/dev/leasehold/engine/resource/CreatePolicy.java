@@ -15,8 +15,9 @@ import java.util.OptionalInt;
  * @param geometry sizes of the new lease; empty for those of its lockspace, which is what hosts
  *     that run sanlock want (docs/spec/ondisk.md 11.3)
  * @param minHosts the new lease has room for at least this many host ids
- * @param maxHosts and for at most this many; if a higher host id was ever used in the lockspace,
- *     the lease is not made: LEADER_NUMHOSTS, with words that say what to change
+ * @param maxHosts the new lease has room for at most this many host ids; if a higher host id was
+ *     ever used in the lockspace, the lease is not made: LEADER_NUMHOSTS, with a message that says
+ *     what to change
  * @param permissions permission bits, e.g. 0600
  * @param uid owner to set, if any
  * @param gid group to set, if any
@@ -55,11 +56,11 @@ public record CreatePolicy(
   }
 
   /**
-   * For how many host ids a new lease is made. Few, because every ballot reads them all; but no
-   * host that ever joined the lockspace may be locked out, and a few more are to come
-   * (docs/internals/design.md, "Cheap leases").
+   * The number of host ids that a new lease gets room for. The number is small, because every
+   * ballot reads all their sectors. But it must include every host that ever joined the lockspace,
+   * and leave room for a few more (docs/internals/design.md, "Cheap leases").
    *
-   * @param highest host id that was ever used in the lockspace
+   * @param highest the highest host id that was ever used in the lockspace
    * @throws LeaseException LEADER_NUMHOSTS if that is above {@link #maxHosts}
    */
   public int numHosts(Geometry sizes, int highest, Name lockspace) throws LeaseException {

@@ -8,7 +8,7 @@ package dev.leasehold.engine.resource;
  * @param offset bytes from its start
  */
 public record DiskLocation(String path, long offset) {
-  /** The start of a file. */
+  /** Returns the location at offset 0 of a file. */
   public static DiskLocation of(String path) {
     return new DiskLocation(path, 0);
   }

@@ -15,7 +15,7 @@ import java.util.function.Consumer;
  * What the commands of one engine share.
  *
  * @param directory the lockspaces that are joined
- * @param events the way to the listeners
+ * @param events delivers events to the listeners
  */
 record EngineContext(
     EnginePorts ports,

@@ -61,7 +61,7 @@ public final class HolderCommands implements Leases {
    * Starts without holders and resources.
    *
    * @param directory the lockspaces that are joined
-   * @param events the way to the listeners
+   * @param events delivers events to the listeners
    * @param journal records leases before they may be held
    * @param devices makes missing leases where there is no file system
    */
@@ -215,7 +215,10 @@ public final class HolderCommands implements Leases {
 
   // ---- one command at a time for a holder ----
 
-  /** A tied command (docs/spec/algorithms.md 5.1) that is under way. */
+  /**
+   * A holder's command that is in progress (docs/spec/algorithms.md 5.1). Closing it ends the
+   * command.
+   */
   private interface Command extends AutoCloseable {
     @Override
     void close();
@@ -226,7 +229,7 @@ public final class HolderCommands implements Leases {
     return () -> endCommand(holder);
   }
 
-  /** If the holder ended meanwhile, its leases are given up now. */
+  /** Ends a holder's command, and gives up its leases if the holder has ended meanwhile. */
   private void endCommand(HolderId holder) {
     if (context.holders().end(holder)) {
       giveUpLeasesOf(holder);
@@ -349,7 +352,7 @@ public final class HolderCommands implements Leases {
     }
     Optional<LeaseException> fault = disposal.of(toRelease);
     if (!context.table().hasLeases(holder)) {
-      stopper.cancelStop(holder); // a holder that gave up everything lives on (4.6)
+      stopper.cancelStop(holder); // A holder that has released all its leases is not killed (4.6).
     }
     return fault;
   }
@@ -481,7 +484,7 @@ public final class HolderCommands implements Leases {
     notes.write(token.resource, writer);
   }
 
-  // ---- the whole ----
+  // ---- the engine as a whole ----
 
   @Override
   public ResourceSnapshot snapshot() {

@@ -15,10 +15,10 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Writes the holder's note of a lease, after it was granted and without delaying that. The write
- * waits a moment: only one write to a lease may be in flight, so a holder that releases the lease
- * at once would have to wait for a note that nobody reads. A note that could not be written is only
- * missing; one that is out of date is bound to an older version of the lease and not shown
+ * Writes the holder's note of a lease, after it was granted and without delaying the grant. The
+ * write waits a moment: only one write to a lease may be in flight, so a holder that releases the
+ * lease at once would have to wait for a note that nobody reads. A note that could not be written
+ * is only missing; one that is out of date is bound to an older version of the lease and not shown
  * (docs/internals/holder-note.md), so none is ever erased.
  */
 record HolderNotes(EngineContext context) {

@@ -75,7 +75,7 @@ record LeaseAcquirer(
       giveUp(null);
       return Optional.of(new Failed(e));
     } catch (RuntimeException | Error e) {
-      // A fault of our own must not leave the resource in limbo.
+      // A bug of ours must not leave the resource half acquired.
       giveUp(null);
       String words = "internal error while acquiring resource " + resource.id() + ": " + e;
       context.note(words);
@@ -199,7 +199,7 @@ record LeaseAcquirer(
     resource.lvbRead(value);
   }
 
-  // ---- when it cannot be had ----
+  // ---- when the lease cannot be acquired ----
 
   /** Abandons the resource, and undoes whatever the acquisition may have left on the disk. */
   private void giveUp(@Nullable PendingRelease retract) {

@@ -111,7 +111,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
         stores.add(present.getLast());
       } catch (StorageException e) {
         failures.add(e);
-        // Not opened in time is as good as not readable.
+        // A disk that did not open in time counts as unreadable.
         int errno = e.errno() == StorageException.TIMED_OUT ? -ErrorCode.EIO.number() : e.errno();
         stores.add(new AbsentStore(disk.path(), errno, present));
       }
@@ -177,10 +177,11 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   record Expected(BornHeld born, BooleanSupplier underWay) {}
 
   /**
-   * Opens a lease, and makes its file if it is missing and that is wanted: complete, and already
-   * held by us, so that the creation is the acquisition (docs/internals/design.md, "Cheap leases").
+   * Opens a lease, and creates its file if the file is missing and the request allows it. The new
+   * file is complete and already held by us, so that the creation is the acquisition
+   * (docs/internals/design.md, "Cheap leases").
    *
-   * @return with a {@link PaxosLease#hold} if the file was made by this call
+   * @return the lease, with a {@link PaxosLease#hold} if the file was made by this call
    * @throws FileChanging somebody else made the file at the same moment
    * @throws LeaseException open errno; AIO_TIMEOUT also if it is not known whether the file was
    *     made (then {@link Resource#latePublication} is set); LEADER_NUMHOSTS; I/O
@@ -203,7 +204,8 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
       return open(resource);
     } catch (LeaseException e) {
       if (e.code() == ErrorCode.EBUSY) {
-        throw new FileChanging(e); // a slot of a lease device that has just got another name
+        // The slot of the lease device has just been given to another name.
+        throw new FileChanging(e);
       }
       throw e;
     }
@@ -222,7 +224,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
       return existing(resource);
     } catch (LeaseException e) {
       if (e.code() == ErrorCode.ENOENT) {
-        throw new FileChanging(e); // a cleanup has removed it already
+        throw new FileChanging(e); // A cleanup has already removed the new lease.
       }
       throw e;
     }
@@ -360,7 +362,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   private static boolean isOurs(LeaseOwners owners, BornHeld born, Member us) {
     return switch (born.hold().mode()) {
       case EXCLUSIVE -> owners.leader().equals(born.hold().leader());
-      // Others may have shared it since; our own mode block stays until we clear it.
+      // Other hosts may have shared the lease since; our own mode block stays until we clear it.
       case SHARED ->
           owners.sharers().contains(new LeaseOwners.Owner(us.hostId(), us.generation(), 0));
     };

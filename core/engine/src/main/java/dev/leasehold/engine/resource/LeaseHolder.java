@@ -23,12 +23,12 @@ import java.util.UUID;
  * @param local whether it is this very engine
  * @param mode how it is held
  * @param pid the holder process on that host, if its note or our own table tells
- * @param who what it calls itself, e.g. {@code guest web1} or a command line, if known
+ * @param who the holder's label, e.g. {@code guest web1} or a command line, if known
  * @param guestUuid the guest's UUID, if it is a guest that has one and it is known
  * @param disk the disk that the lease is for, if the note or our own table tells
  * @param since when it was acquired, in wall-clock time
- * @param sinceExact whether {@code since} was noted down by the owner; otherwise it is estimated
- *     from the owner's clock and may be off by a few renewals
+ * @param sinceExact whether {@code since} was recorded by the owner; otherwise it is estimated from
+ *     the owner's clock and may be off by a few renewals
  */
 public record LeaseHolder(
     long hostId,
@@ -83,7 +83,7 @@ public record LeaseHolder(
     return text.toString();
   }
 
-  /** For example {@code (uuid 6b5f…, pid 4242)}. */
+  /** The identifiers of the holder for a message, for example {@code (uuid 6b5f…, pid 4242)}. */
   private String identity() {
     List<String> parts = new ArrayList<>();
     guestUuid.ifPresent(uuid -> parts.add("uuid " + uuid));

@@ -27,9 +27,9 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds out who holds a lease, for people: from the leader record, from the holder's note
- * (docs/internals/holder-note.md) and from the owner's delta record. What cannot be read is left
- * out; nothing here decides anything.
+ * Finds out who holds a lease, for messages and status: from the leader record, from the holder's
+ * note (docs/internals/holder-note.md) and from the owner's delta record. What cannot be read is
+ * left out; no decision about a lease depends on this class.
  */
 record LeaseHolders(EngineContext context) {
 
@@ -106,7 +106,8 @@ record LeaseHolders(EngineContext context) {
     Optional<HolderNote> note = ownersNote(disk, leader, timeout);
     Optional<LeaderRecord> delta = delta(member, leader.ownerId(), leader.ownerGeneration());
     if (note.isEmpty() && delta.isPresent() && leader.timestamp() >= delta.get().timestamp()) {
-      // Acquired since the owner's last renewal, so perhaps this very moment: its note may follow.
+      // The lease was acquired after the owner's last renewal, perhaps just now, so its note may
+      // still follow.
       context.tasks().sleep(HolderNotes.FOLLOWS);
       note = ownersNote(disk, leader, timeout);
     }

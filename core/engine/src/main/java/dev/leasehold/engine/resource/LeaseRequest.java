@@ -66,7 +66,10 @@ public record LeaseRequest(
     return new LeaseRequest(where, mode, wantLver, numHosts, persistent, create, Optional.of(path));
   }
 
-  /** For example {@code disk /srv/a.qcow2}, or else the resource's names. */
+  /**
+   * Names the lease in a message, for example {@code disk /srv/a.qcow2}, or else by the resource's
+   * names.
+   */
   public String described() {
     return diskPath.map(path -> "disk " + path).orElseGet(() -> "resource " + where.id());
   }

@@ -12,8 +12,8 @@ import java.util.Optional;
 /**
  * One resource of this engine as it was at one moment, for status and for resuming.
  *
- * @param member who we are in its lockspace
- * @param hold what is needed to go on holding it; empty before it is acquired
+ * @param member this host's id and generation in its lockspace
+ * @param hold what is needed to keep holding the lease; empty before it is acquired
  * @param since when it was acquired or converted; empty before it is
  * @param diskPath the disk that it protects, if it is for one
  * @param lvb its lock value block, if it was acquired with that

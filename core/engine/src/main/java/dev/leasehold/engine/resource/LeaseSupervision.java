@@ -30,10 +30,10 @@ record LeaseSupervision(
   @Override
   public boolean inUse(MemberLockspace lockspace) {
     if (resumes.underWay(lockspace.name()) || othersWork.test(lockspace)) {
-      return true; // after a restart it is not known at once who has leases in it
+      return true; // After a restart it takes a while to find out who has leases in the lockspace.
     }
-    // An acquisition has its tokens from the start. Whoever works on the disk may be writing a
-    // leader record; each such work is bounded by I/O deadlines. Releases that wait for their next
+    // An acquisition has its tokens from the start. A task that works on the disk may be writing a
+    // leader record; such work is bounded by I/O deadlines. Releases that wait for their next
     // attempt do not count.
     Predicate<Resource> busy = resource -> !resource.tokens().isEmpty() || resource.diskTaken();
     boolean atWork = context.table().any(it -> it.member().equals(lockspace) && busy.test(it));
@@ -104,7 +104,10 @@ record LeaseSupervision(
     context.waits().lockspaceDead(lockspace);
   }
 
-  /** Orphans, and whatever else belongs to nobody, are forgotten as soon as that is safe. */
+  /**
+   * Forgets the lockspace's orphans and its other resources without holders, as soon as that is
+   * safe.
+   */
   @Override
   public void lockspaceGone(MemberLockspace lockspace) {
     context.waits().lockspaceDead(lockspace);

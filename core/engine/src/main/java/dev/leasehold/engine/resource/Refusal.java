@@ -7,7 +7,8 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * Why an acquire command got nothing: the first resource, in request order, that could not be had.
+ * Why an acquire command got nothing: the first resource, in request order, that could not be
+ * acquired.
  *
  * @param code what clients of the sanlock socket see
  * @param index position of that resource in the request; empty when the command itself was refused

@@ -18,9 +18,9 @@ import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
  * Gives leases up on the disk (docs/spec/algorithms.md 3.5, 3.6). Every resource handed in is
- * RELEASING already and belongs to nobody. What does not succeed at once goes on in the background,
- * one task per lease, until it is done or the lockspace is dead; and no resource is forgotten while
- * a write to its lease may still land (section 8, item 27).
+ * RELEASING already and belongs to nobody. What does not succeed at once continues in the
+ * background, one task per lease, until it is done or the lockspace is dead; and no resource is
+ * forgotten while a write to its lease may still land (section 8, item 27).
  */
 record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWrites) {
 
@@ -30,7 +30,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
   /**
    * Releases one lease and waits for the first attempt.
    *
-   * @return why it was not released cleanly, if it was not
+   * @return the fault, if the lease was not released cleanly
    */
   Optional<LeaseException> now(Resource resource, Optional<Name> rename) {
     if (!lateWrites.await(resource, resource.member().timing().io())) {
@@ -63,7 +63,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
   }
 
   /**
-   * Releases several leases side by side.
+   * Releases several leases in parallel.
    *
    * @return the fault of the last one, in their order, that was not released cleanly
    */
@@ -151,7 +151,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
   }
 
   /**
-   * Nothing is to be done on the disk; the resource is forgotten once nobody works there and no
+   * Forgets a resource that needs no further write, once no task works on its disks and no earlier
    * write can land any more.
    */
   void settle(Resource resource) {
@@ -180,7 +180,10 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
     resource.open().ifPresent(OpenLease::close);
   }
 
-  /** Empty if there is nothing to release: never acquired, or the lockspace is dead (3.5). */
+  /**
+   * Begins the release of a lease. Returns empty if there is nothing to release, because the lease
+   * was never acquired or the lockspace is dead (3.5).
+   */
   private Optional<PendingRelease> begin(Resource resource, Optional<Name> rename) {
     if (resource.member().dead()) {
       return Optional.empty();
@@ -245,7 +248,10 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
     settle(resource);
   }
 
-  /** Retries at once, then N later, then every 2N, as long as it is to be undone (3.5). */
+  /**
+   * Retries the undoing of a failed conversion at once, then N later, then every 2N, for as long as
+   * it is needed (3.5).
+   */
   private void undo(Resource resource, PendingRelease pending) {
     Duration pause = resource.member().timing().io();
     while (!resource.member().dead() && undoOnce(resource, pending) && sleep(resource, pause)) {
@@ -294,7 +300,10 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
     }
   }
 
-  /** The file was removed under us, and its name leads nowhere: there is nothing to give back. */
+  /**
+   * Whether the lease file was removed and its path no longer exists, so that there is nothing to
+   * release.
+   */
   private boolean isGone(Resource resource, Attempt.StillPending failure) {
     Optional<OpenLease> open = resource.open();
     boolean stale = failure.cause().code() == ErrorCode.ESTALE;

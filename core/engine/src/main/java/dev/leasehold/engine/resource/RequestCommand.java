@@ -13,8 +13,8 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * Requests: asking the holder of a lease to give it up, and being asked (docs/spec/algorithms.md
- * 3.9). Thread-safe.
+ * Asks the holder of a lease to give it up, and handles such requests from other hosts
+ * (docs/spec/algorithms.md 3.9). Thread-safe.
  */
 record RequestCommand(EngineContext context, Stopper stopper) {
 
@@ -30,7 +30,7 @@ record RequestCommand(EngineContext context, Stopper stopper) {
       OptionalLong owner = requests.request(lver.orElse(0), lver.isEmpty(), mode.number());
       if (owner.isPresent()) {
         member.notifyHost(owner.getAsLong());
-        // Our own notification bit is never looked at: a holder here is asked directly.
+        // This host never reads its own notification bit, so a local holder is asked directly.
         context.table().find(where.id()).ifPresent(this::examine);
       }
     }

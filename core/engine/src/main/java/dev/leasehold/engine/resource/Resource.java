@@ -140,7 +140,7 @@ final class Resource {
     return diskPath;
   }
 
-  // ---- what is so at this moment ----
+  // ---- the current state ----
 
   ResourceState state() {
     return state;
@@ -155,7 +155,7 @@ final class Resource {
     return conversionFault != ConversionFault.NONE;
   }
 
-  /** The tokens of those who hold or are acquiring the lease, oldest first. */
+  /** The tokens of the holders that have or are acquiring the lease, oldest first. */
   List<Token> tokens() {
     synchronized (lock) {
       return List.copyOf(tokens);
@@ -403,7 +403,7 @@ final class Resource {
     }
   }
 
-  /** What may still appear; see {@link #mayAppear}. */
+  /** The lease file that may still appear; see {@link #mayAppear}. */
   Optional<LeaseFiles.Expected> latePublication() {
     return Optional.ofNullable(latePublication);
   }
@@ -490,13 +490,15 @@ final class Resource {
   /** Whether a failed conversion is still to be undone; a release does that too. */
   boolean toBeUndone() {
     synchronized (lock) {
-      // CONVERTING too: the failed conversion itself may not have come to its end yet, and there
-      // is no other one while this goes on.
+      // The state may also be CONVERTING: the failed conversion itself may not have ended yet, and
+      // no other conversion begins while it is being undone.
       return conversionFault == ConversionFault.BEING_UNDONE && state != ResourceState.RELEASING;
     }
   }
 
-  /** A failed conversion has been undone, or will not be any more. */
+  /**
+   * Records that a failed conversion has been undone, or that the attempts to undo it have ended.
+   */
   void undone() {
     synchronized (lock) {
       conversionFault =
@@ -539,7 +541,7 @@ final class Resource {
     }
   }
 
-  /** The file that might appear is there: its lease is ours, and to be released. */
+  /** Records that the expected lease file has appeared. Its lease is ours, and must be released. */
   void appeared(OpenLease file, PaxosHold born) {
     synchronized (lock) {
       require("found", ResourceState.RELEASING);
@@ -555,7 +557,7 @@ final class Resource {
     }
   }
 
-  /** What former holders wrote, and may still land: the lease is kept for it. */
+  /** The writes of former holders that may still land, and for which the lease is kept. */
   List<PendingWrites> pendingWrites() {
     synchronized (lock) {
       return List.copyOf(pendingWrites);
@@ -598,7 +600,9 @@ final class Resource {
     }
   }
 
-  /** Overwrites the beginning; the rest is kept (docs/spec/ondisk.md 6.8). */
+  /**
+   * Overwrites the beginning of the lock value block; the rest is kept (docs/spec/ondisk.md 6.8).
+   */
   void setLvb(byte[] value) throws LeaseException {
     synchronized (lock) {
       byte[] bytes = lvb(value.length);
@@ -608,7 +612,7 @@ final class Resource {
     }
   }
 
-  /** The first {@code length} bytes; 0 for all. */
+  /** Returns the first {@code length} bytes of the lock value block; 0 stands for all of it. */
   byte[] getLvb(int length) throws LeaseException {
     synchronized (lock) {
       return length == 0 ? lvb(0) : Arrays.copyOf(lvb(length), length);

@@ -63,7 +63,7 @@ final class ResourceTable {
     return holders;
   }
 
-  /** What the table says to one resource of an acquire command, before any I/O (3.7). */
+  /** The table's decision on one resource of an acquire command, before any I/O (3.7). */
   sealed interface LocalDecision {
 
     /** The request is allowed as far as this host is concerned. */
@@ -74,7 +74,10 @@ final class ResourceTable {
     /** The lease is not known on this host, and must be acquired on the disk. */
     record Fresh(Token token) implements Admitted {}
 
-    /** Held, or being acquired by this very command, in a way that admits one more token. */
+    /**
+     * The lease is held, or is being acquired by this same command, in a mode that admits one more
+     * token.
+     */
     record Joined(Token token) implements Admitted {}
 
     /** The lease was an orphan, and is adopted. */
@@ -96,8 +99,8 @@ final class ResourceTable {
   }
 
   /**
-   * The checks of 3.7, in their order, for one resource of a command: whether anybody on this host
-   * has it.
+   * Checks whether any holder on this host has one resource of a command, in the order of
+   * docs/spec/algorithms.md 3.7.
    *
    * @param mine resources that this command is acquiring already
    */

@@ -174,7 +174,8 @@ record ResumeCommand(
       context.table().reserveNoMore(ids(leases));
       context.tasks().runAll("resume " + name, jobs);
     } finally {
-      left.forEach(open::known); // after a fault they stay reserved: nobody knows who has them
+      // After a fault the leases stay reserved, because nobody knows who has them.
+      left.forEach(open::known);
       underWay.remove(name);
     }
   }
@@ -239,7 +240,7 @@ record ResumeCommand(
       }
       alive = context.waits().whileAlive(member).sleep(member.timing().io());
     }
-    giveUp(resource, false, Optional.empty()); // the others are stopped with the lockspace
+    giveUp(resource, false, Optional.empty()); // The other holders are stopped with the lockspace.
   }
 
   /**

@@ -17,13 +17,13 @@ record UnsettledLeases(EngineContext context) {
   private static final Duration LONGEST_PAUSE = Duration.ofMillis(500);
   private static final Duration BEFORE_A_WORD = Duration.ofSeconds(5);
 
-  /** Whether nothing can land any more; then it is never said again that something can. */
+  /** Whether no write of a former holder can land any more. Once true, the result stays true. */
   boolean landed(Resource resource) {
     resource.pendingWrites().stream().filter(PendingWrites::settled).forEach(resource::landed);
     return resource.pendingWrites().isEmpty();
   }
 
-  /** What is left behind by former holders of these, each named once. */
+  /** The pending writes of the former holders of these resources, without duplicates. */
   List<PendingWrites> of(Collection<Resource> resources) {
     return resources.stream()
         .flatMap(resource -> resource.pendingWrites().stream())
@@ -54,7 +54,7 @@ record UnsettledLeases(EngineContext context) {
     }
   }
 
-  /** Also in a dead lockspace. */
+  /** Waits until nothing can land any more, even if the lockspace is dead. */
   void awaitInAnyCase(Resource resource) {
     await(resource, () -> false);
   }
@@ -72,7 +72,7 @@ record UnsettledLeases(EngineContext context) {
     return true;
   }
 
-  /** Why a lease is kept. */
+  /** A message that says why the lease is kept. */
   String words(Resource resource) {
     return resource.pendingWrites().stream()
         .findFirst()

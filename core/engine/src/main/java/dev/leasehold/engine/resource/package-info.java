@@ -15,7 +15,7 @@
  *   <li><b>Nobody on this host has it</b> ({@code ResourceTable.place}). The disk cannot tell: it
  *       knows owners by host, not by process.
  *   <li><b>The former owner is gone</b> ({@code OwnerLiveness.judge}, in {@code
- *       dev.leasehold.lease}): it gave the lease back, or its host has not renewed for so long that
+ *       dev.leasehold.lease}): it released the lease, or its host has not renewed for so long that
  *       its watchdog has reset it.
  *   <li><b>The next version is ours</b> ({@code Ballot.run}): a majority of the disks has accepted
  *       this host as its owner, and every later ballot for that version comes to the same result.
@@ -30,14 +30,14 @@
  *       dead and take the lease.
  * </ol>
  *
- * <p>A lease file that this host has just made needs no 2 to 5: it got its name complete, naming us
- * as the owner, and only because the name was free ({@code LeaseFiles.openOrMake}).
+ * <p>A lease file that this host has just made skips checks 2 to 5: it got its name complete,
+ * naming us as the owner, and only because the name was free ({@code LeaseFiles.openOrMake}).
  *
  * <h2>What does not belong here</h2>
  *
- * <p>It must not decide whether a host is alive (that is {@code engine.lockspace}) nor write a
- * sector by itself (that is {@code dev.leasehold.lease}), and it never calls a port while it holds
- * a lock.
+ * <p>This package must not decide whether a host is alive (that is {@code engine.lockspace}) nor
+ * write a sector by itself (that is {@code dev.leasehold.lease}), and it never calls a port while
+ * it holds a lock.
  */
 @NullMarked
 package dev.leasehold.engine.resource;

@@ -105,7 +105,7 @@ record IndexFile(
         }
       }
     } catch (LeaseException e) {
-      if (e.code() != ErrorCode.EMSGSIZE) { // else the device ends there
+      if (e.code() != ErrorCode.EMSGSIZE) { // EMSGSIZE only means that the device ends there.
         throw e;
       }
     }

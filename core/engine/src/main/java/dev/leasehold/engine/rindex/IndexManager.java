@@ -40,7 +40,8 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Resource indexes on the ports of an engine: opens, guards and ends each operation. Thread-safe.
+ * Runs the operations on resource indexes: opens the index, takes its private lease, and ends the
+ * operation. Thread-safe.
  */
 public final class IndexManager implements ResourceIndexes, DeviceLeases {
   private static final Duration LONG = Duration.ofHours(1);
@@ -111,7 +112,8 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
         return;
       } catch (LeaseException e) {
         if (!e.code().isInUse()) {
-          // Rewrap it, or the caller would retract the guard's acquisition as if it were its own.
+          // Rewrap the exception, or the caller would retract the guard's acquisition as if it were
+          // its own.
           throw new LeaseException(e.code(), e.detail(), e);
         }
         if (ports.clock().bootNanos() >= end || !wait.sleep(pause(most))) {
@@ -352,7 +354,7 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
       return store.filter(opened -> opened.unsettledWrites() > 0).isPresent();
     }
 
-    /** Whether nothing is left to be done after the answer. */
+    /** Whether no write is in flight and no release is pending. */
     private boolean clean() {
       return !unsettled() && pending.map(PendingRelease::settled).orElse(true);
     }

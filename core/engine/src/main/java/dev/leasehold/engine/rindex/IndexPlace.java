@@ -4,10 +4,10 @@ package dev.leasehold.engine.rindex;
 import dev.leasehold.ondisk.Name;
 
 /**
- * Where a resource index is.
+ * The location of a resource index.
  *
- * @param lockspace which lockspace it belongs to
- * @param path file or block device
- * @param offset bytes from its start
+ * @param lockspace the lockspace that the index belongs to
+ * @param path the file or block device
+ * @param offset the index's offset in that file or device, in bytes
  */
 public record IndexPlace(Name lockspace, String path, long offset) {}

@@ -68,9 +68,10 @@ public interface ResourceIndexes {
   void put(IndexPlace place, IndexEntry entry, boolean alone) throws LeaseException;
 
   /**
-   * Makes the index anew from the leases that it finds up to the end of the device.
+   * Rebuilds the index from the leases that are found up to the end of the device.
    *
-   * @param alone without the private lease, too: nobody else may use the index
+   * @param alone whether to work without the lockspace and the private lease; nobody else may use
+   *     the index then
    */
   void rebuild(IndexPlace place, boolean alone) throws LeaseException;
 

@@ -4,17 +4,17 @@ package dev.leasehold.engine.spi;
 import java.util.List;
 
 /**
- * What recovery asks of those who know the holders. No call blocks or does I/O; signals are sent
- * and releases are started in the background. Called by the check task of the lockspace, or by the
- * calls named; never with a lock held.
+ * The operations on holders that the recovery of a lockspace needs. No call blocks or does I/O;
+ * signals are sent and releases are started in the background. Called by the check task of the
+ * lockspace, or by the calls named; never with a lock held.
  */
 public interface HolderSupervision {
 
   /**
-   * Whether a living holder has a lease in the lockspace, or one that has ended had one and wrote
-   * something that may still land, or an acquire in it is under way that may still be granted or
-   * may have left something on disk: as long as that is so, the watchdog stays armed and the
-   * lockspace is not left.
+   * Whether the lockspace is in use. It is in use if a live holder has a lease in it, if a write of
+   * an exited holder may still land, or if an acquire command in it may still be granted or may
+   * have left something on the disk. While it is in use, the watchdog stays armed and the lockspace
+   * is not left.
    */
   boolean inUse(MemberLockspace lockspace);
 
@@ -59,7 +59,8 @@ public interface HolderSupervision {
   void lockspaceGone(MemberLockspace lockspace);
 
   /**
-   * Another host has a request: look at the request records of all leases held in the lockspace.
+   * Reads the request records of all leases held in the lockspace, because another host has a
+   * request.
    */
   void examineAll(MemberLockspace lockspace);
 }

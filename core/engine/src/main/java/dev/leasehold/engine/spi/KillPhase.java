@@ -3,8 +3,8 @@ package dev.leasehold.engine.spi;
 
 /** How hard holders are told to stop (docs/spec/algorithms.md 4.6). */
 public enum KillPhase {
-  /** Killpath once if there is one, else SIGTERM. */
+  /** Runs the kill program once if the holder has one, and otherwise sends SIGTERM. */
   GRACEFUL,
-  /** SIGKILL. */
+  /** Sends SIGKILL. */
   KILL
 }

@@ -12,9 +12,9 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 
 /**
- * A lockspace that this host has joined, for those who hold leases in it. One object per join:
- * after a removal and a new join there is another one, and the old one stays dead. Thread-safe;
- * nothing here does I/O except {@link HostViews#readDelta} and {@link #lookAtName}.
+ * A lockspace that this host has joined, as the code that holds leases in it sees it. One object
+ * per join: after a removal and a new join there is another one, and the old one stays dead.
+ * Thread-safe; nothing here does I/O except {@link HostViews#readDelta} and {@link #lookAtName}.
  */
 public interface MemberLockspace extends ValidityCheck, HostViews {
 
@@ -53,13 +53,16 @@ public interface MemberLockspace extends ValidityCheck, HostViews {
   /** This lockspace in the form that a Paxos lease needs; always the same object. */
   LeaseEnvironment environment();
 
-  /** Whether a lease may be granted now. The same question as {@link #ensureValid}. */
+  /**
+   * Whether a lease may be granted now. This is the check of {@link #ensureValid}, without an
+   * exception.
+   */
   boolean usable();
 
   /**
    * Checks that the lockspace is joined, not failing, and our host lease has not run out by the
-   * boot-time clock. To be asked after every wait and every I/O, before a lease is reported as
-   * held. If it has run out, the lockspace is failed for good by this very call.
+   * boot-time clock. Call this after every wait and every I/O, before a lease is reported as held.
+   * If the host lease has expired, this call marks the lockspace as failed permanently.
    *
    * @throws LeaseException ENOSPC (-28) with the reason
    */
@@ -91,7 +94,7 @@ public interface MemberLockspace extends ValidityCheck, HostViews {
 
   /**
    * Sets the notification bit of a host for a while: it goes out with the next renewals, and makes
-   * that host look at the request records of the leases it holds (3.9, 4.5).
+   * that host read the request records of the leases it holds (3.9, 4.5).
    */
   void notifyHost(long hostId);
 }

@@ -10,8 +10,8 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Users and groups, and as whom this process acts. Look-ups may ask a name service and block; the
- * other calls return zero or the negative errno.
+ * System calls for users, groups and the credentials of this process. Look-ups may ask a name
+ * service and block; the other calls return zero or the negative errno.
  */
 public final class AccountCalls {
 
@@ -29,7 +29,7 @@ public final class AccountCalls {
 
   private AccountCalls() {}
 
-  /** The real user id: who has started this process. */
+  /** The real user id, which is that of the user who started this process. */
   public static int realUser() {
     return callInt("getuid");
   }

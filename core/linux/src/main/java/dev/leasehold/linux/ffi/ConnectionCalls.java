@@ -37,10 +37,10 @@ public final class ConnectionCalls {
   private static final int ADDRESS = 20;
   private static final int COOKIE = 40;
 
-  /** The kernel puts no more into one answer. */
+  /** The most bytes that the kernel puts into one answer. */
   private static final int ROOM = 32_768;
 
-  /** Every state of TCP, a bit each. */
+  /** A mask with one bit for each state of TCP. */
   public static final int ALL_STATES = 0xFFF;
 
   private ConnectionCalls() {}
@@ -67,7 +67,7 @@ public final class ConnectionCalls {
       List<byte[]> ids = new ArrayList<>();
       int result = ask(socket, request(BY_FAMILY, REQUEST_ALL, family, states, wanted), ids);
       for (byte[] id : ids) {
-        // Not every kernel looks at the port of every connection.
+        // Not every kernel filters the connections by port.
         if (Arrays.equals(id, PORT, PORT + 2, wanted, PORT, PORT + 2)
             && Arrays.equals(id, ADDRESS, ADDRESS + address.length, address, 0, address.length)) {
           found.add(ByteBuffer.wrap(id).getLong(COOKIE));

@@ -5,7 +5,7 @@ import java.util.function.IntConsumer;
 import java.util.function.IntUnaryOperator;
 
 /**
- * A file descriptor with an owner and users: it is closed when the owner has let go of it and no
+ * A file descriptor with an owner and users: it is closed when the owner has given it up and no
  * call uses it any more. So a number is never closed, and given to another file by the kernel,
  * while a call still means the old one. Thread-safe.
  */
@@ -30,7 +30,7 @@ public final class Descriptor {
   /**
    * Begins a use, to be ended with {@link #release}.
    *
-   * @return false if the owner has let go
+   * @return false if the owner has closed the descriptor
    */
   public synchronized boolean acquire() {
     users += closed ? 0 : 1;
@@ -42,7 +42,10 @@ public final class Descriptor {
     return fd;
   }
 
-  /** Ends a use; closes if it was the last one and the owner has let go. */
+  /**
+   * Ends a use. Closes the descriptor if this was the last use and the owner has called {@link
+   * #close}.
+   */
   public void release() {
     boolean last;
     synchronized (this) {
@@ -57,7 +60,7 @@ public final class Descriptor {
   /**
    * Makes a system call with the number.
    *
-   * @return its result; the negative EBADF if the owner has let go
+   * @return its result; the negative EBADF if the owner has closed the descriptor
    */
   public int use(IntUnaryOperator call) {
     if (!acquire()) {

@@ -4,7 +4,7 @@ package dev.leasehold.linux.ffi;
 import java.io.IOException;
 import java.util.Map;
 
-/** The error numbers of Linux that the adapters look at, with their names. */
+/** The error numbers of Linux that the adapters handle, with their names. */
 public final class Errno {
 
   public static final int EPERM = 1;

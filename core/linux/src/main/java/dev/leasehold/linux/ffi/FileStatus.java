@@ -63,7 +63,7 @@ public record FileStatus(
     return (device >>> 32 == 0 ? "" : device + ".") + inode;
   }
 
-  /** Whether both are the very same file. */
+  /** Whether both statuses describe the same file. */
   public boolean sameFile(FileStatus other) {
     return device == other.device && inode == other.inode;
   }

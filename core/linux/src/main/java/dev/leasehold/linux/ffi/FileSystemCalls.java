@@ -7,8 +7,8 @@ import static dev.leasehold.linux.ffi.NativeFunction.callLong;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Files: names, sizes, owners, transfers. Every result is zero or positive, or the negative errno.
- * Each call may block for ever.
+ * System calls for the names, sizes, owners and contents of files. Every result is zero or
+ * positive, or the negative errno. Each call may block for ever.
  */
 public final class FileSystemCalls {
 
@@ -99,8 +99,8 @@ public final class FileSystemCalls {
   }
 
   /**
-   * Removes the access control lists of a directory, which give named users more than its mode
-   * says, also to whatever is made there. Where there are none nothing happens.
+   * Removes the access control lists of a directory, which can give users more rights than its mode
+   * does, also on the files that are created there. Does nothing if there are none.
    */
   public static void removeAccessLists(String directory) {
     int _ = callInt("removexattr", directory, "system.posix_acl_default");
@@ -163,8 +163,8 @@ public final class FileSystemCalls {
 
   /**
    * flock(2), exclusive and without waiting: EAGAIN when another process, or another descriptor,
-   * has the lock. The kernel gives it back when the descriptor is closed, so also when the process
-   * is killed.
+   * has the lock. The kernel releases the lock when the descriptor is closed, so also when the
+   * process is killed.
    */
   public static int tryLock(int fd) {
     return callInt("flock", fd, LOCK_EX | LOCK_NB);

@@ -7,7 +7,7 @@ import static dev.leasehold.linux.ffi.NativeFunction.callLong;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 
-/** Memory outside the Java heap. */
+/** Allocates memory outside the Java heap. */
 public final class MemoryCalls {
 
   private static final int PROT_READ_WRITE = 3;

@@ -21,12 +21,12 @@ import java.util.concurrent.ConcurrentHashMap;
  *
  * <p>All functions share one shape, six 64-bit registers in and one out, whatever C declares:
  * pointers and integers travel in the same registers on x86_64 and aarch64, a callee looks at the
- * lower half of one where it expects an int, and at none that it does not expect. For the JVM
- * prepares every new shape for some milliseconds, and a command that runs for fifty should not wait
- * for twenty of them (docs/decisions/0021). The callers give the types back.
+ * lower half of one where it expects an int, and at none that it does not expect. The reason is
+ * that the JVM needs some milliseconds to prepare each new shape, which a short command cannot
+ * afford (docs/decisions/0021). The callers restore the types.
  *
- * <p>Each is linked when it is first called. Thread-safe. Errors come as the kernel has them: the
- * negative errno.
+ * <p>Each function is linked when it is first called. Thread-safe. Errors come as the kernel has
+ * them: the negative errno.
  */
 final class NativeFunction {
 
@@ -132,7 +132,7 @@ final class NativeFunction {
         : MemorySegment.ofArray((byte[]) array);
   }
 
-  /** A struct of so many zero bytes, in the byte order of this processor. */
+  /** Allocates a zeroed struct of {@code size} bytes, in the byte order of this processor. */
   static ByteBuffer struct(int size) {
     return ByteBuffer.allocate(size).order(ByteOrder.nativeOrder());
   }

@@ -20,7 +20,7 @@ public final class OpenFlags {
 
   public static final int CLOSE_ON_EXEC = 0x80000;
 
-  /** Past the page cache. */
+  /** O_DIRECT: bypasses the page cache. */
   public static final int DIRECT = Architecture.CURRENT.choose(0x4000, 0x10000);
 
   public static final int DIRECTORY = Architecture.CURRENT.choose(0x10000, 0x4000);
@@ -28,7 +28,7 @@ public final class OpenFlags {
   /** Fails where the name is a symbolic link. */
   public static final int NO_FOLLOW = Architecture.CURRENT.choose(0x20000, 0x8000);
 
-  /** Names the file and opens nothing: no request to a file server. */
+  /** O_PATH: refers to the file without opening it, so no request goes to a file server. */
   public static final int PATH = 0x200000;
 
   private OpenFlags() {}

@@ -6,7 +6,9 @@ import static dev.leasehold.linux.ffi.NativeFunction.struct;
 
 import java.nio.ByteBuffer;
 
-/** Waiting for descriptors. Every result is zero or positive, or the negative errno. */
+/**
+ * System calls that wait for descriptors. Every result is zero or positive, or the negative errno.
+ */
 public final class PollCalls {
 
   /** Something can be read, or the other end has stopped sending. */
@@ -43,14 +45,14 @@ public final class PollCalls {
    * epoll_ctl(2): report {@code key} once when {@code mask} holds, which may be so already, or when
    * the descriptor is broken.
    *
-   * @param first whether the descriptor is new there
+   * @param first whether the descriptor is new to this epoll instance
    */
   public static int epollArm(int epoll, boolean first, int fd, int mask, long key) {
     int operation = first ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
     return epollControl(epoll, operation, fd, mask | EPOLLONESHOT, key);
   }
 
-  /** epoll_ctl(2): report nothing any more. */
+  /** epoll_ctl(2): stops watching a descriptor. */
   public static int epollRemove(int epoll, int fd) {
     return epollControl(epoll, EPOLL_CTL_DEL, fd, 0, 0);
   }

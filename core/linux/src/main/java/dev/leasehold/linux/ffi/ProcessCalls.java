@@ -7,8 +7,8 @@ import static dev.leasehold.linux.ffi.NativeFunction.callLong;
 import java.lang.foreign.Arena;
 
 /**
- * Processes by pidfd, and what this one asks for itself. None of these calls blocks, but {@link
- * #log}. Every result is zero or positive, or the negative errno.
+ * System calls for other processes, by pidfd, and for the settings of this process. None of these
+ * calls blocks, except {@link #log}. Every result is zero or positive, or the negative errno.
  *
  * <p>kill(2) is left out on purpose: a number may belong to another process by now, a pidfd cannot.
  */
@@ -37,7 +37,7 @@ public final class ProcessCalls {
     return Math.toIntExact(callLong("syscall", SYS_PIDFD_SEND_SIGNAL, pidfd, signal, 0, 0));
   }
 
-  // ---- what a daemon asks for itself ----
+  // ---- limits, scheduling and logging of a daemon ----
 
   /** RLIMIT_CORE. */
   public static final int CORE = 4;
@@ -85,7 +85,7 @@ public final class ProcessCalls {
 
   /** openlog(3) with the facility "daemon". */
   public static void openLog(String name) {
-    long kept = Arena.global().allocateFrom(name).address(); // syslog(3) goes on using the name
+    long kept = Arena.global().allocateFrom(name).address(); // syslog(3) keeps using the name.
     callInt("openlog", kept, LOG_PID_CONS_NDELAY, LOG_DAEMON);
   }
 

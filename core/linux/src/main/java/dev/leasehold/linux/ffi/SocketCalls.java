@@ -18,12 +18,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * Local sockets, in calls that do not wait for the other end. Every result is zero or positive, or
- * the negative errno.
+ * System calls for local sockets that do not wait for the other end. Every result is zero or
+ * positive, or the negative errno.
  */
 public final class SocketCalls {
 
-  /** Bytes of a socket's path, without the closing NUL. */
+  /** The maximum length of a socket's path in bytes, without the closing NUL. */
   public static final int MAX_PATH = 107;
 
   private static final int AF_UNIX = 1;
@@ -181,7 +181,8 @@ public final class SocketCalls {
       }
       MemorySegment message = message(arena, text, rights(arena, descriptors));
       message.set(JAVA_LONG, 0, address.address());
-      message.set(JAVA_INT, 8, (int) address.byteSize() - 1); // a NUL would count in that space
+      // In the abstract name space, a closing NUL would be part of the name.
+      message.set(JAVA_INT, 8, (int) address.byteSize() - 1);
       return callInt("sendmsg", fd, message.address(), MSG_NOSIGNAL | MSG_DONTWAIT);
     } finally {
       FileSystemCalls.close(fd);

@@ -10,7 +10,10 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 
-/** Starting a program that inherits chosen descriptors. Errors as the negative errno. */
+/**
+ * System calls that start a program with chosen descriptors. Errors are returned as the negative
+ * errno.
+ */
 public final class SpawnCalls {
 
   /** A posix_spawn_file_actions_t has 80 bytes. */
@@ -34,20 +37,21 @@ public final class SpawnCalls {
    */
   private static final int KEPT = 30;
 
-  /** Above every number that a program is to have. */
+  /** A descriptor number above every number that a program is to get. */
   private static final int ASIDE = 32;
 
   private SpawnCalls() {}
 
   /**
-   * posix_spawn(3). The program has these descriptors, and none of the others that are open now but
-   * the standard ones: much of what a JVM opens is not closed on exec. No signal is blocked in it,
-   * as some are in the threads of a JVM.
+   * posix_spawn(3). The program gets these descriptors and the standard ones. All others are
+   * closed, because much of what a JVM opens is not closed on exec. No signal is blocked in it, as
+   * some are in the threads of a JVM.
    *
    * @param argv path of the program, and its arguments
    * @param environment lines {@code NAME=value}
-   * @param descriptors of this process, by the number, at most 31, that the program knows them by
-   * @param others what the program is not to have; it need not be open
+   * @param descriptors descriptors of this process, by the number (at most 31) that they get in the
+   *     program
+   * @param others the descriptors to close in the program; they need not be open
    * @return its process id
    */
   public static int spawn(
@@ -99,7 +103,7 @@ public final class SpawnCalls {
    *
    * @param argv the program, and its arguments
    * @param environment lines {@code NAME=value}
-   * @param others what the program is not to have
+   * @param others the descriptors to close in the program
    * @return only if it failed: the negative errno
    */
   public static int become(
@@ -139,7 +143,7 @@ public final class SpawnCalls {
   /**
    * waitpid(2): returns when that child has ended, and forgets it.
    *
-   * @return its exit code, or 128 and the number of the signal that killed it
+   * @return its exit code, or 128 plus the number of the signal that killed it
    */
   public static int await(int pid) {
     int[] status = {0};

@@ -21,7 +21,7 @@ public final class Statx {
 
   /** How old an answer may be on a network file system. */
   public enum Freshness {
-    /** As stat(2): attributes that the host has in its cache will do. */
+    /** As with stat(2), cached attributes are good enough. */
     CACHED(0),
     /** AT_STATX_FORCE_SYNC: the server is asked. */
     FRESH(0x2000);

@@ -8,7 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Optional;
 
-/** A terminal at a file descriptor. */
+/** System calls for the terminal at a file descriptor. */
 public final class TerminalCalls {
 
   /** The C library's struct termios, the same on x86_64 and aarch64. */
@@ -35,7 +35,7 @@ public final class TerminalCalls {
     return callInt("tcgetattr", descriptor, termios) < 0 ? Optional.empty() : Optional.of(termios);
   }
 
-  /** Changes the settings; the negative errno if that cannot be done. */
+  /** Changes the terminal's settings; returns the negative errno if that fails. */
   public static int set(int descriptor, byte[] settings) {
     return callInt("tcsetattr", descriptor, TCSADRAIN, settings);
   }
@@ -58,7 +58,8 @@ public final class TerminalCalls {
    */
   public static Optional<int[]> size(int descriptor) {
     ByteBuffer window = struct(8);
-    int _ = callInt("ioctl", descriptor, TIOCGWINSZ, window); // it stays zero if that fails
+    // The size stays zero if the call fails.
+    int _ = callInt("ioctl", descriptor, TIOCGWINSZ, window);
     int rows = Short.toUnsignedInt(window.getShort(0));
     int columns = Short.toUnsignedInt(window.getShort(2));
     return rows == 0 || columns == 0 ? Optional.empty() : Optional.of(new int[] {rows, columns});

@@ -20,7 +20,7 @@ final class BlockPool {
   /** Longest block, the largest lease area (algorithms.md 0.2). */
   static final int MAX_LENGTH = 8 << 20;
 
-  /** Every block is a multiple of this. */
+  /** The length of every block is a multiple of this many bytes. */
   static final int UNIT = 512;
 
   private static final int PAGE = 4096;
@@ -84,7 +84,7 @@ final class BlockPool {
     }
   }
 
-  /** Bytes kept for reuse. */
+  /** The number of bytes that are kept for reuse. */
   long idleBytes() {
     return idleBytes.get();
   }

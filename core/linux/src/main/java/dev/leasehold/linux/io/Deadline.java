@@ -22,7 +22,8 @@ record Deadline(long nanos) {
   private static final long FOREVER = Duration.ofDays(36_500).toNanos();
 
   static Deadline in(Duration timeout) {
-    long length = TimeUnit.NANOSECONDS.convert(timeout); // saturated
+    // The conversion saturates instead of overflowing.
+    long length = TimeUnit.NANOSECONDS.convert(timeout);
     return new Deadline(System.nanoTime() + Math.clamp(length, 0, FOREVER));
   }
 

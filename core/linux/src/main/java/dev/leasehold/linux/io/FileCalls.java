@@ -20,7 +20,10 @@ import java.nio.file.Path;
  * permissions are made with the rights of the current work ({@link FileRights}).
  */
 class FileCalls {
-  /** Less than the usual io timeout: a command that the kernel gives up has an outcome. */
+  /**
+   * The timeout of a SCSI command. It is shorter than the usual io timeout, so that a command that
+   * the kernel aborts has a known outcome.
+   */
   private static final int SCSI_SECONDS = 8;
 
   int open(String path, int flags, int mode) {
@@ -40,8 +43,8 @@ class FileCalls {
   }
 
   /**
-   * Writes the second half of {@code pair} if the first is what stands there; returns the length of
-   * the pair. See {@code ScsiCalls}.
+   * Writes the second half of {@code pair} if the disk has the content of the first half; returns
+   * the length of the pair. See {@code ScsiCalls}.
    */
   long compareAndWrite(int fd, MemorySegment pair, long offset, int unit) {
     String device = Statx.deviceOf(fd);
@@ -95,7 +98,7 @@ class FileCalls {
     return FileRights.reach(() -> FileSystemCalls.fchmod(fd, mode), -Errno.EPERM);
   }
 
-  /** -1 leaves an id as it is. */
+  /** Sets the owner and group of an open file; -1 leaves an id as it is. */
   int setOwner(int fd, int uid, int gid) {
     return FileRights.reach(() -> FileSystemCalls.fchown(fd, uid, gid), -Errno.EPERM);
   }

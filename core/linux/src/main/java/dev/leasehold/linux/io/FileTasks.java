@@ -24,14 +24,14 @@ import java.util.function.Consumer;
  * @param slots a semaphore for each path on which an operation is under way
  */
 record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
-  /** At most so many operations with one path are under way. */
+  /** The most operations that may be in progress for one path. */
   static final int PER_PATH = 16;
 
   FileTasks(IoThreads threads) {
     this(threads, new ConcurrentHashMap<>());
   }
 
-  /** The operation. */
+  /** An operation on a name. */
   interface Body<T> {
     /**
      * Runs once, on a thread that may hang.
@@ -91,7 +91,7 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
     return run(path, body, _ -> {}, Late.fault(path, cannot), timeout);
   }
 
-  /** Refuses what the kernel would understand differently from what was written. */
+  /** Refuses a path that the kernel would read differently from how it is written. */
   private static void requireUsable(String path) throws StorageException {
     if (!path.startsWith("/")) {
       throw Words.of(Errno.EINVAL, path, "is not an absolute path: begin it with /");
@@ -114,7 +114,7 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
 
   /**
    * An operation that may hang, and its result, which goes either to the waiting caller or, when it
-   * is late, to the discarder: never to both, never to none. Thread-safe.
+   * is late, to the discarder: always to exactly one of them. Thread-safe.
    */
   static final class Task<T> implements IoThreads.Job {
     private final String path;
@@ -163,8 +163,8 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
     }
 
     /**
-     * Adds to a permission error whose rights were used. Root, who reads the log, may well be able
-     * to open the file.
+     * Extends a permission error by the user whose rights were used. Root, who reads the log, may
+     * well be able to open the file.
      */
     private StorageException said(StorageException error) {
       boolean ofRights = error.errno() == Errno.EACCES || error.errno() == Errno.EPERM;

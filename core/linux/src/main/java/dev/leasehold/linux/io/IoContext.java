@@ -8,10 +8,10 @@ import java.util.Optional;
 /**
  * What all files of one {@link LinuxStorage} share.
  *
- * @param calls the system
+ * @param calls the system calls
  * @param threads run the calls that may hang
  * @param pool memory for transfers
- * @param counts of transfers
+ * @param counts counts the transfers
  */
 record IoContext(FileCalls calls, IoThreads threads, BlockPool pool, IoCounts counts) {
 
@@ -24,7 +24,7 @@ record IoContext(FileCalls calls, IoThreads threads, BlockPool pool, IoCounts co
 
   private void closeLater(int fd) {
     if (!threads.start(() -> calls.close(fd))) {
-      // The system has no thread left: rather a short wait here than a descriptor lost.
+      // No thread can be started. A short wait here is better than a leaked descriptor.
       calls.close(fd);
     }
   }

@@ -10,9 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Threads for calls that may hang. A job gets a thread at once: the one that became idle last, else
- * a new one; so no job ever waits for another. How many there may be is bounded by those who
- * submit. Threads end after some seconds without work, and never keep the program from ending.
- * Thread-safe.
+ * a new one; so no job ever waits for another. The callers limit the number of threads. Threads end
+ * after some seconds without work, and never keep the program from ending. Thread-safe.
  */
 class IoThreads {
 
@@ -115,7 +114,8 @@ class IoThreads {
     /** The next job, or null when none came for {@link #keepAlive} and this thread has to end. */
     private @Nullable Job awaitJob() {
       Deadline end = Deadline.in(keepAlive);
-      boolean taken = false; // taken from the idle list: a job is about to come
+      // True once this worker was taken from the idle list, so that a job is about to come.
+      boolean taken = false;
       while (job == null) { // Check before each park: a lock may have used up the permit.
         long left = end.left();
         if (taken) {

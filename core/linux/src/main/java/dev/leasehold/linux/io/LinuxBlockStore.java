@@ -198,7 +198,7 @@ final class LinuxBlockStore implements BlockStore {
 
   @Override
   public boolean awaitWritesSettled(Duration timeout) {
-    settling.add(Thread.currentThread()); // before the writes are checked
+    settling.add(Thread.currentThread()); // Register this thread before the writes are checked.
     try {
       return Deadline.in(timeout).park(this, this::noneInFlight);
     } finally {
@@ -229,7 +229,7 @@ final class LinuxBlockStore implements BlockStore {
     }
   }
 
-  /** Which way the bytes go. */
+  /** The kind of transfer. */
   private enum Direction {
     READ("read"),
     WRITE("write"),
@@ -300,7 +300,7 @@ final class LinuxBlockStore implements BlockStore {
       return made;
     }
 
-    /** Gives back what the constructor took. */
+    /** Releases the resources that the constructor has taken. */
     void settle() {
       block.end();
       synchronized (writes) {
@@ -313,7 +313,8 @@ final class LinuxBlockStore implements BlockStore {
 
     @Override
     public void publish() {
-      done = true; // only now: whoever sees the outcome finds everything settled
+      // Set this last, so that a thread that sees the outcome finds everything settled.
+      done = true;
       waiters.forEach(LockSupport::unpark);
       file.release();
     }
@@ -358,7 +359,8 @@ final class LinuxBlockStore implements BlockStore {
     }
 
     Outcome await(Deadline deadline) {
-      waiters.add(Thread.currentThread()); // before done is checked, which publish() sets first
+      // Register this thread before done is checked, which publish() sets first.
+      waiters.add(Thread.currentThread());
       if (deadline.park(this, () -> done)) {
         return outcome;
       }
@@ -419,14 +421,14 @@ final class LinuxBlockStore implements BlockStore {
     private void work() {
       try {
         result = work.get();
-      } catch (Throwable t) { // rethrown to the issuer, if that still waits
+      } catch (Throwable t) { // The exception is rethrown to the issuer, if the issuer still waits.
         failure = t;
       }
     }
 
     @Override
     public void publish() {
-      done = true; // only now: whoever sees the result finds everything settled
+      done = true; // Set this last, so that a thread that sees the result finds everything settled.
       LockSupport.unpark(issuer);
       file.release();
     }

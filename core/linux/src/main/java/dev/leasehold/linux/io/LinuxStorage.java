@@ -53,13 +53,13 @@ public final class LinuxStorage implements Storage {
   private final FileTasks tasks;
   private final IoContext io;
 
-  /** For the real files of this host. */
+  /** Creates the storage for the real files of this host. */
   public LinuxStorage() {
     this(new FileCalls());
   }
 
   /**
-   * @param calls the system, or a test's double
+   * @param calls the system calls, or a test double
    */
   LinuxStorage(FileCalls calls) {
     BlockPool pool = new BlockPool(MAX_IDLE_BYTES);
@@ -119,8 +119,8 @@ public final class LinuxStorage implements Storage {
    * {@inheritDoc}
    *
    * <p>Linux cannot compare and remove in one step: a name that another host gives to a new file in
-   * between is removed too. So whoever cleans up takes the lease first: then no other host does
-   * that.
+   * between is removed too. So a cleanup takes the lease first, which keeps other hosts from
+   * replacing the file.
    */
   @Override
   public boolean unlink(String path, BlockStore expected, Duration timeout)
@@ -215,7 +215,7 @@ public final class LinuxStorage implements Storage {
     return names;
   }
 
-  /** For tests. */
+  /** The shared state of this storage, for tests. */
   IoContext io() {
     return io;
   }

@@ -198,7 +198,7 @@ final class Opener {
     for (int unit : new int[] {SMALL_UNIT, LARGE_UNIT}) {
       long result = read(fd, unit);
       if (result >= 0) {
-        if (result == unit) { // an empty file shows nothing
+        if (result == unit) { // A read of an empty file proves nothing about the unit.
           probed.put(device, unit);
         }
         return unit;

@@ -50,7 +50,7 @@ final class PooledBlock implements Block {
     return all;
   }
 
-  /** The transfer does not use the memory any more. */
+  /** Records that the transfer does not use the memory any more. */
   synchronized void end() {
     inFlight = false;
     if (closed) {

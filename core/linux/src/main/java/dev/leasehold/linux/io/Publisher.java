@@ -186,7 +186,7 @@ record Publisher(
   private Publication withoutLink(Draft draft, int errno) throws StorageException {
     return switch (errno) {
       case Errno.EEXIST -> taken();
-      // What file systems without hard links say.
+      // File systems without hard links return these errors.
       case Errno.EPERM, Errno.EOPNOTSUPP, Errno.ENOSYS -> rename(draft);
       default -> failed(errno);
     };

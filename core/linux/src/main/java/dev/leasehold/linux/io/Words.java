@@ -15,7 +15,10 @@ final class Words {
 
   private Words() {}
 
-  /** A path as it may stand in a message: control characters escaped, and not too long. */
+  /**
+   * Formats a path for a message: escapes its control characters, and shortens it if it is too
+   * long.
+   */
   static String quote(String path) {
     if (path.codePointCount(0, path.length()) <= SHOWN) {
       return SafeText.escaped(path);

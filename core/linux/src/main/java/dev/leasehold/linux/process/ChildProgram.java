@@ -95,7 +95,7 @@ public final class ChildProgram {
    * without close-on-exec (execv(2); the path is not searched for).
    *
    * @param argv path and arguments
-   * @return errno, if it could not be done
+   * @return the errno; this method returns only if it fails
    */
   public static int takesPlace(List<String> argv) {
     return -SpawnCalls.exec(bytes(argv));
@@ -118,7 +118,10 @@ public final class ChildProgram {
     return lines;
   }
 
-  /** Encodes an argument or an environment entry in the encoding of this process's own. */
+  /**
+   * Encodes an argument or an environment entry in the encoding that this process's own arguments
+   * have.
+   */
   public static byte[] bytes(String text) {
     return text.getBytes(Charset.forName(System.getProperty("sun.jnu.encoding", "UTF-8")));
   }

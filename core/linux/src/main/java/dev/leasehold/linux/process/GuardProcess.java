@@ -62,12 +62,13 @@ public final class GuardProcess {
         process = ChildProgram.start(argv, environment, inherited);
         replaceOnceEnded(process);
       } catch (IOException e) {
-        return; // while this process lives, it does all that the guard would do
+        return; // While this process lives, it does all that the guard would do.
       }
       told.values().forEach(process::tell);
     }
     if (code != 0) {
-      onLoss.run(); // 0: the guard has acted because this process was frozen
+      // The exit code 0 means that the guard has acted, because this process was frozen.
+      onLoss.run();
     }
   }
 

@@ -31,7 +31,7 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
   private static final int OWN = 0600;
   private static final int READABLE = 0644;
 
-  /** How a file is opened that may be anybody's. */
+  /** The flags for opening a file that may belong to any user. */
   private static final int AT_ONCE =
       OpenFlags.NO_FOLLOW | OpenFlags.NON_BLOCKING | OpenFlags.CLOSE_ON_EXEC;
 
@@ -62,7 +62,9 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
     }
   }
 
-  /** Whether somebody has the lock of a file; a file that cannot be asked counts as locked. */
+  /**
+   * Whether any process holds the lock of a file; a file that cannot be tested counts as locked.
+   */
   public static boolean isHeld(Path file) {
 
     int fd = FileSystemCalls.open(file.toString(), AT_ONCE, 0);
@@ -103,8 +105,9 @@ public record InheritedLock(Path file, int descriptor) implements AutoCloseable 
   }
 
   /**
-   * Turns this process into another program, which has the lock, as have all that it starts. It has
-   * the standard descriptors, and the lock as the first free number from 30 on.
+   * Turns this process into another program, which holds the lock together with all processes that
+   * it starts. The program has the standard descriptors, and the lock as the first free number from
+   * 30 on.
    *
    * @param command searched for as a shell does it
    * @throws IOException if it could not be done

@@ -45,8 +45,8 @@ final class Launcher {
   }
 
   /**
-   * Whether the program is known to have been started. If not, and it is asked for again while its
-   * start still hangs, it is not started twice.
+   * Starts a program, and returns whether it is known to have started. If its start hangs, a second
+   * request does not start it twice.
    */
   boolean start(List<String> argv) {
     if (argv.isEmpty()) {

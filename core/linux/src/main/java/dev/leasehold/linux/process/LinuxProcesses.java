@@ -72,7 +72,7 @@ public final class LinuxProcesses implements Processes {
   private static void requireNoSuchProcess(int errno, int pid) {
     switch (errno) {
       case Errno.ESRCH, Errno.EINVAL, Errno.ENOENT -> {
-        // Not there, or the number of a thread that is no process.
+        // There is no such process, or the number is that of a thread.
       }
       case Errno.ENOSYS, Errno.EPERM ->
           throw new UnsupportedOperationException(

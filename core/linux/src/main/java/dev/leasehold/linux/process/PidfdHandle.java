@@ -72,7 +72,7 @@ final class PidfdHandle implements Handle {
   @Override
   public void noteWrites() {
     if (end.isDone() && writer().isPresent()) {
-      return; // nothing more can be learnt about it
+      return; // Nothing more can be learnt about the process.
     }
     Writer watched = lateWrites.watch(id.pid(), this::alive);
     Optional<Writer> before;

@@ -35,7 +35,7 @@ import java.util.stream.Collectors;
  * the subreaper begins as a JVM that runs {@link #main}.
  *
  * @param pid of the subreaper
- * @param ended completes with the subreaper's exit code, or 128 and the signal that killed it
+ * @param ended completes with the subreaper's exit code, or 128 plus the signal that killed it
  * @param childConnection leads to descriptor 3 of the program; for the caller to close
  */
 public record Subreaper(
@@ -48,7 +48,7 @@ public record Subreaper(
   private static final Pattern JVM_OPTIONS =
       Pattern.compile("(JAVA_TOOL_OPTIONS|JDK_JAVA_OPTIONS|_JAVA_OPTIONS)=");
 
-  /** Stands before the names of those variables until the program is started. */
+  /** A prefix that hides the names of those variables until the program is started. */
   private static final String HIDDEN = "LEASEHOLD_HIDDEN_";
 
   /**

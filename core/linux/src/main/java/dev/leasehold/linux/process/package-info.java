@@ -3,7 +3,8 @@
 /**
  * The processes of this host, pinned by pidfd, so that no reuse of a number can mislead.
  *
- * <p>It finds, watches and signals; whom to signal, and when, is decided in the engine.
+ * <p>This package finds, watches and signals processes. The engine decides which process to signal,
+ * and when.
  */
 @NullMarked
 package dev.leasehold.linux.process;

@@ -7,11 +7,13 @@ import java.nio.channels.ClosedChannelException;
 import java.util.function.Consumer;
 
 /**
- * Accepts the connections of one listener until that is closed. Neither want of descriptors or
- * memory nor a fault with one connection ends it: it pauses, and those who wait are served later.
+ * Accepts the connections of one listener until that is closed. A lack of descriptors or memory, or
+ * a fault with one connection, does not end the loop: it pauses, and serves the waiting clients
+ * later.
  *
  * @param listener where clients come from
- * @param admit serves or refuses a connection, quickly: the next one waits for that
+ * @param admit serves or refuses a connection; must be quick, because the next connection waits
+ *     meanwhile
  * @param trouble receives a message for each error
  */
 public record AcceptLoop(

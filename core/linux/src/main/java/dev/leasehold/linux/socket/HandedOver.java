@@ -14,7 +14,7 @@ import java.util.Optional;
  * units, and what the process before this one gave it to keep ({@link
  * dev.leasehold.linux.ServiceManager#keep}). Each is given out once. Thread-safe.
  *
- * @param left those that nobody has taken yet; can be changed
+ * @param left the descriptors that nobody has taken yet; the list is mutable
  */
 public record HandedOver(List<Descriptor> left) {
   private static final int FIRST = 3;

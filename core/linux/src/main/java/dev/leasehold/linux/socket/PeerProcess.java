@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The process that connected, as it was then (SO_PEERCRED).
+ * The credentials of the process that connected, at the time of the connection (SO_PEERCRED).
  *
  * @param pid process id as seen in our pid namespace; 0 if it is not seen there
  * @param uid effective user id

@@ -23,13 +23,13 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntUnaryOperator;
 
 /**
- * One end of a connected stream. One thread may read while another one writes; beyond that calls
- * are to be kept apart by the user. {@link #close} may be called by anybody at any time and ends
+ * One end of a connected stream. One thread may read while another one writes; otherwise the caller
+ * must keep calls from overlapping. {@link #close} may be called by anybody at any time and ends
  * every wait.
  *
  * <p>Before Linux 6.16 the other end can send descriptors along, which the kernel closes on the
- * thread that reads or closes this end. That takes as long as the sender likes (SO_LINGER): whoever
- * is not trusted must not be served on a virtual thread, whose carrier all others need.
+ * thread that reads or closes this end. That takes as long as the sender likes (SO_LINGER): an
+ * untrusted client must not be served on a virtual thread, whose carrier all others need.
  *
  * <p>Time limits are of CLOCK_MONOTONIC: they bound how long somebody is waited for, they never
  * decide about a lease. Every method throws {@link java.nio.channels.ClosedChannelException} when
@@ -77,7 +77,7 @@ public class StreamConnection implements AutoCloseable {
     former.close();
   }
 
-  /** Makes a system call, again if a signal cut it short. */
+  /** Makes a system call, and repeats it if a signal has interrupted it. */
   int call(IntUnaryOperator systemCall) throws ClosedChannelException {
     int result = descriptor.use(systemCall);
     while (result == -Errno.EINTR) {
@@ -94,7 +94,7 @@ public class StreamConnection implements AutoCloseable {
    * interrupt ends the wait, and is kept: so a signal ends a wait for a daemon's answer.
    *
    * @param what {@link Readiness#READABLE} or {@link Readiness#WRITABLE}
-   * @param end of {@link System#nanoTime}
+   * @param end the deadline, by {@link System#nanoTime}
    */
   void await(int what, long end) throws ClosedChannelException, InterruptedIOException {
     waiters.add(Thread.currentThread());
@@ -140,7 +140,7 @@ public class StreamConnection implements AutoCloseable {
 
   /**
    * Whether the very process that connected has ended. A child of it may still use the connection.
-   * On kernels before Linux 6.5 this cannot be told, and the answer is no.
+   * On kernels before Linux 6.5 this cannot be detected, and the result is false.
    */
   public boolean peerEnded() {
     int pidfd;
@@ -179,7 +179,7 @@ public class StreamConnection implements AutoCloseable {
   }
 
   /**
-   * Reads what there is, at least one byte; waits as long as it takes.
+   * Reads the available bytes, and waits without a timeout for at least one.
    *
    * @return how many bytes, or {@link #END}, also when the other end has reset the connection
    */
@@ -203,7 +203,7 @@ public class StreamConnection implements AutoCloseable {
   }
 
   /**
-   * Reads what there is without waiting.
+   * Reads the available bytes without waiting.
    *
    * @return how many bytes, 0 if there is nothing, or {@link #END}
    */
@@ -262,8 +262,8 @@ public class StreamConnection implements AutoCloseable {
   }
 
   /**
-   * Whether a program that this process turns into, by exec(3), inherits the connection. It does
-   * not unless told so.
+   * Sets whether a program that replaces this process by exec(3) inherits the connection. By
+   * default it does not.
    */
   public void keepOnExec(boolean keep) throws IOException {
     succeeded(call(fd -> SocketCalls.keepOnExec(fd, keep)), "change");

@@ -51,8 +51,8 @@ public final class UnixSockets implements AutoCloseable {
   private final Set<StreamConnection> all = ConcurrentHashMap.newKeySet();
 
   /**
-   * Listens at a path. A socket file there at which nobody listens is replaced; anything else there
-   * is not: two that listen would each get some of the connections.
+   * Listens at a path. A socket file there at which nobody listens is replaced. Any other file is
+   * not, because two listeners would each get some of the connections.
    *
    * @throws IOException if the path is too long, taken, or cannot be made
    */
@@ -74,7 +74,8 @@ public final class UnixSockets implements AutoCloseable {
   }
 
   private StreamListener listener(int descriptor) {
-    int _ = SocketCalls.refuseDescriptors(descriptor); // see StreamConnection
+    // The class comment of StreamConnection says why.
+    int _ = SocketCalls.refuseDescriptors(descriptor);
     return new Listener(connection(descriptor), all);
   }
 
@@ -296,7 +297,7 @@ public final class UnixSockets implements AutoCloseable {
     return all.size();
   }
 
-  /** Closes what is still open. */
+  /** Closes all sockets that are still open. */
   @Override
   public void close() {
     all.forEach(StreamConnection::close);

@@ -15,10 +15,11 @@ import java.util.function.Consumer;
  * same inequality holds: no ping at or after the expiry of any test, so the host is reset before
  * {@code renewal + 8 N + W}.
  *
- * <p>The device is opened with the first lockspace and stopped in order when the last test was
- * cleared. One that cannot be stopped (nowayout) is pinged on instead, for as long as this process
- * lives. If this process ends otherwise, the kernel leaves the timer running. It knows no tests:
- * whoever opens the device next starts the timer anew. Thread-safe.
+ * <p>The device is opened with the first lockspace and stopped cleanly when the last test was
+ * cleared. One that cannot be stopped (nowayout) is still pinged instead, for as long as this
+ * process lives. If this process ends otherwise, the kernel leaves the timer running. The kernel
+ * knows nothing of the tests, so the next process that opens the device restarts the timer.
+ * Thread-safe.
  */
 public final class DirectWatchdog implements Watchdog {
   private static final long MILLIS = 1000;
@@ -238,9 +239,9 @@ public final class DirectWatchdog implements Watchdog {
               + " s unless its holders end");
     }
     failing = true;
-    // The kernel pings at an unclean close. In good time that is the last ping, as wdmd has it; but
-    // if this process was paused until after the expiry, it would put off the reset until others
-    // may have the leases: then the device stays open, and nothing is done to it.
+    // The kernel pings at an unclean close. Before the expiry that is the last ping, as with wdmd.
+    // But if this process was paused until after the expiry, that ping would delay the reset until
+    // other hosts may have the leases. In that case the device stays open and untouched.
     if (tests.stream().noneMatch(DirectTest::hasExpired)) {
       device.ifPresent(WatchdogDevice::abandon);
       device = Optional.empty();
@@ -255,7 +256,7 @@ public final class DirectWatchdog implements Watchdog {
       if (failing) {
         alarm.accept("all lockspaces are well again: the watchdog is pinged, no reset");
       }
-      if (expiring().isEmpty()) { // once more: this process may have been paused since
+      if (expiring().isEmpty()) { // Check again, because this process may have been paused since.
         device.get().ping();
         failing = false;
       }

@@ -12,7 +12,7 @@ public interface WatchdogDevice {
   /**
    * Sets the fire timeout.
    *
-   * @return what is in force, in seconds
+   * @return the timeout that is now in effect, in seconds
    */
   int fireTimeout(int seconds) throws IOException;
 
@@ -22,7 +22,7 @@ public interface WatchdogDevice {
   /** Whether {@link #disarm} stops the timer. If not, closing the device leads to a reset. */
   boolean stoppable();
 
-  /** Stops the timer and closes. */
+  /** Stops the timer and closes the device. */
   void disarm();
 
   /** Closes the device and leaves the timer running, which restarts it one last time. */

@@ -20,7 +20,7 @@ public final class Wdmd implements Watchdog {
   /** How long wdmd may take to answer; it answers from its main loop, at once. */
   public static final Duration PATIENCE = Duration.ofSeconds(5);
 
-  /** Answers that a process may have asked for and not read when it was killed. */
+  /** The most answers that a killed process may have asked for and not read. */
   private static final int MOST_UNREAD = 4;
 
   private final UnixSockets sockets;
@@ -84,8 +84,9 @@ public final class Wdmd implements Watchdog {
   }
 
   /**
-   * The test of a process that has ended, over a copy of its connection: for wdmd a test belongs to
-   * the connection, and runs on to its expiry if that is closed without {@link Test#clear}.
+   * Resumes the test of a process that has ended, over a copy of its connection. For wdmd a test
+   * belongs to the connection, and runs on to its expiry if that is closed without {@link
+   * Test#clear}.
    */
   public Test inherited(StreamConnection connection, String name) {
     return inherited(connection, name, "");
@@ -234,7 +235,7 @@ public final class Wdmd implements Watchdog {
           send(WdmdMessage.live(0, 0));
           send(WdmdMessage.of(WdmdMessage.REFCOUNT_CLEAR));
           for (int i = 0; i <= unread; i++) {
-            ask(); // often enough that one of the answers read is to our own question
+            ask(); // Ask often enough that one of the answers that are read is to our own question.
           }
           WdmdMessage _ = lastAnswer();
           registered = false; // live() sets the refcount again

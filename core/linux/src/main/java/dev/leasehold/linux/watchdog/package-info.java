@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * What resets this host: wdmd by its socket, or the watchdog device itself (docs/spec/algorithms.md
- * 6). Decides nothing about leases.
+ * The watchdogs that reset this host: wdmd through its socket, or the watchdog device itself
+ * (docs/spec/algorithms.md 6). This package decides nothing about leases.
  */
 @NullMarked
 package dev.leasehold.linux.watchdog;

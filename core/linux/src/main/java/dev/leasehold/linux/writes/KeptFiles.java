@@ -39,7 +39,7 @@ public final class KeptFiles implements AutoCloseable {
      */
     void cutOff();
 
-    /** Whether what was under way was ended by force, and not answered by the server. */
+    /** Whether the pending requests were ended by force, and not answered by the server. */
     boolean wasCutOff();
   }
 
@@ -107,7 +107,7 @@ public final class KeptFiles implements AutoCloseable {
     return entrance.use(socket -> SocketCalls.sendDescriptor(socket, numbers));
   }
 
-  /** Lets go of all kept files. This may hang if a file's server does. */
+  /** Closes all kept files. This may hang if a file's server does. */
   public void release() {
     int dropped;
     do {

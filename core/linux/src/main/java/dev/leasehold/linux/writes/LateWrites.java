@@ -50,7 +50,7 @@ public final class LateWrites {
    * Watches a process from now on, until {@link Writer#close}. Usually takes a millisecond, and
    * never more than a second.
    *
-   * @param pid of a process that lives
+   * @param pid the id of a live process
    * @param alive whether that very process still runs; must not wait
    */
   public Writer watch(int pid, BooleanSupplier alive) {
@@ -63,7 +63,7 @@ public final class LateWrites {
   }
 
   /**
-   * Watches what a process left behind that ended while nobody watched it.
+   * Watches the pending writes of a process that exited while nobody watched it.
    *
    * @param files where it may have written to; empty if that is not known
    */
@@ -80,9 +80,9 @@ public final class LateWrites {
   /**
    * Watches the files that another process has kept for this one. Needs no answer of their server.
    *
-   * @param socket the inherited one of {@link KeptFiles}
-   * @param alive whether anybody may still live who writes to them; must not wait
-   * @return by the path that each has now
+   * @param socket the inherited socket of {@link KeptFiles}
+   * @param alive whether a process that writes to the files may still be alive; must not wait
+   * @return a watch for each file, by the file's current path
    */
   public Map<String, KeptFiles.Watch> kept(int socket, BooleanSupplier alive) {
     Map<String, KeptFiles.Watch> writers = new HashMap<>();
@@ -159,7 +159,7 @@ public final class LateWrites {
     mount(file).ifPresent(ServerMount::pin);
   }
 
-  /** Cuts a server off, in the background, for all whose leases are lost. */
+  /** Cuts a server off in the background, on behalf of all writers whose leases are lost. */
   void cut(ServerMount mount) {
     if (mount.beginCut()) {
       Threads.start("leasehold-cut", () -> mount.cut(() -> hasDrained(mount)));

@@ -7,10 +7,11 @@ import java.util.Optional;
 /**
  * A file or device that a process has open for writing, and that other hosts may use as well.
  *
- * @param path as the process has it
+ * @param path the path as the process sees it
  * @param mount empty for a block device
  * @param device of the file system, or the block device itself: {@code major:minor}
- * @param direct past the page cache: no data of it waits in memory when a call has returned
+ * @param direct whether writes bypass the page cache, so that no data waits in memory when a call
+ *     has returned
  */
 record OpenFile(String path, Optional<Mount> mount, String device, boolean direct) {
 

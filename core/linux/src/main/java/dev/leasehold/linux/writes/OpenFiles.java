@@ -26,13 +26,14 @@ import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 
 /**
- * What a process can write to, by /proc/PID/fd, fdinfo and mountinfo. None of these touches the
- * storage, so they can be read while it hangs.
+ * The files that a process can write to, according to /proc/PID/fd, fdinfo and mountinfo. None of
+ * these touches the storage, so they can be read while it hangs.
  *
  * @param files by the number of the descriptor
  * @param fileSystems that the process sees, {@code major:minor}
- * @param asynchronous it uses io_uring, whose requests may outlive it
- * @param complete whether this is all; it may have more files, descriptors or mounts than are read
+ * @param asynchronous whether the process uses io_uring, whose requests may outlive it
+ * @param complete whether the list is complete; the process may have more files, descriptors or
+ *     mounts than are read
  */
 record OpenFiles(
     Map<Integer, OpenFile> files, Set<String> fileSystems, boolean asynchronous, boolean complete) {
@@ -90,7 +91,7 @@ record OpenFiles(
     private record Pass(long checksum, boolean asynchronous, boolean complete) {}
 
     /**
-     * @param most files that are wanted
+     * @param most the most files to report
      */
     Scanner(Path proc, int most) {
       this.proc = proc;
@@ -164,7 +165,7 @@ record OpenFiles(
               }
             }
           } catch (NoSuchFileException e) {
-            // closed meanwhile
+            // The descriptor was closed meanwhile.
           }
         }
       } catch (DirectoryIteratorException e) {
@@ -179,7 +180,10 @@ record OpenFiles(
     }
   }
 
-  /** Files by their names, as this process sees them. May hang as long as their storage does. */
+  /**
+   * Looks up files by their paths, as this process sees them. May hang as long as their storage
+   * does.
+   */
   static OpenFiles named(List<String> paths) {
     Map<Integer, OpenFile> files = new HashMap<>();
     try {
@@ -202,7 +206,7 @@ record OpenFiles(
             .map(device -> new OpenFile(name, Optional.empty(), device, false));
       }
     } catch (NoSuchFileException e) {
-      return Optional.empty(); // nothing reaches a file that has no name any more
+      return Optional.empty(); // No write can reach a file that has no name any more.
     } catch (IOException e) {
       // This process may not resolve the path, so use the name as it is.
     }
@@ -299,8 +303,8 @@ record OpenFiles(
   }
 
   /**
-   * Whether the file would be here if the process had it open. After "umount -l" its mount cannot
-   * be seen any more, though it is still written to.
+   * Whether this scan would list the file if the process had it open. After "umount -l" its mount
+   * cannot be seen any more, though it is still written to.
    */
   boolean wouldShow(OpenFile file) {
     return file.mount().isEmpty() || fileSystems.contains(file.device());

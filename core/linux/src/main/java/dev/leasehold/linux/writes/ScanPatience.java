@@ -11,7 +11,7 @@ final class ScanPatience {
   static final long MOST = 1_000_000_000L;
   static final long EACH = 10_000_000L;
 
-  /** After so long without a wait, the whole second is available again. */
+  /** After this many nanoseconds without a wait, the whole second is available again. */
   static final long REST = 10 * MOST;
 
   private long left = MOST;

@@ -28,7 +28,7 @@ final class ServerMount {
   /** How long a packet may wait below TCP for the hardware address of the next hop. */
   private static final long NEIGHBOUR_MILLIS = 5_000;
 
-  /** A server that does not answer a question for so long is cut off. */
+  /** A server that does not answer a probe within this time is cut off. */
   private static final long ANSWER_NANOS = 2_000_000_000L;
 
   private final Mount mount;
@@ -47,7 +47,7 @@ final class ServerMount {
   /** When the outstanding probe of the server began; 0 if there is none. */
   private long askedSince;
 
-  /** Whether requests were ended by force whose data may still be in a connection. */
+  /** Whether requests were ended by force, and their data may still be in a connection. */
   private boolean unclear;
 
   /**
@@ -140,13 +140,19 @@ final class ServerMount {
         && !usesDataServers();
   }
 
-  /** Session trunking: connections to further addresses of the server, which are not known here. */
+  /**
+   * Whether the mount uses session trunking, and so has connections to addresses of the server that
+   * are not known here.
+   */
   private boolean usesOtherAddresses() {
     return mount.option("max_connect").isPresent()
         || List.of(mount.options().split(",", -1)).contains("trunkdiscovery");
   }
 
-  /** With pNFS data goes to other servers, over connections that are not known here. */
+  /**
+   * Whether the mount uses pNFS, which sends data to other servers over connections that are not
+   * known here.
+   */
   private boolean usesDataServers() {
     try {
       boolean mine = false;

@@ -31,10 +31,10 @@ import org.jspecify.annotations.Nullable;
  * Tracks which files one process writes to, and whether any of its writes can still land after it
  * has exited. Thread-safe.
  *
- * <p>Each of its files on a file server is opened here, too, while it lives. After its end these
- * descriptors are used to wait until the kernel has no request and no cached data of it any more:
- * fsync for the latter, then a buffered read, which the kernel begins only when all direct writes
- * to the file have ended.
+ * <p>Each of its files on a file server is opened here, too, while it lives. After the process has
+ * exited, these descriptors are used to wait until the kernel has none of its requests and cached
+ * data any more: first fsync for the cached data, then a buffered read, which the kernel begins
+ * only when all direct writes to the file have ended.
  *
  * <p>One lock guards all writers, that of {@link LateWrites}. No storage is touched while it is
  * held.
@@ -56,7 +56,9 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   private static final int NOT_OPEN = -Errno.EAGAIN;
 
-  /** In place of a descriptor: a FIFO or socket, of which nothing is written to the server. */
+  /**
+   * A marker in place of a descriptor, for a FIFO or socket, which writes nothing to the server.
+   */
   private static final int NOTHING_WRITTEN = Integer.MIN_VALUE;
 
   /** Errors that come from a server that answers. */
@@ -73,7 +75,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   /** Whether the process's files are still being looked up by name, which may hang. */
   private boolean toBeNamed;
 
-  /** There were more files than are remembered: nobody knows what may land. */
+  /** Whether the process had more files than are tracked, so that it is unknown what may land. */
   private boolean more;
 
   private boolean asynchronous;
@@ -104,7 +106,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
    */
   private record Scan(Thread thread, long deadline) {}
 
-  /** What is known of one of its files. */
+  /** The state of one file of the process. */
   private static final class Watched {
     /** Our own descriptor of the file, or why there is none. Written by the worker thread. */
     private int descriptor = NOT_OPEN;
@@ -141,8 +143,9 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   }
 
   /**
-   * The process can make a scan take hours: the kernel lists all locks on a file for each of its
-   * descriptors. So a scan has a thread of its own, and is waited for only during its first second.
+   * Scans the process's open files. The process can make a scan take hours: the kernel lists all
+   * locks on a file for each of its descriptors. So a scan has a thread of its own, and is waited
+   * for only during its first second.
    *
    * @param patience the longest wait, in nanoseconds
    */
@@ -168,9 +171,10 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     try {
       found = scanner.scan();
     } catch (IOException | RuntimeException e) {
-      return; // not permitted, or gone: what was seen before counts
+      return; // The scan is not permitted, or the process is gone. The previous result stays valid.
     }
-    // A process on its way out has closed its files already; and the number may be another's now.
+    // An exiting process has already closed its files, and its pid may belong to another process by
+    // now.
     if (!ProcFile.ending(pid) && alive.getAsBoolean()) {
       note(found);
     }
@@ -342,12 +346,15 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     }
   }
 
-  /** The file systems of servers that it writes to, {@code major:minor}. */
+  /** The server file systems that the process writes to, as {@code major:minor}. */
   Stream<String> fileSystems() {
     return files.keySet().stream().filter(file -> file.mount().isPresent()).map(OpenFile::device);
   }
 
-  /** One thread at a time does what may hang: opens files, and waits for what is under way. */
+  /**
+   * Starts the work that may hang, on at most one thread at a time: opening files, and waiting for
+   * pending writes.
+   */
   private void work() {
     // Until the files are known, there would seem to be nothing to wait for.
     if (!atWork && !closed && !toBeNamed) {
@@ -364,7 +371,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       synchronized (owner) {
         all = ended || toCut ? Map.copyOf(files) : Map.of();
       }
-      boolean isEmpty = drain(all); // also before the exit, to find an unresponsive server
+      boolean isEmpty = drain(all); // Drain before the exit too, to detect an unresponsive server.
       synchronized (owner) {
         drained |= ended && isEmpty;
       }
@@ -469,7 +476,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   /**
    * Opens a name only if it leads to a file of that file system: a process may have names of its
-   * own, and somebody may have put a link, or a device that does not like to be opened, there.
+   * own, and somebody may have put a link, or a device whose opening has side effects, there.
    */
   static int open(String name, OpenFile file) {
     int follow = name.startsWith("/proc/") ? 0 : OpenFlags.NO_FOLLOW;
@@ -585,8 +592,8 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       mayOutliveIt = asynchronous;
     }
     if (device.direct() && !mayOutliveIt) {
-      // The kernel ends a process only when its requests to a block device have ended; except
-      // those of io_uring, and what is cached.
+      // The kernel ends a process only when its requests to a block device have ended. The
+      // exceptions are requests of io_uring, and cached data.
       return true;
     }
     int flags = OpenFlags.READ_ONLY | OpenFlags.NON_BLOCKING | OpenFlags.CLOSE_ON_EXEC;
