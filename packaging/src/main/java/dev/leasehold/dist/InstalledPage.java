@@ -22,19 +22,21 @@ final class InstalledPage {
   /**
    * Returns the text of a page as it is installed.
    *
-   * @param installed tells whether a file is installed, by its path relative to {@code docs}
+   * @param page the page's path below {@code docs}
+   * @param installed tells whether the target of a link, which is relative to the page, is
+   *     installed
    */
-  static String of(String text, Predicate<String> installed) {
+  static String of(Path page, String text, Predicate<String> installed) {
     return LINK.matcher(text)
-        .replaceAll(link -> Matcher.quoteReplacement(installed(link, installed)));
+        .replaceAll(link -> Matcher.quoteReplacement(installed(page, link, installed)));
   }
 
-  private static String installed(MatchResult link, Predicate<String> installed) {
+  private static String installed(Path page, MatchResult link, Predicate<String> installed) {
     String target = link.group(2);
     if (target.isEmpty() || target.contains("://") || installed.test(target)) {
       return link.group();
     }
-    String file = DOCS.resolve(target).normalize() + " in the sources";
+    String file = DOCS.resolve(page).resolveSibling(target).normalize() + " in the sources";
     return link.group(1).equals(target) ? file : link.group(1) + " (" + file + ")";
   }
 }

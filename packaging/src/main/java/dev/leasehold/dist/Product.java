@@ -122,10 +122,12 @@ record Product(Path sources, Path target, Stage stage, Release release) {
       stage.compressed(
           place("/usr/share/man/man" + section + "/" + page.getKey() + ".gz"), page.getValue());
     }
-    try (DirectoryStream<Path> pages = Files.newDirectoryStream(stage.at(DOC), "*.md")) {
-      for (Path page : pages) {
+    Path manual = stage.at(DOC);
+    try (Stream<Path> files = Files.walk(manual)) {
+      for (Path page : files.filter(file -> file.toString().endsWith(".md")).toList()) {
         Predicate<String> installed = name -> Files.exists(page.resolveSibling(name));
-        Files.writeString(page, InstalledPage.of(Files.readString(page), installed));
+        Files.writeString(
+            page, InstalledPage.of(manual.relativize(page), Files.readString(page), installed));
       }
     }
     for (Control control : Control.values()) {

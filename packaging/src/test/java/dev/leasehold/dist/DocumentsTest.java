@@ -8,6 +8,7 @@ import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Parser;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.sanlockcommand.Usage;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -40,6 +41,9 @@ class DocumentsTest {
 
   private static final String ELSEWHERE = "on another host, exit code ";
 
+  /** A fenced block in a language that is not the shell's. */
+  private static final String FENCED = "(?ms)^```(java|xml|yaml|json|mermaid)$.*?^```$";
+
   /** Programs of the system that documents use. */
   private static final Set<String> OTHERS =
       Set.of(
@@ -62,32 +66,33 @@ class DocumentsTest {
   private static final Pattern INLINE =
       Pattern.compile("`((?:\\./)?leasehold|sanlock|systemctl|virt-sanlock-cleanup) ([^`]+)`");
 
-  static List<String> documents() {
-    return List.of(
-        "README.md",
-        "docs/reference/cli.md",
-        "docs/reference/configuration.md",
-        "docs/reference/daemon.md",
-        "docs/guide/libvirt.md",
-        "docs/guide/failover-check.md",
-        "docs/guide/maintenance.md",
-        "docs/reference/metrics.md",
-        "docs/guide/migration.md",
-        "docs/guide/outages.md",
-        "docs/guide/stores.md",
-        "docs/reference/runbook.md",
-        "docs/internals/safety.md",
-        "docs/guide/high-availability.md",
-        "docs/guide/sizing.md",
-        "docs/guide/troubleshooting.md",
-        "docs/guide/tutorial.md");
+  /** Every page of the guide and of the reference, by its path in the sources. */
+  static List<String> manual() throws IOException {
+    try (Stream<Path> files = Files.walk(Tool.SOURCES.resolve("docs"))) {
+      return files
+          .map(file -> Tool.SOURCES.relativize(file).toString())
+          .filter(name -> name.matches("docs/(guide|reference)/.*\\.md"))
+          .sorted()
+          .toList();
+    }
+  }
+
+  static List<String> documents() throws IOException {
+    return Stream.concat(Stream.of("README.md", "docs/internals/safety.md"), manual().stream())
+        .toList();
   }
 
   /** A block of commands, or of what they print. */
   record Block(int line, String mark, List<String> lines) {}
 
   static List<Block> blocks(String document) throws Exception {
-    List<String> lines = Files.readAllLines(Tool.SOURCES.resolve(document));
+    // A fenced block becomes empty lines, so that the numbers of the other lines stay right.
+    List<String> lines =
+        Pattern.compile(FENCED)
+            .matcher(Files.readString(Tool.SOURCES.resolve(document)))
+            .replaceAll(fenced -> fenced.group().replaceAll(".", ""))
+            .lines()
+            .toList();
     List<Block> blocks = new ArrayList<>();
     for (int i = 0; i < lines.size(); i++) {
       if (!isCode(lines, i) || (i > 0 && isCode(lines, i - 1))) {
@@ -286,8 +291,8 @@ class DocumentsTest {
   @Test
   void marksAreKnown() throws Exception {
     for (String document : documents()) {
-      assertThat(Files.readString(Tool.SOURCES.resolve(document)))
-          .as("%s: blocks are indented, others would not be looked at", document)
+      assertThat(Files.readString(Tool.SOURCES.resolve(document)).replaceAll(FENCED, ""))
+          .as("%s: commands must be indented, because fenced blocks are not checked", document)
           .doesNotContain("\n```");
       for (Block block : blocks(document)) {
         assertThat(block.mark())

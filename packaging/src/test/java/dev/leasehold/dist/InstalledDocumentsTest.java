@@ -10,14 +10,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Who reads what is installed, and has no sources, gets to everything that it names. */
+/** A reader who has the package and no sources can follow every link of the installed manual. */
 class InstalledDocumentsTest {
   private static final Path DOCUMENTS = Tool.TARGET.resolve("root/usr/share/doc/leasehold");
   private static final Pattern NAMED = Pattern.compile("docs/([a-z/-]+\\.md)");
@@ -36,7 +35,9 @@ class InstalledDocumentsTest {
         Path target = file.isEmpty() ? page : page.resolveSibling(file);
         assertThat(target).as("%s: %s", page, link.group()).isRegularFile();
         if (link.group(3) != null) {
-          assertThat(headings(target)).as("%s: %s", page, link.group()).contains(link.group(3));
+          assertThat(LinksTest.anchors(target))
+              .as("%s: %s", page, link.group())
+              .contains(link.group(3));
         }
       }
     }
@@ -44,20 +45,18 @@ class InstalledDocumentsTest {
   }
 
   private static List<Path> pages() throws Exception {
-    try (Stream<Path> all = Files.list(DOCUMENTS)) {
+    try (Stream<Path> all = Files.walk(DOCUMENTS)) {
       List<Path> pages = all.filter(file -> file.toString().endsWith(".md")).sorted().toList();
       assertThat(pages).hasSizeGreaterThan(10);
       return pages;
     }
   }
 
-  /** As links name them. */
-  private static List<String> headings(Path page) throws Exception {
-    return Files.readAllLines(page).stream()
-        .filter(line -> line.startsWith("#"))
-        .map(line -> line.replaceFirst("^#+ ", "").toLowerCase(Locale.ROOT))
-        .map(line -> "#" + line.replaceAll("[^a-z0-9_ -]", "").replace(' ', '-'))
-        .toList();
+  @Test
+  void theIndexTheGuideAndTheReferenceAreInstalled() throws Exception {
+    assertThat(pages().stream().map(page -> "docs/" + DOCUMENTS.relativize(page)))
+        .contains("docs/README.md")
+        .containsAll(DocumentsTest.manual());
   }
 
   @Test
@@ -76,12 +75,13 @@ class InstalledDocumentsTest {
   @Test
   void aLinkToWhatIsNotInstalledBecomesItsName() {
     String page =
-        "See [b.md](b.md), [the\nmargin](c/d.md#margin), [c/d.md](c/d.md), [code](../m/A.java),"
+        "See [b.md](b.md), [the\nmargin](c/d.md#margin), [c/d.md](c/d.md), [code](../../m/A.java),"
             + " [up](#up), [site](https://a.invalid/x.md), ![view](i/v.png).";
-    assertThat(InstalledPage.of(page, Set.of("b.md", "i/v.png")::contains))
+    assertThat(InstalledPage.of(Path.of("guide/a.md"), page, Set.of("b.md", "i/v.png")::contains))
         .isEqualTo(
             "See [b.md](b.md), the\n"
-                + "margin (docs/c/d.md in the sources), docs/c/d.md in the sources, code (m/A.java"
-                + " in the sources), [up](#up), [site](https://a.invalid/x.md), ![view](i/v.png).");
+                + "margin (docs/guide/c/d.md in the sources), docs/guide/c/d.md in the sources,"
+                + " code (m/A.java in the sources), [up](#up), [site](https://a.invalid/x.md),"
+                + " ![view](i/v.png).");
   }
 }

@@ -56,6 +56,7 @@ class PackagesTest {
           "/usr/share/man/man8/leasehold-daemon.8.gz",
           "/usr/share/doc/leasehold/reference/cli.md",
           "/usr/share/doc/leasehold/copyright",
+          "/usr/share/doc/leasehold/README.md",
           "/usr/share/doc/leasehold/reference/daemon.md",
           "/usr/share/doc/leasehold/guide/libvirt.md",
           "/usr/share/doc/leasehold/guide/migration.md",
