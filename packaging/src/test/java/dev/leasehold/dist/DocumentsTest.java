@@ -56,6 +56,7 @@ class DocumentsTest {
           "scp",
           "printf",
           "mkdir",
+          "modprobe",
           "touch",
           "sed",
           "systemctl",
@@ -151,7 +152,7 @@ class DocumentsTest {
       case "systemctl" -> units(where, rest);
       case "virt-sanlock-cleanup" -> assertThat(rest).as(where).isSubsetOf("-q", "[-q]");
       default -> {
-        if (program.startsWith("./") || program.startsWith("build/")) {
+        if (program.matches("(\\.|build|testing)/.*")) {
           assertThat(Tool.SOURCES.resolve(program)).as(where).isExecutable();
         } else {
           assertThat(OTHERS).as(where + ": " + line).contains(program);
@@ -179,7 +180,7 @@ class DocumentsTest {
       Parser.parse(spec, words.subList(1, words.size()));
     } catch (UsageException e) {
       // In a sentence a command may be named without what it needs.
-      boolean incomplete = e.words().contains("is missing");
+      boolean incomplete = e.words().contains("is missing") || e.words().contains("needs a value");
       if (whole || !incomplete) {
         throw new AssertionError(where + ": " + line + ": " + e.words(), e);
       }
@@ -278,7 +279,7 @@ class DocumentsTest {
             .filter(block -> block.mark().equals("not run, it changes the host"))
             .flatMap(DocumentsTest::commands)
             .toList();
-    assertThat(readme).hasSize(4);
+    assertThat(readme).hasSize(2);
     assertThat(blocks("docs/guide/tutorial.md").stream().flatMap(DocumentsTest::commands))
         .containsAll(readme);
   }

@@ -94,7 +94,7 @@ class ReleaseRuns {
     host.until("! sanlock client status -D | grep file_missing");
   }
 
-  /** The README's lines, in a Debian that is told that it has what the packages need. */
+  /** The lines of releases.md, in a Debian that is told that it has what the packages need. */
   @Test
   void dnfUpgradesFromTheSignedRepository(@TempDir Path work) throws Exception {
     Tool.need("dnf", "rpmbuild");
@@ -104,7 +104,7 @@ class ReleaseRuns {
     Path key = work.resolve("leasehold.asc");
     Files.writeString(key, ReleaseKey.release(Tool.SOURCES, "PACKAGES=" + Tool.TARGET, folder));
     String repository =
-        DocumentsTest.blocks("README.md").stream()
+        DocumentsTest.blocks("docs/guide/releases.md").stream()
             .filter(block -> block.lines().getLast().startsWith("dnf "))
             .findFirst()
             .orElseThrow()

@@ -13,8 +13,9 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Follows docs/guide/tutorial.md word by word, on a host with Debian 12 and one with Debian 13:
- * what both are told is tried on both, and each of them is refused the disk that the other one has.
+ * Follows docs/guide/tutorial.md word by word, on a host with Debian 12 and one with Debian 13: the
+ * commands for both hosts are run on both, and each host is refused the disk that the other one
+ * has. The second host installs from the signed repository of docs/guide/releases.md instead.
  */
 @Order(2) // This class takes long, so it begins early.
 @Execution(ExecutionMode.CONCURRENT)
@@ -60,14 +61,16 @@ class TutorialTest {
     try (DebianHost kvm1 = DebianHost.boot(test, "kvm1", "bookworm");
         DebianHost kvm2 = DebianHost.boot(test, "kvm2", "trixie")) {
       List<DebianHost> both = List.of(kvm1, kvm2);
-      String install = commands("not run, it changes the host");
+      commands("not run, it takes minutes"); // The build has made the packages already.
       for (DebianHost host : both) {
         // Nobody answers here, and there is no network.
         host.ok(
             "echo 'APT::Get::Assume-Yes 1; Acquire::Retries 0; quiet 2;' >/etc/apt/apt.conf.d/lab");
-        host.ok("cat >/root/leasehold.asc <<'END'\n" + key + "END"); // as scp would bring it
-        host.ok("set -e\n" + install);
       }
+      kvm1.ok("mkdir -p /root/packages && cp /mnt/share/*.deb /root/packages");
+      kvm1.ok("set -e\n" + commands("not run, it changes the host"));
+      kvm2.ok("cat >/root/leasehold.asc <<'END'\n" + key + "END"); // as scp would bring it
+      kvm2.ok("set -e\n" + installFromTheRepository());
       assertThat(kvm1.ok("leasehold --version"))
           .contains(Tool.VERSION, " in /usr/lib/leasehold/jre");
       assertThat(kvm2.ok("leasehold --version")).contains(Tool.VERSION, " in /usr/lib/jvm/");
@@ -82,11 +85,30 @@ class TutorialTest {
         assertThat(found).contains("Nothing unsafe was found");
       }
       guests(kvm1, kvm2);
+      switchHaOn(kvm1, kvm2);
       byHand(kvm1, kvm2);
       String watch = commands("not run, it changes the host");
       kvm1.ok("set -e\n" + watch);
     }
     assertThat(next).isEqualTo(blocks.size());
+  }
+
+  private static String installFromTheRepository() throws Exception {
+    return DocumentsTest.blocks("docs/guide/releases.md").stream()
+        .filter(block -> block.mark().equals("not run, it changes the host"))
+        .map(block -> String.join("\n", block.lines()))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  /** The hosts have no network, so a file stands in for the tutorial's ssh. */
+  private void switchHaOn(DebianHost kvm1, DebianHost kvm2) throws Exception {
+    String lines = commands("not run, it needs a cluster");
+    kvm1.ok("leasehold key export >/mnt/share/key");
+    kvm2.ok("set -e\n" + lines.replace("ssh kvm1 leasehold key export", "cat /mnt/share/key"));
+    kvm1.ok(lines.lines().toList().getLast());
+    assertThat(kvm1.ok("leasehold ha")).contains("all guests have HA");
+    kvm1.until("leasehold key | grep '^kvm2 '");
   }
 
   /** As somebody does who answers at a terminal, wrongly at first. */
