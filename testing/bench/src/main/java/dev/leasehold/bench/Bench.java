@@ -112,6 +112,7 @@ public final class Bench {
     if (sections.contains("socket")) {
       try (Workshop workshop = new Workshop(dir.resolve("socket"), cbench)) {
         SocketBench bench = new SocketBench(workshop, leasehold, report, sizes);
+        bench.justStarted();
         bench.warm();
         bench.latencies();
         bench.storm("plain storage");

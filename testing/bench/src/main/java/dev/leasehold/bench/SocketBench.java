@@ -12,6 +12,7 @@ import java.util.Map;
 final class SocketBench {
   private static final int IO_TIMEOUT = 10;
   private static final int BLOCK = 10;
+  private static final int FIRST_ROUNDS = 50;
 
   /**
    * How much is measured.
@@ -74,6 +75,14 @@ final class SocketBench {
     return command;
   }
 
+  /** Measures the first acquisitions of both daemons. Call this before {@link #warm}. */
+  void justStarted() throws Exception {
+    report.section("At the socket: the first acquisitions after the start");
+    List<Path> our = workshop.leases("firsto-", 1, Workshop.FEW_HOSTS);
+    List<Path> their = workshop.leases("firstc-", 1, Workshop.FEW_HOSTS);
+    compare(our, their, Math.min(sizes.rounds, FIRST_ROUNDS), " 1, just started");
+  }
+
   /** To be called once, before the storage is made slow. */
   void warm() throws Exception {
     for (int hosts : List.of(Workshop.FEW_HOSTS, Workshop.ALL_HOSTS)) {
@@ -98,14 +107,18 @@ final class SocketBench {
   private void latency(int count, int hosts) throws Exception {
     List<Path> our = workshop.leases("doo" + count + "x" + hosts + "-", count, hosts);
     List<Path> their = workshop.leases("doc" + count + "x" + hosts + "-", count, hosts);
+    cycle(ours, our, sizes.rounds / 2, new Samples[] {new Samples(), new Samples()});
+    compare(our, their, sizes.rounds, " %d at the socket, num_hosts %d".formatted(count, hosts));
+  }
+
+  /** Lets both daemons acquire and release their leases in turns, and reports the times. */
+  private void compare(List<Path> our, List<Path> their, int rounds, String what) throws Exception {
     Samples[] ourTimes = {new Samples(), new Samples()};
     Samples[] theirTimes = {new Samples(), new Samples()};
-    cycle(ours, our, sizes.rounds / 2, new Samples[] {new Samples(), new Samples()});
-    for (int done = 0; done < sizes.rounds; done += BLOCK) {
+    for (int done = 0; done < rounds; done += BLOCK) {
       cycle(ours, our, BLOCK, ourTimes);
       cycle(theirs, their, BLOCK, theirTimes);
     }
-    String what = " %d at the socket, num_hosts %d".formatted(count, hosts);
     report.row("acquire" + what, ourTimes[0], theirTimes[0]);
     report.row("release" + what, ourTimes[1], theirTimes[1]);
   }
