@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 
-/** The rules of {@code docs/internals/design.md}, "The house", as ArchUnit rules. */
+/** The rules of {@code docs/internals/design.md}, "The modules", as ArchUnit rules. */
 final class Walls {
   private Walls() {}
 

@@ -23,7 +23,7 @@ import java.util.function.Consumer;
 
 /**
  * What the previous daemon has left, if it ended in this boot of the host, and how this daemon
- * resumes it (docs/internals/design.md, "Going on after a crash").
+ * resumes it (docs/internals/design.md, "Recovery after a crash").
  */
 public final class Restart {
   /** Name of the journal in the directory of the daemon's run-time files. */

@@ -2,7 +2,7 @@
 /**
  * The local journal of the leases that this daemon holds, and for which processes; and the recovery
  * from the journal of a daemon that was killed. Its holders may still run, and the engine resumes
- * their leases (docs/internals/design.md, "Going on after a crash").
+ * their leases (docs/internals/design.md, "Recovery after a crash").
  */
 @NullMarked
 package dev.leasehold.daemon.journal;
