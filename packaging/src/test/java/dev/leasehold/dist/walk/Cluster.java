@@ -58,11 +58,29 @@ final class Cluster implements AutoCloseable {
     if (settings.withLeasehold()) {
       onEachHost(host -> host.shell(SETUP));
     }
+    if (settings.ha()) {
+      switchHaOn();
+    }
     hasLocalDirectories =
         !settings.withLeasehold()
             || hosts.getFirst().inspect("grep ^local_dir /etc/leasehold/leasehold.conf").ok();
     // libvirt probes QEMU for some seconds when it is first asked.
     onEachHost(host -> host.virsh("version"));
+  }
+
+  private void switchHaOn() {
+    // The hosts were set up at the same time, so any one of them may have created the key.
+    String key =
+        hosts.stream()
+            .map(host -> host.inspect("leasehold key export"))
+            .filter(Session.Result::ok)
+            .findFirst()
+            .orElseThrow()
+            .out();
+    onEachHost(host -> host.shell("echo '%s' | leasehold key import".formatted(key)));
+    hosts.getFirst().shell("leasehold ha on");
+    onEachHost(host -> host.shell("systemctl restart leasehold"));
+    onEachHost(this::awaitJoin);
   }
 
   private void fillShare() throws IOException {

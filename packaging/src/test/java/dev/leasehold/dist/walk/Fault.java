@@ -22,11 +22,14 @@ record Fault(Kind kind, Host host, int delayMillis) {
   enum Kind {
     DAEMON_RESTART,
     DAEMON_KILL,
-    POWER_CUT
+    /** The host boots again at once. */
+    POWER_CUT,
+    /** The host is confirmed as fenced, and stays off until its guest has failed over. */
+    LONG_POWER_CUT
   }
 
   /** Decides whether a step has a fault, which strikes the guest's host or its next host. */
-  static Optional<Fault> choose(Step step) {
+  static Optional<Fault> choose(Step step, Operation operation) {
     Settings settings = step.cluster.settings();
     Random random = step.guest.random;
     // The same numbers are drawn whatever the settings are, so that a seed keeps its operations.
@@ -35,6 +38,13 @@ record Fault(Kind kind, Host host, int delayMillis) {
     Kind ofDaemon = random.nextBoolean() ? Kind.DAEMON_RESTART : Kind.DAEMON_KILL;
     Host host = random.nextInt(3) == 0 ? step.otherHost : step.guest.host;
     int delay = random.nextInt(1 + random.nextInt(2 * Step.MAX_DELAY_MILLIS));
+    if (settings.ha() && (powerCut || operation == HighAvailability.POWER_CUT)) {
+      Kind kind = random.nextInt(3) == 0 ? Kind.POWER_CUT : Kind.LONG_POWER_CUT;
+      return Optional.of(
+          operation == HighAvailability.POWER_CUT
+              ? new Fault(kind, step.guest.host, 0)
+              : new Fault(kind, host, delay));
+    }
     if (powerCut) {
       return Optional.of(new Fault(Kind.POWER_CUT, host, delay));
     }
@@ -43,28 +53,32 @@ record Fault(Kind kind, Host host, int delayMillis) {
         : Optional.empty();
   }
 
+  boolean isPowerCut() {
+    return kind == Kind.POWER_CUT || kind == Kind.LONG_POWER_CUT;
+  }
+
   /**
    * Whether this fault explains why an operation has failed. A host without power can fail any
    * command or check. The end of a daemon excuses only a call that has lost its connection.
    */
   boolean excuses(Finding finding) {
-    return kind == Kind.POWER_CUT || LOST_CONNECTION.matcher(finding.getMessage()).find();
+    return isPowerCut() || LOST_CONNECTION.matcher(finding.getMessage()).find();
   }
 
   /** Lets the fault strike after its delay. The result is complete when the host is up again. */
-  CompletableFuture<Fault> begin(Cluster cluster) {
+  CompletableFuture<Fault> begin(Guest guest) {
     return Cluster.inBackground(
         () -> {
           Cluster.pause(delayMillis);
-          strike();
-          if (cluster.settings().withLeasehold()) {
+          strike(guest);
+          if (guest.cluster.settings().withLeasehold()) {
             host.shell("systemctl start leasehold");
           }
           return this;
         });
   }
 
-  private void strike() {
+  private void strike(Guest guest) {
     switch (kind) {
       case DAEMON_RESTART -> host.shell("systemctl restart leasehold");
       case DAEMON_KILL ->
@@ -76,6 +90,14 @@ record Fault(Kind kind, Host host, int delayMillis) {
       case POWER_CUT -> {
         host.cutPower();
         host.bootAfterPowerCut();
+      }
+      case LONG_POWER_CUT -> {
+        host.cutPower();
+        try {
+          HighAvailability.fence(guest, host);
+        } finally {
+          host.bootAfterPowerCut();
+        }
       }
     }
   }

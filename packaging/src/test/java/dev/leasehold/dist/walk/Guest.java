@@ -61,6 +61,12 @@ final class Guest {
   /** Whether a checkpoint has put a bitmap into any image. */
   boolean hasBitmaps;
 
+  /** How often HA has restarted the guest. */
+  int restarts;
+
+  /** Whether the guest's last QEMU has crashed, and HA has rightly not restarted it. */
+  boolean isLost;
+
   private final boolean lazyRefcounts;
   private int lastNumber;
   private int lastPattern;
@@ -85,6 +91,10 @@ final class Guest {
 
   boolean isLive() {
     return state == State.RUNNING || state == State.PAUSED;
+  }
+
+  boolean hasHa() {
+    return cluster.settings().ha();
   }
 
   /** Whether the guest has a QEMU that can work with its images. */

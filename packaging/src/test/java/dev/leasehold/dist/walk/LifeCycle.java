@@ -31,7 +31,7 @@ final class LifeCycle {
           new Operation("shutdown", 2, in(RUNNING), LifeCycle::shutDown),
           new Operation("destroy", 3, Guest::isLive, LifeCycle::destroy),
           new Operation("destroy-and-start", 2, Guest::isLive, LifeCycle::destroyAndStart),
-          new Operation("kill", 1, Guest::isLive, LifeCycle::kill),
+          new Operation("kill", 1, guest -> guest.isLive() && !guest.hasHa(), LifeCycle::kill),
           new Operation("save", 3, Guest::hasActiveImages, LifeCycle::save),
           new Operation("managedsave", 3, Guest::hasActiveImages, LifeCycle::managedSave),
           new Operation("restore", 20, in(SAVED, MANAGED_SAVED), LifeCycle::restore),

@@ -19,7 +19,8 @@ record Operation(String name, int weight, Predicate<Guest> isPossible, Consumer<
             LifeCycle.OPERATIONS,
             Migrations.OPERATIONS,
             Snapshots.OPERATIONS,
-            DiskChanges.OPERATIONS)
+            DiskChanges.OPERATIONS,
+            HighAvailability.OPERATIONS)
         .flatMap(List::stream)
         .toList();
   }

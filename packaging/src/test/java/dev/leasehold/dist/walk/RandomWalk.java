@@ -20,7 +20,8 @@ import java.util.concurrent.CompletableFuture;
  * <p>After each step, a start on another host must be refused without changing a byte, every
  * flushed pattern must be in the images, {@code qemu-img check} must find no errors, and each host
  * must have the leases of the images that it has open. The walk chooses only operations that
- * succeed without a lock manager, so a command that fails is a finding, too.
+ * succeed without a lock manager, so a command that fails is a finding, too. {@link
+ * HighAvailability} has the further checks of a walk with HA.
  *
  * <p>Each guest has a seed of its own, so that a finding late in a long walk can be replayed
  * quickly. A seed repeats the choices, but not the timing of races and faults.
@@ -61,8 +62,8 @@ public final class RandomWalk {
   /** Boots the hosts, walks, and returns a report with history and logs for each finding. */
   public List<String> run() throws IOException {
     System.out.printf(
-        "random walk: seed=%d steps=%d suite=%s hosts=%d%n",
-        settings.seed(), settings.steps(), settings.suite(), settings.hosts());
+        "random walk: seed=%d steps=%d suite=%s hosts=%d ha=%b%n",
+        settings.seed(), settings.steps(), settings.suite(), settings.hosts(), settings.ha());
     try (cluster) {
       cluster.boot();
       long begin = System.nanoTime();
@@ -113,6 +114,9 @@ public final class RandomWalk {
     try {
       perform(operation, step);
       guest.assertState();
+      if (settings.ha()) {
+        HighAvailability.assertRunsOnceOrNotAtAll(step);
+      }
       guest.inactiveUntilResumed &= guest.state == State.PAUSED;
       if (guest.state == State.RUNNING) {
         guest.writePattern();
@@ -142,15 +146,19 @@ public final class RandomWalk {
 
   /** Performs the operation, perhaps with a fault, and brings the guest into a known state. */
   private void perform(Operation operation, Step step) {
-    Optional<Fault> fault = Fault.choose(step);
+    Optional<Fault> fault = Fault.choose(step, operation);
     fault.ifPresent(
         chosen -> {
           step.remark(chosen.toString());
           history.note("  " + chosen);
         });
-    boolean powerCut = fault.filter(chosen -> chosen.kind() == Fault.Kind.POWER_CUT).isPresent();
+    boolean powerCut = fault.filter(Fault::isPowerCut).isPresent();
+    State before = step.guest.state;
+    if (powerCut && settings.ha()) {
+      HighAvailability.awaitRecord(step.guest);
+    }
     step.expectLossOfGuest(powerCut);
-    Optional<CompletableFuture<Fault>> strike = fault.map(chosen -> chosen.begin(cluster));
+    Optional<CompletableFuture<Fault>> strike = fault.map(chosen -> chosen.begin(step.guest));
     boolean brokenOff = false;
     try {
       operation.action().accept(step);
@@ -163,6 +171,9 @@ public final class RandomWalk {
     } finally {
       strike.ifPresent(Cluster::resultOf);
       step.finishRace();
+    }
+    if (powerCut && settings.ha()) {
+      HighAvailability.assertOutcomeOfPowerCut(step, operation, before);
     }
     if (brokenOff || powerCut) {
       Fault.recover(step);

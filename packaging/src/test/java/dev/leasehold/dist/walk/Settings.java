@@ -14,6 +14,7 @@ import java.util.Locale;
  * @param packages the directory with the Debian packages to test
  * @param directory where the hosts and their shared storage are made
  * @param seed the seed of the first guest; each further guest has the next number
+ * @param ha whether every guest has high availability
  * @param ioTimeout the hosts' {@code io_timeout} in seconds
  * @param rivalEvery other hosts try to start the guest in one of so many steps; 0 for never
  * @param daemonFaultEvery a daemon is restarted or killed in one of so many steps; 0 for never
@@ -32,6 +33,7 @@ public record Settings(
     long seed,
     int steps,
     LockManager lockManager,
+    boolean ha,
     int ioTimeout,
     int rivalEvery,
     int daemonFaultEvery,
@@ -61,6 +63,7 @@ public record Settings(
         Long.getLong("leasehold.walk.seed", 1),
         number("steps", 60),
         LockManager.valueOf(text("lockManager", "leasehold").toUpperCase(Locale.ROOT)),
+        Boolean.getBoolean("leasehold.walk.ha"),
         number("ioTimeout", 5),
         number("rivalEvery", 1),
         number("daemonFaultEvery", 30),

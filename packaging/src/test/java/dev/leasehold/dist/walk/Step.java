@@ -28,6 +28,7 @@ final class Step {
   private final List<String> remarks = new ArrayList<>();
   private Optional<Race> race = Optional.empty();
   private boolean guestMayBeGone;
+  private boolean hasRivalWon;
 
   Step(Guest guest, Checks checks) {
     this.guest = guest;
@@ -104,6 +105,11 @@ final class Step {
     guestMayBeGone = expected;
   }
 
+  /** Whether a racing start has rightly succeeded, after which the walk has ended the guest. */
+  boolean hasRivalWon() {
+    return hasRivalWon;
+  }
+
   /** Waits for the racing start, and ends its QEMU if it has rightly succeeded. */
   void finishRace() {
     Optional<Race> finished = race;
@@ -116,6 +122,7 @@ final class Step {
       throw rivals.notRefused(guest, won.host(), won.command());
     }
     remark("which won");
+    hasRivalWon = true;
     won.host().tryVirsh("destroy " + guest.name);
   }
 }
