@@ -21,17 +21,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 
 /**
- * The life of both .deb on a Debian 12 that has nothing but its base system: no Java, no libvirt.
+ * The life of both .deb on a Debian 13 that has nothing but its base system: no Java, no libvirt.
  * In order, since each step is what an administrator does after the one before.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class CleanRootTest {
-  private static final Path ROOT = Tool.TARGET.resolve("debian-12");
+  private static final Path ROOT = Tool.TARGET.resolve("clean-root");
 
   @BeforeAll
   static void makeRoot() throws Exception {
     Tool.need("chroot", "dpkg-deb");
-    Path base = DebianHost.base("bookworm");
+    Path base = DebianHost.base("trixie");
     remove();
     Files.createDirectories(ROOT);
     Tool.ok("tar", "-C", ROOT.toString(), "-xf", base.toString());

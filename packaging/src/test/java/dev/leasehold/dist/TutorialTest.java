@@ -13,9 +13,9 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Follows docs/guide/tutorial.md word by word, on a host with Debian 12 and one with Debian 13: the
- * commands for both hosts are run on both, and each host is refused the disk that the other one
- * has. The second host installs from the signed repository of docs/guide/releases.md instead.
+ * Follows docs/guide/tutorial.md word by word on two hosts: the commands for both hosts are run on
+ * both, and each host is refused the disk that the other one has. The second host installs from the
+ * signed repository of docs/guide/releases.md instead. {@link TutorialRuns} adds Debian 12.
  */
 @Order(2) // This class takes long, so it begins early.
 @Execution(ExecutionMode.CONCURRENT)
@@ -51,14 +51,23 @@ class TutorialTest {
   }
 
   @Test
-  void worksOnDebian12And13() throws Exception {
+  void worksOnDebian13() throws Exception {
+    follow("trixie");
+  }
+
+  /**
+   * Follows the tutorial with Debian 13 on the second host.
+   *
+   * @param release the release of Debian on the first host
+   */
+  void follow(String release) throws Exception {
     Path test = DebianHost.directory("tutorial", GUEST);
     Path repository = test.resolve("share/leasehold");
     String key = ReleaseKey.release(Tool.SOURCES, "PACKAGES=" + Tool.TARGET, repository);
     // Whoever can replace the packages could replace a key that lies beside them, too.
     assertThat(Tool.run("grep", "-rl", "BEGIN PGP PUBLIC KEY", repository.toString()).out())
         .isEmpty();
-    try (DebianHost kvm1 = DebianHost.boot(test, "kvm1", "bookworm");
+    try (DebianHost kvm1 = DebianHost.boot(test, "kvm1", release);
         DebianHost kvm2 = DebianHost.boot(test, "kvm2", "trixie")) {
       List<DebianHost> both = List.of(kvm1, kvm2);
       commands("not run, it takes minutes"); // The build has made the packages already.
@@ -71,8 +80,7 @@ class TutorialTest {
       kvm1.ok("set -e\n" + commands("not run, it changes the host"));
       kvm2.ok("cat >/root/leasehold.asc <<'END'\n" + key + "END"); // as scp would bring it
       kvm2.ok("set -e\n" + installFromTheRepository());
-      assertThat(kvm1.ok("leasehold --version"))
-          .contains(Tool.VERSION, " in /usr/lib/leasehold/jre");
+      assertThat(kvm1.ok("leasehold --version")).contains(Tool.VERSION, " in /usr/lib/leasehold/jre");
       assertThat(kvm2.ok("leasehold --version")).contains(Tool.VERSION, " in /usr/lib/jvm/");
       verifyStorage(kvm1, kvm2);
       String setup = commands("not run, it changes the host");

@@ -15,13 +15,13 @@ import java.util.regex.Pattern;
  */
 final class HighAvailability {
   /** The host of the guest loses its power between two operations. {@link Fault} does that. */
-  static final Operation POWER_CUT =
-      new Operation("power-cut", 3, Guest::hasHa, _ -> {});
+  static final Operation POWER_CUT = new Operation("power-cut", 3, Guest::hasHa, _ -> {});
 
   static final List<Operation> OPERATIONS =
       List.of(
           POWER_CUT,
-          new Operation("crash", 6, guest -> guest.isLive() && guest.hasHa(), HighAvailability::crash));
+          new Operation(
+              "crash", 6, guest -> guest.isLive() && guest.hasHa(), HighAvailability::crash));
 
   /** A guest that was restarted so often within an hour stays down. */
   private static final int MOST_RESTARTS = 3;
@@ -68,7 +68,9 @@ final class HighAvailability {
         () ->
             Optional.of(qemuHosts(guest))
                 .filter(hosts -> !hosts.equals(expected))
-                .map(hosts -> "the guest has a QEMU on %s, and not on %s".formatted(hosts, expected)));
+                .map(
+                    hosts ->
+                        "the guest has a QEMU on %s, and not on %s".formatted(hosts, expected)));
   }
 
   /** Waits until the record has the guest's last change, which it may get some seconds late. */
@@ -77,7 +79,8 @@ final class HighAvailability {
       String mark = guest.newName("mark") + "-end";
       guest.virsh("desc", "--live " + mark);
       String xml = "leasehold guests %s --xml".formatted(guest.name);
-      guest.cluster.await("the record is current", () -> guest.host.inspect(xml).out().contains(mark));
+      guest.cluster.await(
+          "the record is current", () -> guest.host.inspect(xml).out().contains(mark));
     }
     awaitRowOfModel(guest, guest.host);
   }
@@ -169,10 +172,12 @@ final class HighAvailability {
                 && row.text().contains("start it by hand"));
     if (mustRun && (!row.state().equals("running") || qemuHosts(guest).size() != 1)) {
       throw new Finding(
-          "the guest must run once, but has a QEMU on %s: %s".formatted(qemuHosts(guest), row.text()));
+          "the guest must run once, but has a QEMU on %s: %s"
+              .formatted(qemuHosts(guest), row.text()));
     }
     if (operation == POWER_CUT && before != State.RUNNING && !qemuHosts(guest).isEmpty()) {
-      throw new Finding("the guest was %s on purpose, and is started: %s".formatted(before, row.text()));
+      throw new Finding(
+          "the guest was %s on purpose, and is started: %s".formatted(before, row.text()));
     }
     if (row.state().equals("failed")) {
       guest.host.shell("leasehold guests %s --forget".formatted(guest.name));
@@ -200,7 +205,11 @@ final class HighAvailability {
     return guest.cluster.hosts().stream()
         .flatMap(
             host ->
-                host.inspect(processes).out().lines().filter(it -> it.matches("\\d+")).map(_ -> host))
+                host.inspect(processes)
+                    .out()
+                    .lines()
+                    .filter(it -> it.matches("\\d+"))
+                    .map(_ -> host))
         .toList();
   }
 }

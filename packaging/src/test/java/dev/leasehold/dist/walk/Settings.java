@@ -50,7 +50,7 @@ public record Settings(
     NONE
   }
 
-  /** Reads the properties; the defaults are those of the short walk in CI. */
+  /** Reads the properties; the defaults are those of a short walk. */
   public static Settings fromSystemProperties() {
     Path sources = Path.of(System.getProperty("leasehold.root"));
     return new Settings(

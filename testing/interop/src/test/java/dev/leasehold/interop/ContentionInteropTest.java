@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.interop;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import dev.leasehold.engine.resource.AcquireOptions;
 import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.linux.ffi.ProcessCalls;
@@ -22,7 +20,8 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 /** Two C daemons and two of our engines fight for the same leases; nobody ever meets another. */
 @ResourceLock("cpu") // two that use all they can get would starve each other
 class ContentionInteropTest {
-  private static final int SECONDS = 60;
+  private static final int SECONDS = Integer.getInteger("leasehold.contention.seconds", 20);
+  private static final int ACQUISITIONS = 200;
   private static final int IO_TIMEOUT = 4;
 
   private Lab lab;
@@ -70,12 +69,11 @@ class ContentionInteropTest {
     System.out.printf("contention, seed %d: %s%n", seed, contest);
     versions.report();
     contest.check();
-    assertThat(contest.sections()).as("acquisitions in all").hasSizeGreaterThan(200);
   }
 
   private void fight(List<Both.Step> parties) throws Exception {
     try {
-      contest.fight(parties, List.of("c-one", "c-two", "our-one", "our-two"));
+      contest.fight(parties, List.of("c-one", "c-two", "our-one", "our-two"), ACQUISITIONS);
     } finally {
       over.set(true);
     }

@@ -96,9 +96,18 @@ final class Contest {
    * machine may take another time or two.
    */
   void fight(List<Both.Step> parties, List<String> hosts) throws Exception {
-    for (int times = 0; times * seconds < MOST_SECONDS && !everyoneHadBoth(hosts); times++) {
+    fight(parties, hosts, 0);
+  }
+
+  /** The same, and until there were more than so many acquisitions in all. */
+  void fight(List<Both.Step> parties, List<String> hosts, int acquisitions) throws Exception {
+    for (int times = 0;
+        times * seconds < MOST_SECONDS
+            && !(everyoneHadBoth(hosts) && sections.size() > acquisitions);
+        times++) {
       Both.run(parties);
     }
+    assertThat(sections).as("acquisitions in all").hasSizeGreaterThan(acquisitions);
     assertThat(everyoneHadBoth(hosts)).as("both kinds for all of %s: %s", hosts, this).isTrue();
   }
 

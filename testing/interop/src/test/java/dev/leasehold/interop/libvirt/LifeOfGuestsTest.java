@@ -3,39 +3,26 @@ package dev.leasehold.interop.libvirt;
 
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
- * Guests of both hosts of the lab through all that can happen to them, with every manager. The
- * hosts mostly wait, for guests that boot: the labs are up side by side.
+ * Guests of both hosts of the lab through all that can happen to them, with the C daemon on one
+ * host and ours on the other. {@link LifeOfGuestsRuns} has the other kinds of hosts.
  */
 @Tag("lab")
 @ResourceLock(LibvirtLab.MACHINE)
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Order(1)
 class LifeOfGuestsTest {
-  private final SideBySide stories = new SideBySide();
+  @Test
+  void thePluginAndTheCDaemonOnOneHostOursOnTheOther() throws Exception {
+    story(HostKind.C, HostKind.OURS);
+  }
 
-  @BeforeAll
-  void begin() {
+  static void story(HostKind a, HostKind b) throws Exception {
     LibvirtLab.require();
-    stories.begin("ours", () -> story(HostKind.OURS, HostKind.OURS));
-    stories.begin("mixed", () -> story(HostKind.C, HostKind.OURS));
-    stories.begin("plugin", () -> story(HostKind.PLUGIN_ON_OURS, HostKind.PLUGIN_ON_OURS));
-  }
-
-  @AfterAll
-  void end() {
-    stories.close();
-  }
-
-  private static void story(HostKind a, HostKind b) throws Exception {
     try (LibvirtLab lab = LibvirtLab.up(a, b, 6)) {
       GuestLife ofA = new GuestLife(lab, "a", a, b);
       GuestLife ofB = new GuestLife(lab, "b", b, a);
@@ -69,20 +56,5 @@ class LifeOfGuestsTest {
             ofB.cleansUp();
           }
         });
-  }
-
-  @Test
-  void oursOnBothHosts() throws Exception {
-    stories.await("ours");
-  }
-
-  @Test
-  void thePluginAndTheCDaemonOnOneHostOursOnTheOther() throws Exception {
-    stories.await("mixed");
-  }
-
-  @Test
-  void thePluginOverOurDaemonOnBothHosts() throws Exception {
-    stories.await("plugin");
   }
 }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * the other one goes on with the original.
  */
 @Execution(ExecutionMode.CONCURRENT)
-class MigrationTest {
+class MigrationRuns {
   private static final String GUEST =
       """
       <domain type='qemu'><name>web1</name><memory unit='MiB'>64</memory>

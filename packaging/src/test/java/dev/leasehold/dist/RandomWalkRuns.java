@@ -11,7 +11,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** A short {@link RandomWalk}. docs/internals/testing.md says how to run a long one. */
 @Execution(ExecutionMode.CONCURRENT)
-class RandomWalkTest {
+class RandomWalkRuns {
   @Test
   void noOperationHarmsADiskOrIsRefusedWithoutNeed() throws Exception {
     Settings settings = Settings.fromSystemProperties();

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -16,9 +15,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * under a running guest and a registered client, while another host tries all the time to get the
  * guest's disk. In the end both hosts are rebooted under a running guest.
  */
-@Order(2) // This class takes long, so it begins early.
 @Execution(ExecutionMode.CONCURRENT)
-class RestartsTest {
+class RestartsRuns {
   /** One disk by its name, a file of its own on each host: else QEMU's lock would refuse it. */
   private static final String GUEST =
       """

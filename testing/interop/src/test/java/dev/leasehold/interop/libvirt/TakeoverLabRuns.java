@@ -3,7 +3,6 @@ package dev.leasehold.interop.libvirt;
 
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
@@ -14,8 +13,7 @@ import org.junit.jupiter.api.TestInstance;
  */
 @Tag("lab")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Order(1)
-class TakeoverLabTest {
+class TakeoverLabRuns {
   private final SideBySide stories = new SideBySide();
 
   @BeforeAll

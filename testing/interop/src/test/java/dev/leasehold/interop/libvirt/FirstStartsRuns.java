@@ -18,7 +18,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -32,8 +31,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  */
 @Tag("lab")
 @ResourceLock(LibvirtLab.MACHINE)
-@Order(2)
-class FirstStartsTest {
+class FirstStartsRuns {
   private static final int ROUNDS = Integer.getInteger("leasehold.first.starts", 5);
   private static final long LEASE_SIZE = 1 << 20;
   private static final String GUEST = "racer";

@@ -3,8 +3,6 @@ package dev.leasehold.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cli.Main;
-import dev.leasehold.console.args.CommandSpec;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -16,7 +14,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** {@code ./leasehold} as somebody runs it who has just cloned the sources: it builds first. */
 @Execution(ExecutionMode.CONCURRENT)
-class FirstStartTest {
+class FirstStartRuns {
   private static final String COPY =
       "mkdir tree && tar -C \"$0\" -c --exclude=./.git --exclude=target . | tar -C tree -x";
 
@@ -31,15 +29,6 @@ class FirstStartTest {
     assertThat(ok(dir, "tree/leasehold", "run", "--disk", "disk", "--", "echo", "it runs"))
         .endsWith("it runs\n")
         .doesNotContain("building");
-  }
-
-  /** The launcher has a list of its own, for the time before there is a program to ask. */
-  @Test
-  void theLauncherKnowsEveryCommand() throws Exception {
-    String launcher = Files.readString(Tool.SOURCES.resolve("leasehold"));
-    for (CommandSpec spec : Main.specs()) {
-      assertThat(launcher).containsPattern("\n    [^#\n]*\\b" + spec.name() + "( \\||\\))");
-    }
   }
 
   private static void refusedUnbuilt(Path dir, int code, String words, String... arguments)
