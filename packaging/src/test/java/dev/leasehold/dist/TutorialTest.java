@@ -80,7 +80,8 @@ class TutorialTest {
       kvm1.ok("set -e\n" + commands("not run, it changes the host"));
       kvm2.ok("cat >/root/leasehold.asc <<'END'\n" + key + "END"); // as scp would bring it
       kvm2.ok("set -e\n" + installFromTheRepository());
-      assertThat(kvm1.ok("leasehold --version")).contains(Tool.VERSION, " in /usr/lib/leasehold/jre");
+      assertThat(kvm1.ok("leasehold --version"))
+          .contains(Tool.VERSION, " in /usr/lib/leasehold/jre");
       assertThat(kvm2.ok("leasehold --version")).contains(Tool.VERSION, " in /usr/lib/jvm/");
       verifyStorage(kvm1, kvm2);
       String setup = commands("not run, it changes the host");

@@ -73,8 +73,23 @@ final class HighAvailability {
                         "the guest has a QEMU on %s, and not on %s".formatted(hosts, expected)));
   }
 
+  /**
+   * Waits for the record after an operation that has changed the guest's disks. If the guest ended
+   * within that second, its next start would be refused until it is forgotten.
+   */
+  static void awaitRecordOfDisks(Guest guest, Operation operation) {
+    if (CHANGES_DISKS.matcher(operation.name()).matches()) {
+      awaitCurrentXml(guest);
+    }
+  }
+
   /** Waits until the record has the guest's last change, which it may get some seconds late. */
   static void awaitRecord(Guest guest) {
+    awaitCurrentXml(guest);
+    awaitRowOfModel(guest, guest.host);
+  }
+
+  private static void awaitCurrentXml(Guest guest) {
     if (guest.isLive()) {
       String mark = guest.newName("mark") + "-end";
       guest.virsh("desc", "--live " + mark);
@@ -82,7 +97,6 @@ final class HighAvailability {
       guest.cluster.await(
           "the record is current", () -> guest.host.inspect(xml).out().contains(mark));
     }
-    awaitRowOfModel(guest, guest.host);
   }
 
   private static void awaitRowOfModel(Guest guest, Host observer) {
@@ -148,7 +162,10 @@ final class HighAvailability {
   static void fence(Guest guest, Host off) {
     Host survivor =
         guest.cluster.hosts().stream().filter(host -> host != off).findFirst().orElseThrow();
-    survivor.shell("leasehold fenced --yes " + off);
+    // The command refuses for as long as the host's last heartbeat is recent.
+    guest.cluster.await(
+        off + " is confirmed as fenced",
+        () -> survivor.tryShell("leasehold fenced --yes " + off).ok());
     awaitOutcome(guest, survivor);
   }
 
