@@ -11,6 +11,7 @@ import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.engine.port.Tasks;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -69,6 +70,11 @@ public final class Cluster implements AutoCloseable {
         new StoreSet(
             services, store -> new HostRegistry(services, store, facts, settings::fireTimeout));
     this.locator = new LeaseLocator(services, stores);
+  }
+
+  /** The time within which a daemon with working storage notices a change of the settings. */
+  public static Duration settingsDelay(LeaseholdConfig config) {
+    return ClusterServices.poll(config).plusSeconds(1);
   }
 
   /** Begins to join the stores, and returns at once. */

@@ -38,6 +38,10 @@ record ClusterServices(
 
   /** The pause between two reads of a store's records. */
   Duration poll() {
+    return poll(config);
+  }
+
+  static Duration poll(LeaseholdConfig config) {
     return Duration.ofSeconds(Math.min(config.ioTimeout(), LONGEST_POLL.toSeconds()));
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.config.ClusterSettings;
@@ -96,7 +97,7 @@ public final class SettingsCommand implements Command {
         inCluster(
             config,
             (primary, _) -> {
-              change(primary, key, value, terminal);
+              change(config, primary, key, value, terminal);
               return true;
             });
   }
@@ -175,7 +176,8 @@ public final class SettingsCommand implements Command {
     return ClusterSettings.KEYS.get(keys.indexOf(text));
   }
 
-  private static void change(LeaseStore primary, Key key, String value, Terminal terminal)
+  private static void change(
+      LeaseholdConfig config, LeaseStore primary, Key key, String value, Terminal terminal)
       throws Failure, IOException {
     ClusterSettings before = ClusterSettings.read(primary.records());
     ClusterSettings after;
@@ -196,6 +198,10 @@ public final class SettingsCommand implements Command {
               .formatted(value));
       return;
     }
+    // A daemon starts from its host's copy of the settings. A daemon that is restarted before it
+    // has
+    // replaced that copy misses the change.
+    HostPorts.pause().sleep(Cluster.settingsDelay(config));
     terminal.print(
         "The cluster's %s is %s now.\nEach host takes that at the next restart of its daemon, during which guests keep running: systemctl restart leasehold\n"
             .formatted(key.text(), value));
