@@ -178,13 +178,25 @@ final class HighAvailability {
   static void assertOutcomeOfPowerCut(Step step, Operation operation, State before) {
     Guest guest = step.guest;
     guest.cluster.hosts().forEach(guest.cluster::awaitJoin);
-    Row row = awaitOutcome(guest, guest.host);
-    step.remark("then " + row.text());
-    boolean mustRun =
+    boolean shouldRun =
         before == State.RUNNING
             && guest.restarts < MOST_RESTARTS
             && !step.hasRivalWon()
-            && !MAY_STOP.matcher(operation.name()).matches()
+            && !MAY_STOP.matcher(operation.name()).matches();
+    if (shouldRun) {
+      // The table may show a guest as stopped for a moment while it is being restarted.
+      guest.cluster.await(
+          "the lost guest runs again, or is reported as failed",
+          () -> {
+            Row now = row(guest, guest.host);
+            return now.state().equals("failed")
+                || (now.state().equals("running") && !qemuHosts(guest).isEmpty());
+          });
+    }
+    Row row = awaitOutcome(guest, guest.host);
+    step.remark("then " + row.text());
+    boolean mustRun =
+        shouldRun
             && !(CHANGES_DISKS.matcher(operation.name()).matches()
                 && row.text().contains("start it by hand"));
     if (mustRun && (!row.state().equals("running") || qemuHosts(guest).size() != 1)) {
