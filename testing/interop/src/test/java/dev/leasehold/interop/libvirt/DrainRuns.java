@@ -20,7 +20,8 @@ import org.junit.jupiter.api.Test;
 /**
  * Drains, reboots and the retirement of a host, with two libvirt hosts and the real script of
  * libvirt-guests (docs/guide/maintenance.md). The hosts have no systemd, so a script stands in for
- * {@code systemctl}. Run by name only.
+ * {@code systemctl}. The status page during a drain and a reboot is left in {@code target/pages}.
+ * Run by name only.
  */
 @Tag("lab")
 class DrainRuns {
@@ -35,7 +36,8 @@ class DrainRuns {
   private static void play(Story story) throws Exception {
     LibvirtLab.require();
     String lines =
-        "restart_guests = 'all'\nrestart_reserve = 0\nreboot_wait = 3600\nio_timeout = 5";
+        "restart_guests = 'all'\nrestart_reserve = 0\nreboot_wait = 3600\nio_timeout = 5\n"
+            + LibvirtLab.STATUS_PAGE;
     try (LibvirtLab lab = LibvirtLab.up(Map.of("CONF_LINES", lines))) {
       lab.explained(
           () -> {
@@ -89,6 +91,7 @@ class DrainRuns {
                   "guest web migrated to labb", "guest snap stays: the migration to labb failed")
               .contains("Host laba is NOT empty: it still has snap, uefi.");
           assertThat(running(lab, "b")).containsExactly("brief", "diskless", "web");
+          lab.keepPage("a", "drain");
           assertThat(virsh(lab, "b", "desc web --config")).contains("pending-change");
           assertThat(virsh(lab, "b", "list --autostart --name")).contains("web");
           assertThat(virsh(lab, "a", "list --all --autostart --name")).doesNotContain("web");
@@ -105,6 +108,7 @@ class DrainRuns {
             await(
                 "status names the drain", () -> status(lab, host).contains("host laba is drained"));
           }
+          lab.keepPage("b", "drained");
           assertThat(drain(lab, "b", "--dry-run").failed().output())
               .contains("guest web would stay: no other host takes guests");
           drain(lab, "a", "--end").succeeded();
@@ -134,6 +138,7 @@ class DrainRuns {
     await(
         "the migration has begun",
         () -> lab.virsh("a", "domjobinfo slow").output().contains("Data processed"));
+    lab.keepPage("b", "migration");
     assertThat(drain(lab, "a").failed().output()).contains("another \"leasehold drain\" runs");
     sh(lab, "a", "kill $(cat /run/drain.pid)"); // A shell makes its background jobs ignore SIGINT.
     await("the drain has ended", () -> sh(lab, "a", "cat /run/drain.out").contains("NOT empty"));
@@ -191,8 +196,10 @@ class DrainRuns {
                       .output()
                       .contains("web  waits for its failover"));
           assertThat(running(lab, "b")).isEmpty();
+          lab.keepPage("b", "reboot");
           setRebootWait(lab, 5);
           awaitState(lab, "b", "running (booted)");
+          lab.keepPage("b", "stayed-away");
           setRebootWait(lab, 3600);
 
           // The memory that laba has saved is stale now.

@@ -4,10 +4,6 @@ package dev.leasehold.interop.libvirt;
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -32,8 +28,8 @@ class GuestStatesRuns {
       io_timeout = 4
       watchdog_fire_timeout = 30
       grace_period = 20
-      metrics_listen = "127.0.0.1:9654"
-      """;
+      """
+          + LibvirtLab.STATUS_PAGE;
 
   @Test
   void theClusterKnowsWhichGuestsShouldRun() throws Exception {
@@ -71,7 +67,7 @@ class GuestStatesRuns {
     virsh(lab, "a", "resume plain");
   }
 
-  private static void crashes(LibvirtLab lab) throws IOException {
+  private static void crashes(LibvirtLab lab) {
     virsh(lab, "a", "destroy chosen");
     shell(lab, "a", "cd /run/libvirt/qemu; kill -9 $(cat web.pid) $(cat plain.pid)");
     awaitLog(lab, "a", "the QEMU of guest web has crashed or was killed");
@@ -81,7 +77,7 @@ class GuestStatesRuns {
     assertThat(lab.state("a", "web")).isEqualTo("running");
     assertThat(lab.state("a", "plain")).isEqualTo("shut off");
     assertThat(lab.state("a", "chosen")).isEqualTo("shut off");
-    keepPage(lab, "crash");
+    lab.keepPage("b", "crash");
     virsh(lab, "a", "start chosen");
   }
 
@@ -102,10 +98,10 @@ class GuestStatesRuns {
     awaitRow(lab, "b", "web +running +laba +protected +on\n");
   }
 
-  private static void powerCut(LibvirtLab lab) throws IOException {
+  private static void powerCut(LibvirtLab lab) {
     lab.run("cut", "a").succeeded();
     awaitRow(lab, "b", "web +failing over at [0-9:]+ +laba");
-    keepPage(lab, "failover");
+    lab.keepPage("b", "failover");
     assertThat(lab.leasehold("b", "status").output())
         .contains("the failover of guests chosen and web begins at");
     awaitLog(lab, "b", "event=host_silent");
@@ -114,16 +110,7 @@ class GuestStatesRuns {
     awaitRow(lab, "b", "exempt +failed +laba");
     assertThat(virsh(lab, "b", "list --name")).doesNotContain("exempt", "plain");
     assertThat(lab.leasehold("b", "status").output()).contains("host laba is offline since");
-    keepPage(lab, "offline");
-  }
-
-  private static void keepPage(LibvirtLab lab, String name) throws IOException {
-    String fetch =
-        "import urllib.request as u; print(u.urlopen('http://127.0.0.1:9654/').read().decode())";
-    Path pages = Files.createDirectories(Path.of("target", "pages"));
-    String page = lab.on("b", "python3", "-c", fetch).succeeded().output();
-    Files.writeString(pages.resolve(name + ".html"), page, StandardCharsets.ISO_8859_1);
-    Files.writeString(pages.resolve(name + ".txt"), lab.leasehold("b", "status").output());
+    lab.keepPage("b", "offline");
   }
 
   private static void shell(LibvirtLab lab, String host, String script) {

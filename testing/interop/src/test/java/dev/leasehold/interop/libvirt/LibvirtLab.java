@@ -48,6 +48,9 @@ final class LibvirtLab implements AutoCloseable {
   /** In its place for tests with one lab and few guests, which mostly wait. */
   static final String FEW_GUESTS = "few guests of the libvirt lab";
 
+  /** The line of {@code leasehold.conf} that {@link #keepPage} needs. */
+  static final String STATUS_PAGE = "metrics_listen = '127.0.0.1:9654'\n";
+
   private final Path directory;
   private final Map<String, String> settings;
   private boolean ownDirectory;
@@ -274,6 +277,24 @@ final class LibvirtLab implements AutoCloseable {
           StandardCharsets.ISO_8859_1);
     } catch (IOException e) {
       return "no log: " + e;
+    }
+  }
+
+  /**
+   * Saves the status page of a host and its {@code leasehold status} in {@code target/pages}, for a
+   * person to look at.
+   */
+  void keepPage(String host, String name) {
+    String fetch =
+        "import urllib.request as u; print(u.urlopen('http://127.0.0.1:9654/').read().decode())";
+    String page = on(host, "python3", "-c", fetch).succeeded().output();
+    String status = leasehold(host, "status", "--no-wait").output();
+    try {
+      Path pages = Files.createDirectories(Path.of("target", "pages"));
+      Files.writeString(pages.resolve(name + ".html"), page, StandardCharsets.ISO_8859_1);
+      Files.writeString(pages.resolve(name + ".txt"), status, StandardCharsets.ISO_8859_1);
+    } catch (IOException e) {
+      throw new java.io.UncheckedIOException(e);
     }
   }
 
