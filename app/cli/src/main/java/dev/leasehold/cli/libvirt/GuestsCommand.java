@@ -21,6 +21,7 @@ import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.Report.Guest;
 import dev.leasehold.console.report.ReportJson;
 import dev.leasehold.guests.domain.Hardware;
@@ -31,6 +32,7 @@ import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.Policy;
 import dev.leasehold.guests.failover.ThisMachine;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -41,6 +43,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -48,6 +51,8 @@ import java.util.stream.Stream;
 public final class GuestsCommand implements Command {
   private static final String MISSING = "GUEST is missing: which one is meant?";
   private static final long LONGEST_PAUSE = 366L * 86_400;
+  private static final int MOST_INQUIRIES = 8;
+  private static final long INQUIRY_PAUSE_MILLIS = 500;
 
   @Override
   public CommandSpec spec() {
@@ -229,7 +234,13 @@ public final class GuestsCommand implements Command {
       throws IOException {
     Instant now = HostPorts.clock().wallTime();
     String directory = config.diskLeaseDir();
-    Map<List<String>, Guest> reported = reportedGuests(directory);
+    Map<List<String>, Guest> reported =
+        awaitRows(
+            config.restarts().isOn()
+                ? records.stream().map(GuestsCommand::keyOf).toList()
+                : List.of(),
+            () -> reportedGuests(directory),
+            () -> Threads.sleep(INQUIRY_PAUSE_MILLIS));
     Map<String, Policy> policies = store.policies();
     List<Guest> rows = new ArrayList<>();
     List<Json> all = new ArrayList<>();
@@ -240,9 +251,7 @@ public final class GuestsCommand implements Command {
               .flatMap(what -> policies.getOrDefault(what, Policy.USUAL).pauseAt(now).stream())
               .max(Comparator.naturalOrder());
       Guest guest =
-          Optional.ofNullable(reported.get(List.of(record.guest().name(), run.host())))
-              .filter(row -> row.state() != Guest.State.ACTIVE)
-              .orElseGet(() -> unreported(record));
+          Optional.ofNullable(reported.get(keyOf(record))).orElseGet(() -> unreported(record));
       Guest row =
           paused
               .map(until -> "its failover is paused until " + ClockTime.of(until, now))
@@ -266,16 +275,41 @@ public final class GuestsCommand implements Command {
     }
   }
 
-  /** The guests in the report of this host's daemon, by their names and those of their hosts. */
-  private static Map<List<String>, Guest> reportedGuests(String directory) {
+  /** The guests in the report of this host's daemon; empty if that daemon gives no report. */
+  private static Optional<List<Guest>> reportedGuests(String directory) {
     return DaemonInquiry.ask(
             new LeaseDirectory(directory, LeaseDirectory.Origin.DAEMON), System.getenv())
         .said()
         .flatMap(DaemonReport::report)
-        .stream()
-        .flatMap(report -> report.guests().stream())
-        .collect(
-            Collectors.toMap(it -> List.of(it.name(), it.host()), it -> it, (first, _) -> first));
+        .map(Report::guests);
+  }
+
+  /**
+   * Returns the daemon's rows, by the names of their guests and hosts. The daemon reads the records
+   * only every few seconds, so it still has a guest that was just started on its former host, or
+   * not at all. It is then asked again, for a limited time.
+   *
+   * @param expected the names of guest and host in the records that this command has read
+   */
+  static Map<List<String>, Guest> awaitRows(
+      List<List<String>> expected, Supplier<Optional<List<Guest>>> daemon, Runnable pause) {
+    for (int asked = 1; ; asked++) {
+      Optional<List<Guest>> report = daemon.get();
+      Map<List<String>, Guest> rows =
+          report.orElse(List.of()).stream()
+              .filter(row -> row.state() != Guest.State.ACTIVE)
+              .collect(
+                  Collectors.toMap(
+                      it -> List.of(it.name(), it.host()), it -> it, (first, _) -> first));
+      if (report.isEmpty() || rows.keySet().containsAll(expected) || asked == MOST_INQUIRIES) {
+        return rows;
+      }
+      pause.run();
+    }
+  }
+
+  private static List<String> keyOf(GuestRecord record) {
+    return List.of(record.guest().name(), record.run().host());
   }
 
   /** The row of a guest that the daemon has not seen yet. A record alone proves only an end. */

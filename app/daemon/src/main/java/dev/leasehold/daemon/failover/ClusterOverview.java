@@ -27,9 +27,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.stream.Collectors;
 
 /**
@@ -55,9 +58,16 @@ final class ClusterOverview {
    * The cluster at one moment.
    *
    * @param offline the last offers of the hosts that are gone, and have not come back
+   * @param lost the guests that the restarter took for lost. A later answer would not fit these
+   *     records: a guest that has been restarted since would seem to be stopped on its dead host.
    * @param at by the boot-time clock, in nanoseconds
    */
-  private record Seen(FailoverFacts facts, Restarter.Cluster hosts, List<Offer> offline, long at) {}
+  private record Seen(
+      FailoverFacts facts,
+      Restarter.Cluster hosts,
+      List<Offer> offline,
+      Map<UUID, Restarter.Lost> lost,
+      long at) {}
 
   ClusterOverview(
       DaemonContext context,
@@ -87,7 +97,11 @@ final class ClusterOverview {
         facts.offers().stream()
             .filter(offer -> hosts.life(offer.member()).isOver() && !isBack(offer))
             .toList();
-    last = Optional.of(new Seen(facts, hosts, offline, context.clock().bootNanos()));
+    Map<UUID, Restarter.Lost> lost = new HashMap<>();
+    for (GuestRecord record : facts.records()) {
+      restarter.lost(record.uuid()).ifPresent(it -> lost.put(record.uuid(), it));
+    }
+    last = Optional.of(new Seen(facts, hosts, offline, lost, context.clock().bootNanos()));
     for (Offer host : offline) {
       if (hosts.life(host.member()) == Life.LEFT
           && !facts.policyOf(host.machine()).drained()
@@ -127,7 +141,7 @@ final class ClusterOverview {
     FailoverForecast forecast = forecastOf(facts);
     List<Guest> guests =
         records.stream()
-            .map(record -> GuestStates.of(record, known(record, seen.hosts(), forecast)))
+            .map(record -> GuestStates.of(record, known(record, seen, forecast)))
             .toList();
     guests.forEach(report::addGuest);
     comingFailovers(guests).forEach(report::addProblem);
@@ -158,9 +172,8 @@ final class ClusterOverview {
     return ha.isOn(record.uuid(), record.guest().autostart());
   }
 
-  private GuestStates.Known known(
-      GuestRecord record, Restarter.Cluster hosts, FailoverForecast forecast) {
-    Life life = hosts.life(record);
+  private GuestStates.Known known(GuestRecord record, Seen seen, FailoverForecast forecast) {
+    Life life = seen.hosts().life(record);
     return new GuestStates.Known(
         hasHa(record),
         life == Life.SILENT && isOnlyLate(record) ? Life.LIVES : life,
@@ -170,7 +183,7 @@ final class ClusterOverview {
             .filter(choice -> !choice.isPending())
             .flatMap(Placement.Choice::obstacle)
             .map(FailoverObstacle::cause),
-        restarter.lost(record.uuid()));
+        Optional.ofNullable(seen.lost().get(record.uuid())));
   }
 
   /**

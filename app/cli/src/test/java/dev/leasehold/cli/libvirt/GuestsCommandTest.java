@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.console.report.Report.Guest;
+import dev.leasehold.console.report.Report.Guest.State;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class GuestsCommandTest {
+  private static final List<String> WEB_ON_KVM2 = List.of("web", "kvm2");
+
+  private int pauses;
+
+  private static Optional<List<Guest>> report(State state, String host) {
+    return Optional.of(
+        List.of(new Guest("web", state, host, true, Guest.Ha.ON, Optional.empty(), "")));
+  }
+
+  /** Returns the state of web on kvm2. The daemon gives the next report after each pause. */
+  private Optional<State> stateAfter(List<Optional<List<Guest>>> reports) {
+    return Optional.ofNullable(
+            GuestsCommand.awaitRows(
+                    List.of(WEB_ON_KVM2),
+                    () -> reports.get(Math.min(pauses, reports.size() - 1)),
+                    () -> pauses++)
+                .get(WEB_ON_KVM2))
+        .map(Guest::state);
+  }
+
+  @Test
+  void aGuestThatHasJustFailedOverIsRunningAndNotUnknown() {
+    assertThat(
+            stateAfter(
+                List.of(
+                    report(State.FAILING_OVER, "kvm1"),
+                    report(State.ACTIVE, "kvm2"),
+                    report(State.RUNNING, "kvm2"))))
+        .contains(State.RUNNING);
+    assertThat(pauses).isEqualTo(2);
+  }
+
+  @Test
+  void aDaemonThatNeverLearnsOfTheGuestIsNotAskedForEver() {
+    assertThat(stateAfter(List.of(report(State.UNKNOWN, "kvm1")))).isEmpty();
+  }
+
+  @Test
+  void withoutADaemonTheCommandDoesNotWait() {
+    assertThat(stateAfter(List.of(Optional.empty()))).isEmpty();
+    assertThat(pauses).isZero();
+  }
+}
