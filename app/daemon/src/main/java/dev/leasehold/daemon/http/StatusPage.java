@@ -9,6 +9,8 @@ import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.console.report.GuestText;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.ReportJson;
 import dev.leasehold.daemon.http.RemoteLeaseScanner.HolderState;
@@ -129,6 +131,7 @@ final class StatusPage {
             .put("lockspaces", state.lockspaces(), this::lockspace)
             .put("hosts_left_out", hostsLeftOut)
             .put("offline_hosts", report.offline(), this::offlineHost)
+            .put("drained_hosts", drainedHosts())
             .put("guests", report.guests(), this::guest)
             .put("leases", leases())
             .put("leases_of_others", others, StatusPage::other)
@@ -142,6 +145,12 @@ final class StatusPage {
 
   private Json offlineHost(Report.OfflineHost host) {
     return new Json().put("name", host.name()).put("since", ClockTime.of(host.since(), now));
+  }
+
+  private List<String> drainedHosts() {
+    return report.problemsOf(ProblemKind.HOST_DRAINED).stream()
+        .map(problem -> problem.get(Problem.Field.HOST))
+        .toList();
   }
 
   private Json guest(Report.Guest guest) {

@@ -136,7 +136,7 @@ public record StatusVerdict(
     all.addAll(matters);
     if (!isAlarming() && all.stream().anyMatch(StatusVerdict::isAlarming)) {
       if (level != Level.OK) {
-        all.addFirst(with(List.of()));
+        all.addFirst(withoutReassurance());
       }
       return worstFirst(all);
     }
@@ -147,6 +147,12 @@ public record StatusVerdict(
     String brief = claim == Claim.PROTECTED ? PROTECTED : words;
     return new StatusVerdict(
         Level.WARNING, brief + ", but " + first.words, first.remedy, all, claim);
+  }
+
+  /** Returns this matter alone. Below an alarm, "protected, but" would seem to take that back. */
+  private StatusVerdict withoutReassurance() {
+    String matter = words.replaceFirst("^" + PROTECTED + ", but ", "");
+    return new StatusVerdict(level, matter, remedy, List.of(), claim);
   }
 
   /** Returns the verdict as JSON (docs/reference/cli.md). */
