@@ -12,9 +12,9 @@ import java.util.Optional;
 
 /**
  * An outage of a store's storage that an administrator has announced (docs/guide/outages.md). It is
- * a record in that store. While it runs, no host names a witness, so every host keeps its leases
- * without a network. The wall clock decides only when hosts name their witnesses again, and that is
- * no matter of safety.
+ * a record in that store. While the announcement is in effect, no host names a witness, so every
+ * host keeps its leases without a network. The wall clock decides only when hosts name their
+ * witnesses again, and safety does not depend on that.
  *
  * @param until when the announcement ends
  * @param length how long the outage may last

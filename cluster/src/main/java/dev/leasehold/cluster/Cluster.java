@@ -20,7 +20,7 @@ import java.util.UUID;
 import java.util.function.Supplier;
 
 /**
- * The cluster as one daemon takes part in it: it keeps every store joined, says where a lease lies,
+ * One daemon's part in the cluster. It keeps every store joined, finds the store of each lease,
  * publishes this host's record, and follows the cluster's settings. Leases themselves are acquired
  * through the engine.
  *
@@ -81,7 +81,8 @@ public final class Cluster implements AutoCloseable {
   public void start() {
     stores.start();
     repeat("the list of stores", this::followPrimary);
-    // Separate tasks, because storage that is gone may hang and must not hold up the list.
+    // These are separate tasks, because storage that is gone may hang, and must not delay the
+    // reading of the list.
     repeat("stores that are being removed", stores::mendAbandoned);
     repeat("stores that were removed", stores::closeReturned);
   }
@@ -106,7 +107,7 @@ public final class Cluster implements AutoCloseable {
         settings.follow(stores);
       }
     } catch (LeaseFailure e) {
-      services.log().debug(e.words()); // keep what was read last
+      services.log().debug(e.words()); // The values that were read last stay in effect.
     }
     stores.leaveRemoved();
   }
@@ -127,7 +128,7 @@ public final class Cluster implements AutoCloseable {
           "disk " + disk + " has the leases of the cluster; give the guest another volume");
     }
     if (stores.hasOnlyPrimary()) {
-      stores.primary().await(); // the list is read before the join
+      stores.primary().await(); // The list of stores is read before the join.
     }
     return find(lease, disk, toMove);
   }
@@ -157,7 +158,7 @@ public final class Cluster implements AutoCloseable {
     return stores.primary().store().address();
   }
 
-  /** Returns when this host has joined the primary store. */
+  /** Waits until this host has joined the primary store. */
   public void awaitPrimary() throws LeaseFailure {
     stores.primary().await();
   }

@@ -33,7 +33,7 @@ import java.util.function.Predicate;
 
 /**
  * The part of {@code leasehold check} that is about the cluster: each store, its lockspace, and
- * this host's standing in it. It joins nothing, and blocks on storage.
+ * this host's membership in it. It joins nothing, and blocks on storage.
  *
  * @param hostName the name of this host
  * @param ownHostId the host id that this host's daemon has in the primary store now; 0 for none
@@ -75,7 +75,7 @@ public record ClusterCheck(
     return found.all();
   }
 
-  /** Returns whether the store's storage is there. */
+  /** Checks one store, and returns whether its storage is present. */
   private boolean examine(
       LeaseStore store, Findings found, BiConsumer<LeaseStore, Findings> withoutLockspace) {
     if (!store.check(config, found)) {

@@ -23,7 +23,7 @@ public sealed interface ClusterFault {
   /**
    * A record cannot be read or written, in a store or on this host's own disk.
    *
-   * @param cause which record, why, and what to do, in words for people
+   * @param cause which record, why, and what to do, as a message for the administrator
    */
   record RecordFails(String cause) implements ClusterFault {}
 

@@ -4,7 +4,7 @@ package dev.leasehold.cluster;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.ondisk.Name;
 
-/** Where an administrator reads what happens in the cluster. Thread-safe. */
+/** The administrator's log of events in the cluster. Thread-safe. */
 @FunctionalInterface
 public interface ClusterLog {
   /** Logs one line. */
@@ -25,12 +25,15 @@ public interface ClusterLog {
     say(System.Logger.Level.DEBUG, line);
   }
 
-  /** This host cannot join a store, so guests that need it cannot start. It keeps trying. */
+  /**
+   * Reports that this host cannot join a store, so that guests which need the store cannot start.
+   * The host keeps trying.
+   */
   default void cannotJoin(Name lockspace, String why) {
     warn(why + "; it is tried again and again");
   }
 
-  /** A store was removed from the cluster, and this host has left it. */
+  /** Reports that a store was removed from the cluster, and that this host has left it. */
   default void removed(StoreAddress store) {
     info(store.path() + " is no store of the cluster any more");
   }

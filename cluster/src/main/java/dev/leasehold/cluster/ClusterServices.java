@@ -15,7 +15,7 @@ import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
 
-/** What the parts of one daemon's {@link Cluster} have in common. */
+/** The services that the parts of one daemon's {@link Cluster} share. */
 record ClusterServices(
     LeaseManager manager,
     HostSystem host,

@@ -6,7 +6,8 @@ import dev.leasehold.ondisk.LeaderRecord;
 
 /**
  * The last renewal of a host that was found dead. A witness publishes it for the hosts that are not
- * witnesses, which would otherwise wait for the long time (docs/internals/outage-design.md).
+ * witnesses, which would otherwise wait for the long time of the dead host's outage terms
+ * (docs/internals/outage-design.md).
  *
  * @param timestamp the time of the renewal, in seconds of the dead host's monotonic clock
  */

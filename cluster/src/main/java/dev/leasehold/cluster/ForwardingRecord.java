@@ -16,9 +16,9 @@ import dev.leasehold.storage.StorageException;
 import java.time.Duration;
 
 /**
- * What the primary store has under the name of a lease. That one file decides for all hosts where
- * the lease lies: it is the lease, or a forwarding record that names an additional store
- * (docs/decisions/0073).
+ * The file that the primary store has under the name of a lease. That one file decides for all
+ * hosts where the lease lies: it is either the lease itself, or a forwarding record that names an
+ * additional store (docs/decisions/0073).
  *
  * <p>A forwarding record is a lease that was never taken, and that names the other store's
  * lockspace. So a host that knows only the primary store is refused the disk, and cannot remove the
@@ -38,7 +38,7 @@ public sealed interface ForwardingRecord {
   /** The lease lies in the store that has this lockspace. */
   record To(String lockspace) implements ForwardingRecord {}
 
-  /** Tells what an area of a store is, by the leader record at its beginning. */
+  /** Classifies an area of a store by the leader record at its beginning. */
   static ForwardingRecord of(StoreAddress store, LeaderRecord leader, String lease) {
     try {
       leader.verifyPaxos(leader.spaceName(), Name.of(lease), 0);
@@ -49,7 +49,7 @@ public sealed interface ForwardingRecord {
     return store.forwardsTo(lockspace) ? new To(lockspace) : new Here();
   }
 
-  /** Tells what an open area of a store is. */
+  /** Reads and classifies an open area of a store. */
   static ForwardingRecord of(StoreAddress store, BlockStore area, String lease, Duration timeout)
       throws LeaseException {
     try (Block head = new LeaseArea(area, 0, Geometry.SECTOR_512).read(0, 4096, timeout)) {
@@ -63,7 +63,7 @@ public sealed interface ForwardingRecord {
   }
 
   /**
-   * Reads what the primary store has under the name of a lease, past every cache.
+   * Reads what the primary store has under the name of a lease, bypassing every cache.
    *
    * @throws LeaseFailure if the storage fails or does not answer
    */

@@ -59,7 +59,7 @@ public record Heartbeat(
    * as the engine read it last. Before a result of {@code DEAD} is acted on, the caller must
    * confirm that with a read that begins after {@code now}.
    *
-   * @param ownIoTimeout in seconds, for a host that does not tell its own
+   * @param ownIoTimeout in seconds, for a host that has not recorded its own
    * @param now the boot-time clock in nanoseconds
    */
   public static Heartbeat of(HostView host, int ownIoTimeout, long now) {
@@ -103,18 +103,19 @@ public record Heartbeat(
     return wasSeen ? Liveness.ALIVE : Liveness.UNKNOWN;
   }
 
-  /** The silence beyond which the host is {@link Liveness#UNRESPONSIVE}. */
+  /** The time without a renewal beyond which the host is {@link Liveness#UNRESPONSIVE}. */
   public Duration unresponsiveAfter() {
     return Timing.longestPause(timing.ioTimeout());
   }
 
-  /** The silence after which the host has lost its leases, and stops its guests. */
+  /** The time without a renewal after which the host has lost its leases, and stops its guests. */
   public Duration lostAfter() {
     return timing.renewalFail().plus(respite);
   }
 
   /**
-   * The silence from which on the host is {@link Liveness#DEAD}; empty if its lease never expires.
+   * The time without a renewal after which the host is {@link Liveness#DEAD}; empty if its lease
+   * never expires.
    */
   public Optional<Duration> deadAfter() {
     return mark == Mark.HELD_UNTIL_FENCED

@@ -57,8 +57,8 @@ final class HeartbeatMonitor {
    * @throws LeaseException ENOENT if there is no lockspace; faults of the storage
    */
   Poll poll() throws LeaseException {
-    // An unchanged record proves silence only until the read began. A changed record may have
-    // been written as late as the end of the read.
+    // An unchanged record proves a lack of renewals only until the read began. A changed record may
+    // have been written as late as the end of the read.
     long begun = host.clock().bootNanos();
     LockspaceSnapshot lockspace =
         store

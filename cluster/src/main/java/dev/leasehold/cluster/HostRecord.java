@@ -20,7 +20,7 @@ import java.util.Optional;
  * host's membership, so its {@code member} says whether it belongs to the present delta lease.
  *
  * @param member the host id and the generation with which the host has joined this store
- * @param name of the host, for people
+ * @param name the display name of the host
  * @param fireTimeout the longest time, in seconds, that its watchdog takes now or will take after
  *     the next start of its daemon. Others wait for the host by this time
  * @param settings the values with which its daemon was started

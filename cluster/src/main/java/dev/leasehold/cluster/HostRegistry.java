@@ -56,7 +56,7 @@ final class HostRegistry implements HostPublications {
   private final Supplier<OptionalInt> clusterFireTimeout;
   private final BoundedCalls reads;
 
-  /** One write at a time, so that an older record never follows a newer one. */
+  /** Allows one write at a time, so that an older record never follows a newer one. */
   private final BoundedCalls writes;
 
   /** The host ids that the engine has asked about, though it may not list them. */
@@ -88,7 +88,7 @@ final class HostRegistry implements HostPublications {
   private record Published(HostRecord record, long at) {}
 
   /**
-   * @param clusterFireTimeout what the cluster's settings say, as far as this host knows
+   * @param clusterFireTimeout the fire timeout in the cluster's settings, as far as this host knows
    */
   HostRegistry(
       ClusterServices services,
@@ -148,7 +148,7 @@ final class HostRegistry implements HostPublications {
   /**
    * Reads the records of the hosts, and publishes this host's if it has changed.
    *
-   * @param member the lockspace, if this host is a member in good standing
+   * @param member the lockspace, if this host has a valid delta lease in it
    */
   void refresh(Optional<LockspaceView> member) {
     try {
@@ -164,7 +164,8 @@ final class HostRegistry implements HostPublications {
   }
 
   /**
-   * Returns why a record could not be read, if one could not. That holds up only its own host.
+   * Reads the records of all hosts, and returns the error if one of them is unreadable. Such a
+   * record affects only its own host.
    *
    * @throws LeaseFailure if the storage hangs
    */

@@ -48,7 +48,10 @@ public final class KnownStore {
   /** The topic for the additional stores, by the names of their lockspaces. */
   private static final String ADDITIONAL_TOPIC = "additional-stores";
 
-  /** A virtual machine takes another host id after each reset. So many are remembered. */
+  /**
+   * The most former host ids that are remembered. A virtual machine takes another host id after
+   * each reset.
+   */
   private static final int MOST_EARLIER = 4;
 
   private final HostSystem host;
@@ -59,7 +62,7 @@ public final class KnownStore {
   /**
    * What identifies the store.
    *
-   * @param cluster its hosts and its age, in words for people
+   * @param cluster its hosts and its age, as text for messages
    * @param storageType empty if it is not known
    * @param fingerprint empty if it is not known
    */
@@ -78,7 +81,7 @@ public final class KnownStore {
    * The whole record.
    *
    * @param order higher for a store that was joined later, whatever the wall clock said
-   * @param earlier as whom this host has had leases under other host ids, the latest first
+   * @param earlier this host's former memberships under other host ids, the latest first
    */
   private record Memory(
       String path,

@@ -49,7 +49,7 @@ final class LeaseLocator {
       found = known.isPresent() ? known.get() : askPrimary(search);
     } catch (LeaseFailure e) {
       if (e.kind() == LeaseFailure.Kind.BUSY) {
-        throw e; // the primary store has answered
+        throw e; // The primary store has answered.
       }
       found = holding(search).orElseThrow(() -> e);
     }
@@ -63,7 +63,7 @@ final class LeaseLocator {
 
   /**
    * The additional store that has the lease. A lease is created there only after its forwarding
-   * record, so the lease proves the record, and the primary store need not answer.
+   * record, so the lease proves that the record exists, and the primary store need not answer.
    */
   private Optional<StoreMembership> holding(Search search) {
     return stores.picture().additional().stream()
@@ -82,8 +82,8 @@ final class LeaseLocator {
   }
 
   /**
-   * Decides by the file in the primary store, and makes that a forwarding record if it should be
-   * one.
+   * Finds the store by the lease's file in the primary store, and turns that file into a forwarding
+   * record if it should be one.
    */
   private StoreMembership askPrimary(Search search) throws LeaseFailure {
     primary.await();
@@ -113,7 +113,10 @@ final class LeaseLocator {
     return primary.store().address().leasePath(search.lease());
   }
 
-  /** Returns empty if the forwarding record was out of date, and has been removed. */
+  /**
+   * Follows a forwarding record to its store. Returns empty if the record was out of date, and has
+   * been removed.
+   */
   private Optional<StoreMembership> follow(Search search, String lockspace) throws LeaseFailure {
     // No other host sees what was read or created below a mount point.
     Geometry _ = primary.requireMounted();
@@ -143,7 +146,10 @@ final class LeaseLocator {
         .findFirst();
   }
 
-  /** Returns empty if a forwarding record was created, or another host was faster. */
+  /**
+   * Creates a forwarding record if the new lease belongs in an additional store. Returns empty if
+   * the record was created, or another host was faster.
+   */
   private Optional<StoreMembership> forwardIfWished(Search search) throws LeaseFailure {
     // If the lease exists already, somebody has removed its forwarding record by hand.
     Optional<StoreMembership> target = holding(search).or(() -> wished(search));
@@ -155,7 +161,10 @@ final class LeaseLocator {
     return Optional.empty();
   }
 
-  /** Returns empty if the lease was free, and has been removed from the primary store. */
+  /**
+   * Moves a lease out of the primary store if it belongs in an additional one. Returns empty if the
+   * lease was free, and has been removed from the primary store.
+   */
   private Optional<StoreMembership> moveIfWished(Search search) throws LeaseFailure {
     Optional<StoreMembership> other = holding(search);
     boolean isToMove = other.or(() -> wished(search)).isPresent();
@@ -166,7 +175,7 @@ final class LeaseLocator {
       return Optional.of(primary);
     }
     if (read(search) instanceof ForwardingRecord.Here) {
-      // The primary store was put back from a backup, or the forwarding record was removed.
+      // The primary store was restored from a backup, or the forwarding record was removed.
       throw new LeaseFailure(
           LeaseFailure.Kind.BUSY,
           ("disk %s has two leases, %s and %s. End the guest that has the first, on whatever host;"

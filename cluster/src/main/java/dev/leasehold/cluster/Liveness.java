@@ -15,7 +15,7 @@ public enum Liveness {
   DEAD,
   /** The host is confirmed as fenced, so others may take its leases. */
   FENCED,
-  /** The host has given its host id back. */
+  /** The host has released its host id. */
   LEFT;
 
   /** Whether the host provably holds no lease any more. */
@@ -23,7 +23,7 @@ public enum Liveness {
     return this == DEAD || this == FENCED || this == LEFT;
   }
 
-  /** Whether the host has missed a renewal, and has not left in order. */
+  /** Whether the host has missed a renewal, and has not left cleanly. */
   public boolean hasMissedRenewal() {
     return this != ALIVE && this != UNKNOWN && this != LEFT;
   }

@@ -38,7 +38,10 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final Duration POLL = Duration.ofSeconds(1);
 
-  /** The longest change, back to sanlock's format, takes each host five renewals. */
+  /**
+   * The most renewals that are waited for. The longest change, back to sanlock's format, takes each
+   * host five.
+   */
   private static final int MOST_RENEWALS = 8;
 
   /**
@@ -196,7 +199,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
                         .formatted(store.path())));
   }
 
-  /** The names of the hosts that have these delta leases, for people. */
+  /** The display names of the hosts that have these delta leases. */
   public static String names(List<LeaderRecord> members) {
     return members.stream()
         .map(it -> HostNames.shown(it.resourceName()) + " (host id " + it.ownerId() + ")")

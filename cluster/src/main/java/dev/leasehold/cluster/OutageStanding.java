@@ -24,7 +24,7 @@ public record OutageStanding(
     hostNames = Map.copyOf(hostNames);
   }
 
-  /** The name of a host for people, or its host id if the name is not known. */
+  /** The display name of a host, or its host id if the name is not known. */
   public String nameOf(long hostId) {
     return hostNames.getOrDefault(hostId, "host id " + hostId);
   }

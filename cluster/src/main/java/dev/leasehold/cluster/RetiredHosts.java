@@ -13,8 +13,8 @@ import java.util.Optional;
  * is not rewritten, because a late write could show the next owner of that host id as gone. So a
  * mark takes the place of the {@link HostRecord}, until that next owner publishes its own.
  *
- * <p>A mark only hides a name from people. Callers apply it only to a host that has left or is
- * fenced, so a forged mark hides no host that lives.
+ * <p>A mark only hides a name in reports. Callers apply it only to a host that has left or is
+ * fenced, so a forged mark hides no live host.
  */
 public final class RetiredHosts {
   private static final RecordKind KIND = new RecordKind("retired-host", 1);

@@ -65,7 +65,8 @@ final class SettingsFollower {
       restoreIfLost(stores, copy);
       ClusterSettings read = ClusterSettings.read(primary.records());
       if (!read.equals(wanted)) {
-        Geometry _ = stores.primary().requireMounted(); // an empty mount point has no settings
+        // An empty mount point would seem to have no settings.
+        Geometry _ = stores.primary().requireMounted();
         wanted = read;
       }
       following = new Following(wanted, copy, Optional.empty());

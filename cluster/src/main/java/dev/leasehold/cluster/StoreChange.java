@@ -150,7 +150,7 @@ public record StoreChange(
   boolean mend(StoreAddress address) throws LeaseFailure {
     LeaseStore store = LeaseStore.at(host, address);
     if (!isThere(store)) {
-      return false; // left to a host that can reach the store
+      return false; // The repair is left to a host that can reach the store.
     }
     try (Session session = new Session(1)) {
       if (session.isRemoved(store) || !session.isListed(address)) {
@@ -229,7 +229,7 @@ public record StoreChange(
     return LeaseFailure.unavailable(store.path() + " was changed by somebody else; try again");
   }
 
-  /** The time in which one command or daemon holds the lock. */
+  /** The period in which one command or daemon holds the lock. */
   private final class Session implements AutoCloseable {
     private final LeaseStore primary = LeaseStore.at(host, config.primary());
     private final Geometry geometry;
@@ -249,7 +249,8 @@ public record StoreChange(
       try {
         takeLock(tries);
         this.list = StoreList.read(primary);
-        if (!requirePrimary().has(cluster)) { // else the list may be that of an empty mount point
+        // Otherwise the list may be that of an empty mount point.
+        if (!requirePrimary().has(cluster)) {
           throw LeaseFailure.unavailable(primary.path() + " was replaced just now; try again");
         }
       } catch (LeaseFailure | LeaseException | IOException | RuntimeException e) {
@@ -387,7 +388,8 @@ public record StoreChange(
         boolean _ = closeForGood(host, store);
         return;
       }
-      if (!isListed(store.address())) { // so the primary store has no forwarding records to it
+      // The store is not listed, so the primary store has no forwarding records to it.
+      if (!isListed(store.address())) {
         throw LeaseFailure.unavailable(
             "%s is not in the cluster's list; add it first: leasehold stores add %s"
                 .formatted(store.path(), ShellWord.of(store.path())));

@@ -48,7 +48,7 @@ public record StoreList(List<Entry> entries) {
   private static final String COPY = "stores";
   private static final RecordKind COPY_KIND = new RecordKind("stores", 1);
 
-  /** How far a store is in its life. Only {@link StoreChange} moves a store to another stage. */
+  /** The stage of a store's life cycle. Only {@link StoreChange} moves a store to another stage. */
   public enum Stage {
     /** Hosts join the store, and create leases there. */
     IN_USE,

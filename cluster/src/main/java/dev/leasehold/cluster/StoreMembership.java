@@ -51,9 +51,9 @@ import java.util.stream.Stream;
 /**
  * This host's membership of one store. It joins the store's lockspace, and joins it again whenever
  * the delta lease was lost, for as long as that takes (docs/spec/libvirt-sanlock.md 8, rows 1, 5
- * and 6). Whoever needs a lease in the store waits for the join here.
+ * and 6). A caller that needs a lease in the store waits for the join here.
  *
- * <p>The life of a membership is a {@link Phase}, which {@link #advance} moves on. Thread-safe.
+ * <p>The state of a membership is a {@link Phase}, which {@link #advance} changes. Thread-safe.
  */
 final class StoreMembership implements AutoCloseable {
   /** At most this many hosts that have left are checked for the mark of a retirement. */
@@ -71,7 +71,7 @@ final class StoreMembership implements AutoCloseable {
 
   /** The phase of this host's membership. */
   enum Phase {
-    /** The host is joining, and nothing has stood in its way yet. */
+    /** The host is joining, and no attempt has failed yet. */
     JOINING,
     /**
      * The last attempt has failed before the lockspace was asked for a host id, or the storage has
@@ -97,7 +97,10 @@ final class StoreMembership implements AutoCloseable {
    */
   private record State(Phase phase, Instant since, Optional<Obstacle> obstacle, long failures) {}
 
-  /** The conditions of a join that depend on the part which the store plays in the cluster. */
+  /**
+   * The conditions of a join that depend on whether the store is the primary one or an additional
+   * one.
+   */
   @FunctionalInterface
   interface Admission {
     /**
@@ -123,7 +126,7 @@ final class StoreMembership implements AutoCloseable {
   private final LeaseListener listener = new Listener();
   private final AtomicInteger runningTasks = new AtomicInteger();
 
-  /** What {@link HostSystem#storageOf} has said of the store, once its lockspace was found. */
+  /** The result of {@link HostSystem#storageOf} for the store, once its lockspace was found. */
   private volatile Optional<String> storage = Optional.empty();
 
   /** What was last written to this host's memory. Only the membership's own task uses it. */
@@ -238,7 +241,7 @@ final class StoreMembership implements AutoCloseable {
     changed.raise();
   }
 
-  /** Moves to a phase, unless the daemon is ending. Returns the state before. */
+  /** Moves to a phase, unless the daemon is ending. Returns the previous state. */
   private State enter(Phase phase, Optional<Obstacle> obstacle) {
     State before =
         state.getAndUpdate(
@@ -272,7 +275,7 @@ final class StoreMembership implements AutoCloseable {
       return;
     }
     if (phase == Phase.STORE_CLOSED) {
-      services.log().info(why.words()); // the closing is deliberate, so no alarm
+      services.log().info(why.words()); // The store was closed on purpose, so this is no alarm.
     } else if (!isLost()) { // a loss has been reported already
       services.log().cannotJoin(name, why.words());
     }
@@ -284,7 +287,10 @@ final class StoreMembership implements AutoCloseable {
 
   // ---- joining ----
 
-  /** Returns without having joined if a client of the sanlock socket is joining or leaving. */
+  /**
+   * Makes one attempt to join. Returns without having joined if a client of the sanlock socket is
+   * joining or leaving.
+   */
   private void join(Admission admission) throws LeaseFailure, LeaseException {
     Optional<LockspaceView> other = inEngine();
     if (other.isPresent()) {
@@ -379,8 +385,9 @@ final class StoreMembership implements AutoCloseable {
   // ---- while the host is a member ----
 
   /**
-   * A member leaves a store that is closed or has lost its lockspace, as soon as no guest has a
-   * lease there. Then the storage can be unmounted, and the next attempt says what is wrong.
+   * Maintains the membership. The host leaves a store that is closed or has lost its lockspace, as
+   * soon as no guest has a lease there. Then the storage can be unmounted, and the next attempt
+   * says what is wrong.
    */
   private void maintain(LockspaceView view) {
     boolean isOpen = view.identity().isEmpty() || store.address().isOpen(view.identity());
@@ -391,7 +398,7 @@ final class StoreMembership implements AutoCloseable {
     }
     try {
       if (storage.isEmpty()) {
-        findStorage(); // the previous daemon has joined
+        findStorage(); // The previous daemon has joined the store.
       }
       if (view.identity().isPresent()) {
         remember(view, view.identity().get());
@@ -478,7 +485,8 @@ final class StoreMembership implements AutoCloseable {
       if (member.isPresent()) {
         services.tasks().sleep(services.poll());
       } else {
-        changed.await(seen, services.poll()); // so the record is published right after the join
+        // The signal ends this wait, so that the record is published right after the join.
+        changed.await(seen, services.poll());
       }
     }
   }
@@ -505,7 +513,7 @@ final class StoreMembership implements AutoCloseable {
     if (member.isPresent()) {
       return member.get();
     }
-    // A daemon that was asked to end may be kept running by something else, and then serves on.
+    // A daemon that was asked to end may be kept running by something else, and then keeps serving.
     enterFrom(Phase.RETIRED, Phase.JOINING);
     long failures = state().failures();
     wanted.raise();
@@ -550,8 +558,8 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * Checks that the store is there, and is not being removed. Whoever removes a store closes it
-   * first, and then waits for all members. So a member that finds it open is waited for.
+   * Checks that the store is there, and is not being removed. The command that removes a store
+   * closes it first, and then waits for all members. So a member that finds it open is waited for.
    */
   void requireOpen() throws LeaseFailure {
     String path = ShellWord.of(store.path());
@@ -670,7 +678,7 @@ final class StoreMembership implements AutoCloseable {
         .isPresent();
   }
 
-  /** Whether the store is known to be out of reach; false while it is being joined. */
+  /** Whether the store is known to be unreachable; false while it is being joined. */
   boolean isAway() {
     return isJoined() ? !isWell() : isLost() || obstacle().isPresent();
   }
@@ -680,7 +688,7 @@ final class StoreMembership implements AutoCloseable {
     return lockspaces.find(name).filter(LockspaceView::dead).isPresent();
   }
 
-  /** What keeps this host out, if it has not joined and an attempt has failed. */
+  /** The obstacle that keeps this host from joining, if an attempt has failed. */
   Optional<Obstacle> obstacle() {
     return isJoined() ? Optional.empty() : state().obstacle();
   }

@@ -34,8 +34,8 @@ import java.util.UUID;
 
 /**
  * Gives the engine what it needs to keep the leases of one store through an outage
- * (docs/internals/outage-design.md): what the administrator wants, the way to the witnesses, and a
- * place for its notes. The witnesses' addresses are kept on this host's own disk, too, because a
+ * (docs/internals/outage-design.md): the administrator's policy, the network to the witnesses, and
+ * storage for its notes. The witnesses' addresses are kept on this host's own disk, too, because a
  * daemon that is restarted during an outage cannot read them from the store.
  *
  * <p>Thread-safe. Only {@link #refresh} touches the store, and one task calls it.
@@ -323,7 +323,7 @@ final class StoreOutagePort implements OutagePort {
       }
       return Optional.of(new Contacts(fields.get().get("store", UUID::fromString), witnesses));
     } catch (IOException e) {
-      return Optional.empty(); // they are read from the store again
+      return Optional.empty(); // The addresses are read from the store again.
     }
   }
 }

@@ -31,8 +31,8 @@ import java.util.stream.Stream;
 
 /**
  * The stores of one daemon: a membership of the primary store, and one of each additional store
- * that the {@link StoreList} names. This class knows what it means to be the primary store: it is
- * the one that {@code disk_lease_dir} names, a daemon may create it, and it keeps the list, the
+ * that the {@link StoreList} names. The rules for the primary store are in this class: it is the
+ * one that {@code disk_lease_dir} names, a daemon may create it, and it keeps the list, the
  * settings and the forwarding records. Thread-safe.
  */
 final class StoreSet implements AutoCloseable {
@@ -48,7 +48,7 @@ final class StoreSet implements AutoCloseable {
   private final Function<LeaseStore, HostRegistry> registries;
   private final StoreMembership primary;
 
-  /** One read at a time, so that an older list never follows a newer one. */
+  /** Allows one read at a time, so that an older list never follows a newer one. */
   private final BoundedCalls lists;
 
   private final BoundedCalls creations;
@@ -108,7 +108,10 @@ final class StoreSet implements AutoCloseable {
         .findFirst();
   }
 
-  /** Begins to join. Stores that this host remembers are joined also while the primary is away. */
+  /**
+   * Begins to join. Stores that this host remembers are joined even while the primary store is
+   * unreachable.
+   */
   void start() {
     List<StoreMembership> remembered = keep(StoreList.Copy.of(services.host()).stores());
     picture = new Picture(remembered, Optional.empty(), Optional.empty(), Optional.empty());
@@ -171,7 +174,8 @@ final class StoreSet implements AutoCloseable {
       creations.run(
           lockspace, () -> store.createLockspace(services.host().randomId(), services.config()));
     }
-    change.requireFormerDeserted(); // only now, so that a fault of the new store is reported first
+    // Check the former store only now, so that a fault of the new store is reported first.
+    change.requireFormerDeserted();
     primary.calls().run(store.path(), change::requireNotLeft);
     readList();
     Optional<KnownStore> former = known.former();
@@ -230,8 +234,8 @@ final class StoreSet implements AutoCloseable {
   }
 
   /**
-   * Checks an additional store. A daemon never creates one, or an empty mount point would become
-   * one.
+   * Checks an additional store. A daemon never creates an additional store, because an empty mount
+   * point would then become one.
    */
   private Consumer<LockspaceView> admitToAdditional(StoreMembership member) throws LeaseFailure {
     member.requireOpen();

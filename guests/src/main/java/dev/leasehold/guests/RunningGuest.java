@@ -83,7 +83,7 @@ public record RunningGuest(String name, int pid, List<String> disks) {
     for (String name : LibvirtFiles.names(directory)) {
       DomainStatus.read(directory, name)
           .filter(state)
-          // A status file may be left of a guest that has ended while libvirt was down.
+          // A status file may be left over from a guest that has ended while libvirt was down.
           .filter(status -> Files.exists(Path.of("/proc", Integer.toString(status.pid()))))
           .map(status -> new RunningGuest(name, status.pid(), disks(status.domain())))
           .filter(guest -> !guest.disks().isEmpty())

@@ -22,7 +22,10 @@ import java.util.concurrent.TimeUnit;
 final class AccountChange {
   private static final int SECONDS = 5;
 
-  /** Prints the first file that is out of reach. A lease on a device is named below that device. */
+  /**
+   * A shell script that prints the first file that the account cannot access. A lease on a device
+   * is named below that device.
+   */
   private static final String SCRIPT =
       """
       for file; do

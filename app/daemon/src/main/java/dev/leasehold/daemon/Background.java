@@ -16,8 +16,8 @@ import java.util.List;
  * the daemon. The starter waits until the daemon serves, so that a script may use it in its next
  * line.
  *
- * <p>As with the original (docs/spec/wire.md 7.6), the starter's exit code is 0 even if the daemon
- * then fails, e.g. because another daemon runs. Here the reason is shown, however.
+ * <p>As with sanlock's daemon (docs/spec/wire.md 7.6), the starter's exit code is 0 even if the
+ * daemon then fails, e.g. because another daemon runs. Here the reason is shown, however.
  */
 public final class Background {
   private static final String MARK = "LEASEHOLD_IN_BACKGROUND";

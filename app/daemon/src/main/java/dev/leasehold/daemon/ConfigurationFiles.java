@@ -65,7 +65,10 @@ final class ConfigurationFiles {
     return new ConfigurationFiles(source, files, now.orElseThrow(() -> mistake), Optional.empty());
   }
 
-  /** Refuses settings with which the leases that guests have of the last daemon would be lost. */
+  /**
+   * Refuses settings with which guests would lose the leases that the previous daemon acquired for
+   * them.
+   */
   private static void requireKeepsLeases(Settings now, Settings.Source source) throws BadOption {
     Optional<Settings> last = copied(source).filter(good -> isNeeded(good.environment()));
     if (last.isEmpty()) {
@@ -102,7 +105,8 @@ final class ConfigurationFiles {
 
   private static Optional<Settings> copied(Settings.Source source) {
     try {
-      OwnDirectory.check(LastStart.directory()); // else anybody could have written the copies
+      // Otherwise any user could have written the copies.
+      OwnDirectory.check(LastStart.directory());
       return Optional.of(checked(source.read(LastStart::copyOf)));
     } catch (IOException | Failure | BadOption e) {
       return Optional.empty();

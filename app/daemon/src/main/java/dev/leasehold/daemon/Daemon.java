@@ -55,8 +55,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * One daemon, from its start to its end, in the original's order (docs/spec/algorithms.md 7.4): run
- * directory and lock, own name, user, memory, engine, services.
+ * One daemon, from its start to its end, in the order of sanlock's daemon (docs/spec/algorithms.md
+ * 7.4): run directory and lock, own name, user, memory, engine, services.
  *
  * <p>The daemon ends by SIGTERM, SIGINT or SIGHUP, but not while anybody has leases ({@link
  * OrderlyEnd}), or by a command of a service, which is refused while lockspaces are joined (7.5).
@@ -120,7 +120,8 @@ final class Daemon {
     }
     try (RunDirectory directory = RunDirectory.lock(environment.runDirectory())) {
       if (environment.isSubstitute()) {
-        var _ = directory.offer(); // so that a regular daemon can take over from the substitute
+        // Offer the directory, so that a regular daemon can take over from the substitute.
+        var _ = directory.offer();
       }
       soon(Threads.supply("leasehold-own-disk", this::provideForEvents))
           .filter(why -> !why.isEmpty())
@@ -427,7 +428,7 @@ final class Daemon {
     }
     if (service.exists() && !end.hasBegun()) {
       troubles.over(CONFIGURATION, "the configuration is right again, and is used");
-      ended.complete(null); // systemd starts the next daemon
+      ended.complete(null); // systemd starts the next daemon.
     } else {
       troubles.begin(CONFIGURATION, ProblemKind.CONFIGURATION_PENDING.problem());
     }
@@ -467,7 +468,8 @@ final class Daemon {
         String.join(", ", List.copyOf(open).reversed().stream().map(Service::name).toList());
     Name name = manager.config().hostName();
     log.info("ready as " + name + " at " + environment.runDirectory() + ", services: " + names);
-    // The original's wording and priority, because scripts search the log for this line.
+    // The wording and priority are those of sanlock's daemon, because scripts search the log for
+    // this line.
     log.warn(
         "sanlock daemon started %s host %s (%s)"
             .formatted(SANLOCK_VERSION, name, HostName.current()));

@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
  * else root. Only that group may use its socket.
  */
 final class DaemonAccount {
-  /** The original's user and group. */
+  /** The user and group of sanlock's daemon. */
   static final String DEFAULT = "sanlock";
 
   private static final Pattern NUMBER = Pattern.compile("[0-9]{1,9}");

@@ -225,7 +225,8 @@ final class DaemonGuard implements LeaseListener {
         .flatMap(Stream::of)
         .filter(name -> name.matches("[0-9]+") && isOwn(Path.of("/proc", name)))
         .flatMap(name -> ProcessHandle.of(Long.parseLong(name)).stream())
-        .filter(DaemonGuard::isShell) // first: the command line of a stranger may be very long
+        // Test this first, because the command line of another user's process may be very long.
+        .filter(DaemonGuard::isShell)
         .filter(process -> !process.parent().equals(Optional.of(ProcessHandle.current())))
         .filter(process -> commandLine(process).startsWith(SHELL + "\0-c\0"))
         .filter(process -> commandLine(process).contains(marked(runDirectory)));

@@ -127,7 +127,7 @@ public final class DaemonProcess {
     }
     int toSystem = options.number(DaemonOption.SYSLOG_PRIORITY);
     if (!journal && toSystem >= 0) {
-      SystemLog log = new SystemLog("sanlock"); // the same tag as the original's daemon
+      SystemLog log = new SystemLog("sanlock"); // This is the tag that sanlock's daemon uses.
       sinks.add(upTo(toSystem, line -> log.write(line.priority(), line.withoutDate())));
     }
     return new DaemonLog(new LinuxClock(), zone, sinks);

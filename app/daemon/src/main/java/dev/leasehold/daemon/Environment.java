@@ -6,7 +6,8 @@ import java.nio.file.Path;
 import java.util.Map;
 
 /**
- * The settings that the original takes from environment variables (docs/spec/algorithms.md 7.3).
+ * The settings that sanlock's daemon takes from environment variables (docs/spec/algorithms.md
+ * 7.3).
  *
  * @param runDirectory the directory of the lock file and the socket
  * @param privileged whether limits are raised and the user is changed

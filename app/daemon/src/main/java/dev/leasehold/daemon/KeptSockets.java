@@ -29,15 +29,16 @@ public record KeptSockets(
   private static final String CLIENT = "client-";
 
   /**
-   * The prefix of a test's name in systemd. It is hex-encoded, because a lockspace's name may have
-   * any characters, and systemd's names may not.
+   * The prefix of a test's name in systemd. The test's name is hex-encoded, because a lockspace's
+   * name may have any characters, and systemd's names may not.
    */
   private static String nameOf(String test) {
     return TEST + HexFormat.of().formatHex(test.getBytes(StandardCharsets.UTF_8)) + "-";
   }
 
   /**
-   * Uses a unique name, because the same test may be reopened while the old one is being closed.
+   * Keeps the connection of a test under a unique name, because the same test may be reopened while
+   * the old one is being closed.
    */
   @Override
   public String keep(String test, int descriptor) {
@@ -108,7 +109,8 @@ public record KeptSockets(
         clients.put(id, connection.get());
       } else {
         connection.ifPresent(StreamConnection::close);
-        keepNoMore(id); // drops all with that name, so the right one is stored again
+        // This drops all connections with that name, so the right one is stored again.
+        keepNoMore(id);
         Optional.ofNullable(clients.get(id)).ifPresent(right -> keep(id, right));
       }
     }

@@ -35,7 +35,7 @@ final class OrderlyEnd {
    */
   private static final Duration MORE_TIME = Duration.ofSeconds(45);
 
-  /** A renewal that has not ended after so many seconds may hang. */
+  /** A renewal that has not ended after this many seconds may hang. */
   private static final long SLOW_SECONDS = 2;
 
   private static final int SIGINT = 2;
@@ -126,8 +126,7 @@ final class OrderlyEnd {
       if (job == ServiceJob.SHUTDOWN || job == ServiceJob.LAST_OF_SHUTDOWN) {
         context.manager().outages().depart();
       }
-      // The snapshot is from before leaveUnused, which thus has had its turn after the last
-      // release.
+      // The snapshot was taken before leaveUnused, so leaveUnused has run after the last release.
       if (isReplaced(job) || shutdown.poll(job, resources, context.clock().bootNanos())) {
         context.log().info("ending; all leases stay");
         break;

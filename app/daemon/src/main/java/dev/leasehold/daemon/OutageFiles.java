@@ -11,9 +11,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
 /**
- * Lets the daemon's guard keep the daemon's NFS files open during an outage. A daemon that is
- * killed could else not exit before the server is back, so no other daemon could start, and the
- * guests of all hosts would be stopped for want of its promises. Thread-safe.
+ * Lets the daemon's guard keep the daemon's NFS files open during an outage. Otherwise a daemon
+ * that is killed could not exit before the server is back, so no other daemon could start, and the
+ * guests of all hosts would be stopped for lack of its promises. Thread-safe.
  */
 final class OutageFiles implements LeaseListener {
   private final KeptFiles files;
@@ -49,7 +49,10 @@ final class OutageFiles implements LeaseListener {
     }
   }
 
-  /** This has a thread of its own, because the last close of a file may hang. */
+  /**
+   * Updates the kept files. This runs on a thread of its own, because the last close of a file may
+   * hang.
+   */
   private synchronized void update() {
     try {
       if (away.isEmpty()) {

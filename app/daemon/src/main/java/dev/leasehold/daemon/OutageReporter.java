@@ -24,8 +24,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Tells people whether the guests of this host would outlive an outage of each store, and that they
- * are outliving one (docs/guide/outages.md). It answers from memory. Thread-safe.
+ * Reports whether the guests of this host would survive an outage of each store, and whether they
+ * are surviving one now (docs/guide/outages.md). It answers from memory. Thread-safe.
  */
 record OutageReporter(
     DaemonContext context, LeaseholdConfig config, Cluster cluster, WitnessSocket socket)

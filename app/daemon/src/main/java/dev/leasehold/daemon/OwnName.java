@@ -25,8 +25,8 @@ public final class OwnName {
 
   /**
    * Returns the name of a daemon, cut to fit a record: the configured name, else 16 random digits,
-   * a dot and the host's name. The original has a UUID before the dot, which leaves 10 characters
-   * for the host's name; this leaves 30.
+   * a dot and the host's name. sanlock's daemon has a UUID before the dot, which leaves 10
+   * characters for the host's name; this leaves 30.
    */
   public static Name of(Optional<String> configured) {
     return Name.ofOwner(

@@ -27,15 +27,15 @@ import java.util.stream.Stream;
 
 /**
  * The daemon's run directory, and the lock that makes it the only daemon there: the same lock as
- * the original's, so that the two cannot serve one directory (docs/spec/wire.md 1.1). The next
- * daemon trusts the files there, so only this process's user may write to it.
+ * that of sanlock's daemon, so that the two cannot serve one directory (docs/spec/wire.md 1.1). The
+ * next daemon trusts the files there, so only this process's user may write to it.
  */
 final class RunDirectory implements AutoCloseable {
   private static final String LOCK_FILE = "sanlock.pid";
 
   /**
-   * The lock file's mode. The original's is 0644, but any user who can read the file can lock it,
-   * and so keep a daemon from starting.
+   * The lock file's mode. sanlock's daemon uses 0644, but any user who can read the file can lock
+   * it, and so keep a daemon from starting.
    */
   private static final Set<PosixFilePermission> LOCK_FILE_MODE =
       PosixFilePermissions.fromString("rw-------");
@@ -79,7 +79,7 @@ final class RunDirectory implements AutoCloseable {
     make(path);
     Path file = path.resolve(LOCK_FILE);
     if (!isOurs(file)) {
-      Files.deleteIfExists(file); // its creator could keep it locked
+      Files.deleteIfExists(file); // Remove the file, because its creator could keep it locked.
     }
     closeToOthers(file);
     if (Files.notExists(file)) {
@@ -126,8 +126,8 @@ final class RunDirectory implements AutoCloseable {
   }
 
   /**
-   * Whether only a read lock is in the way. A daemon has a write lock on the whole file. The
-   * original's file is readable by all, so any user can take a read lock once that daemon ends.
+   * Whether only a read lock is in the way. A daemon has a write lock on the whole file. The file
+   * of sanlock's daemon is readable by all, so any user can take a read lock once that daemon ends.
    * Only a write lock refuses another read lock. /proc/locks would tell the same, but any user can
    * make that file endless.
    */
@@ -298,13 +298,13 @@ final class RunDirectory implements AutoCloseable {
     }
   }
 
-  /** Releases the lock. The files stay, as with the original. */
+  /** Releases the lock. The files stay, as with sanlock's daemon. */
   @Override
   public void close() {
     try {
       lockFile.close();
     } catch (IOException e) {
-      // The kernel gives the lock back with the process.
+      // The kernel releases the lock when the process exits.
     }
   }
 }

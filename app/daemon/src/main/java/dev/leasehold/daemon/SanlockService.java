@@ -37,7 +37,9 @@ public final class SanlockService implements Service {
   static final String SYSTEMD_NAME = "leasehold-sanlock.socket";
   private static final int MODE = 0660;
 
-  /** The original's backlog is 5, with which clients wait in connect(2) during a boot storm. */
+  /**
+   * sanlock's daemon has a backlog of 5, with which clients wait in connect(2) during a boot storm.
+   */
   private static final int BACKLOG = 128;
 
   private final DaemonContext context;
@@ -145,7 +147,7 @@ public final class SanlockService implements Service {
     reportServer.ifPresent(ReportServer::close);
   }
 
-  /** What the server asks of the daemon. */
+  /** The operations that the sanlock server needs from the daemon. */
   private final class Side implements DaemonSide {
     @Override
     public Map<String, String> options() {

@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 
-/** Why something could not be done, in words for an administrator. */
+/** Describes failures for an administrator. */
 public final class WhyNot {
   private WhyNot() {}
 

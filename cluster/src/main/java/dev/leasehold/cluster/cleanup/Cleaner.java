@@ -89,7 +89,7 @@ public final class Cleaner {
     Optional<String> disk = disks.of(entry.name(), entry.notedDisk());
     Surveyed found = new Surveyed(entry, disk, KnownDisks.state(disk));
     switch (entry.content()) {
-      case FORWARDING -> {} // stays for as long as the store that it names
+      case FORWARDING -> {} // A forwarding record stays for as long as the store that it names.
       case LEASE, HALF_REMOVED -> surveyLease(found);
       case TEMPORARY -> removeLeftover(found, "left of a file that was being made");
       case UNFINISHED -> removeLeftover(found, "empty: its making was interrupted");

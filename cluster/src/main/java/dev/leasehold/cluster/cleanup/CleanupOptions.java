@@ -6,9 +6,9 @@ import java.time.Duration;
 /**
  * Which leases a cleanup removes.
  *
- * @param olderThan only leases that were last taken, released or made at least so long ago
+ * @param olderThan only leases that were last taken, released or made at least this long ago
  * @param onlyGone only leases whose disk is known and does not exist any more
- * @param dryRun only say what would be done
+ * @param dryRun whether only to report what would be done
  */
 public record CleanupOptions(Duration olderThan, boolean onlyGone, boolean dryRun) {
   /** The options that remove every lease that nobody holds. */

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A file in libvirt's {@code .conf} syntax, as it stands there: keys may be unknown or repeated.
+ * A file in libvirt's {@code .conf} syntax, as it is written: keys may be unknown or repeated.
  *
  * @param name what the file is called in messages
  * @param settings in the order of the file

@@ -22,11 +22,11 @@ public final class ConfigFiles {
   public static final Path LEASEHOLD =
       Path.of(System.getenv().getOrDefault("LEASEHOLD_CONF", "/etc/leasehold/leasehold.conf"));
 
-  /** Where libvirt has its configuration and its guests; tests have another one. */
+  /** The directory with libvirt's configuration and guests; tests use another one. */
   public static final Path LIBVIRT =
       Path.of(System.getenv().getOrDefault("LEASEHOLD_LIBVIRT_DIR", "/etc/libvirt"));
 
-  /** Where libvirt notes which guests run. */
+  /** The directory in which libvirt records its running guests. */
   public static final Path RUNNING_GUESTS =
       System.getenv().containsKey("LEASEHOLD_LIBVIRT_DIR")
           ? LIBVIRT.resolve("running")
@@ -100,7 +100,7 @@ public final class ConfigFiles {
     return read(ours, original);
   }
 
-  /** Reads the files at their usual places. */
+  /** Reads the files at their default paths. */
   public static ConfigFiles readUsual() throws ConfException {
     return read(LEASEHOLD, QEMU_SANLOCK);
   }
@@ -130,7 +130,7 @@ public final class ConfigFiles {
     return alone.orElse(this);
   }
 
-  /** What the files say. */
+  /** The configuration that the files describe. */
   public LeaseholdConfig config() {
     return config;
   }

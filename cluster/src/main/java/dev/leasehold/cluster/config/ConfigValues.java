@@ -169,7 +169,7 @@ final class ConfigValues {
     int seconds = number(Key.GRACE_PERIOD).orElse(Math.min(40, fire));
     ConfigFiles.Found timeout = found.get(Key.WATCHDOG_FIRE_TIMEOUT);
     if (timeout == null || timeout.place().equals(ClusterSettings.SOURCE)) {
-      return Math.min(seconds, fire); // the cluster's settings must not make this file wrong
+      return Math.min(seconds, fire); // The cluster's settings must not make this file invalid.
     }
     if (seconds > fire) {
       throw fault(

@@ -42,12 +42,12 @@ import java.util.stream.Collectors;
  * @param virtlockdSocket path, empty: not served
  * @param libvirtUri the libvirt that is asked to power off guests
  * @param fenceCommand fences an unresponsive host whose disks are wanted
- * @param fenceHosts the hosts that it may fence, if they are named
- * @param notifyCommand tells people of events
+ * @param fenceHosts the hosts that the command may fence, if they are named
+ * @param notifyCommand notifies the administrator of events
  * @param metricsListen {@code HOST:PORT} or {@code unix:PATH}, empty: not served
  * @param metricsNames further host names under which the status page may be requested
  * @param restarts which lost guests are restarted
- * @param additionalStores what {@code disk_lease_dir} names behind the primary store
+ * @param additionalStores what {@code disk_lease_dir} names after the primary store
  * @param localDirectories absolute paths of the directories whose disks belong to this host alone
  * @param outages how guests outlive an outage of the storage
  * @param maintenance how guests leave a host for its maintenance
@@ -160,9 +160,9 @@ public record LeaseholdConfig(
   }
 
   /**
-   * Returns the permission bits of new files, which let a configured group use them. The original
-   * makes leases 0600 even then, so a daemon that has only the group cannot open them
-   * (libvirt-sanlock.md 8, row 13).
+   * Returns the permission bits of new files, which let a configured group use them. libvirt's
+   * sanlock plugin makes leases 0600 even then, so a daemon that has only the group cannot open
+   * them (libvirt-sanlock.md 8, row 13).
    */
   public int fileMode() {
     return gid.isPresent() ? OWNER_AND_GROUP : OWNER_ONLY;

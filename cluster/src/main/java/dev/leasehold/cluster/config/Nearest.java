@@ -4,7 +4,7 @@ package dev.leasehold.cluster.config;
 import java.util.List;
 import java.util.Optional;
 
-/** Finds what somebody probably meant to type. */
+/** Finds the word that a user probably meant to type. */
 public final class Nearest {
   private static final int MOST_EDITS = 3;
 

@@ -5,8 +5,8 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * What the configuration says about outages of the storage (docs/guide/outages.md). It has an
- * effect only in stores with Leasehold's format.
+ * What the configuration says about outages of the storage (docs/guide/outages.md). These settings
+ * have an effect only in stores with Leasehold's format.
  *
  * @param tolerance the longest outage that guests are to survive; zero for none
  * @param failsOverFast whether a dead host's leases may be taken after 16 s and the watchdog's time

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.config;
 
-/** Which watchdog is to reset this host. */
+/** The choice of the watchdog that resets this host. */
 public enum WatchdogChoice {
   /** Use wdmd if it runs, else the device if it exists, else no watchdog, with a warning. */
   AUTO,

@@ -5,7 +5,7 @@
  * qemu-sanlock.conf} may say in it (docs/reference/configuration.md, docs/spec/libvirt-sanlock.md
  * 2).
  *
- * <p>It reads files and looks up users; it starts nothing and writes nothing.
+ * <p>This package reads files and looks up users; it starts nothing and writes nothing.
  */
 @NullMarked
 package dev.leasehold.cluster.config;

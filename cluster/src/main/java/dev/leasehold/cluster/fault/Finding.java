@@ -4,8 +4,8 @@ package dev.leasehold.cluster.fault;
 /**
  * The result of one check.
  *
- * @param level how bad it is
- * @param topic what it is about
+ * @param level the severity
+ * @param topic the subject of the finding
  * @param words what was found
  * @param remedy what to do; empty where nothing is to be done
  */
@@ -17,7 +17,7 @@ public record Finding(Level level, Topic topic, String words, String remedy) {
     OK,
     /** Something will not work, or could be better, but no disk is in danger. */
     WARNING,
-    /** Two hosts could come to write to one disk. */
+    /** Two hosts could write to one disk (split brain). */
     UNSAFE
   }
 
@@ -63,7 +63,7 @@ public record Finding(Level level, Topic topic, String words, String remedy) {
         : this;
   }
 
-  /** This finding, with the thing that it is about in front of its words. */
+  /** Returns this finding with a subject in front of its message. */
   public Finding about(String subject) {
     return new Finding(level, topic, subject + ": " + words, remedy);
   }

@@ -9,17 +9,17 @@ import java.util.List;
 public final class Findings {
   private final List<Finding> all = new ArrayList<>();
 
-  /** Adds something that is as it should be. */
+  /** Adds a finding that nothing is wrong. */
   public void ok(Topic topic, String words) {
     all.add(Finding.ok(topic, words));
   }
 
-  /** Adds something that does not work, or could be better. */
+  /** Adds a finding that something does not work, or could be better. */
   public void warning(Topic topic, String words, String remedy) {
     all.add(Finding.warning(topic, words, remedy));
   }
 
-  /** Adds something that could let two hosts write to one disk. */
+  /** Adds a finding that two hosts could write to one disk. */
   public void unsafe(Topic topic, String words, String remedy) {
     all.add(Finding.unsafe(topic, words, remedy));
   }

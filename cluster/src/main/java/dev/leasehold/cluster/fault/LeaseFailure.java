@@ -6,7 +6,7 @@ import dev.leasehold.ondisk.LeaseException;
 import java.io.Serial;
 import java.util.regex.Pattern;
 
-/** Something could not be done with a lease or a store. The message says why, and what to do. */
+/** An operation on a lease or a store has failed. The message says why, and what to do. */
 public final class LeaseFailure extends Exception {
   @Serial private static final long serialVersionUID = 1L;
 
@@ -31,7 +31,7 @@ public final class LeaseFailure extends Exception {
 
   private final Kind kind;
 
-  /** Creates a failure with a message for people. */
+  /** Creates a failure with a message for the administrator. */
   public LeaseFailure(Kind kind, String message) {
     super(message);
     this.kind = kind;
@@ -64,7 +64,7 @@ public final class LeaseFailure extends Exception {
     return hasRemedy ? words : words + "; " + asClause(code.remedy());
   }
 
-  /** Turns a sentence into the end of another one. */
+  /** Turns a sentence into a clause that can end another sentence. */
   public static String asClause(String sentence) {
     String text = sentence.endsWith(".") ? sentence.substring(0, sentence.length() - 1) : sentence;
     boolean isPlainWord = text.length() > 1 && Character.isLowerCase(text.charAt(1));

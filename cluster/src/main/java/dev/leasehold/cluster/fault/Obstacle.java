@@ -2,9 +2,9 @@
 package dev.leasehold.cluster.fault;
 
 /**
- * What keeps this host out of its lease directory, so that no guest can be started.
+ * The reason why this host cannot join a lease store, so that no guest can be started.
  *
- * @param words the cause and the remedy, for people
+ * @param words the cause and the remedy, as a message
  * @param hangs whether the cause is storage that does not answer
  */
 public record Obstacle(String words, boolean hangs) {}

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * What can be wrong with a cluster, in words for administrators: a request that fails, an obstacle
- * to joining a store, and a finding of {@code leasehold check}. Values only.
+ * The faults of a cluster, with messages for administrators: a request that fails, an obstacle to
+ * joining a store, and a finding of {@code leasehold check}. This package has only value types.
  */
 @NullMarked
 package dev.leasehold.cluster.fault;

@@ -24,8 +24,8 @@ public interface BoundedCalls {
    * Returns the result of a call.
    *
    * @param what the file or the thing that the call is about, for messages
-   * @throws LeaseFailure that of the call; or of the kind {@code HANGS} if the call takes too long,
-   *     in which case it may still take effect later
+   * @throws LeaseFailure the failure of the call, or one of the kind {@code HANGS} if the call
+   *     takes too long, in which case it may still take effect later
    */
   <T> T get(String what, Query<T> query) throws LeaseFailure;
 

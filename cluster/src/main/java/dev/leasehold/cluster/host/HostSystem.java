@@ -51,7 +51,7 @@ public interface HostSystem {
   /** The records in a directory on shared storage. */
   Records records(String directory);
 
-  /** What a path leads to. */
+  /** The type of the file that a path leads to. */
   enum FileType {
     /** The path does not exist, or this user may not see it. */
     MISSING,

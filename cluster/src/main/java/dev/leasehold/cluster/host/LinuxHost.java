@@ -34,11 +34,11 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * This host, as Linux shows it. Thread-safe.
+ * The {@link HostSystem} of a real Linux host. Thread-safe.
  *
  * @param state the directory in which this host keeps its memory
- * @param root what {@code /etc}, {@code /proc} and {@code /sys} are below: {@code /} outside of
- *     tests
+ * @param root the directory that contains {@code /etc}, {@code /proc} and {@code /sys}: {@code /}
+ *     outside of tests
  */
 public record LinuxHost(Storage storage, Clock clock, Path state, Path root) implements HostSystem {
   /** The name prefix of the temporary files that test what a file system can do. */
@@ -185,7 +185,10 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
     }
   }
 
-  /** Follows no link, by which a user who may write to the directory could get any file. */
+  /**
+   * Follows no link, because a user who may write to the directory could otherwise be given any
+   * file.
+   */
   @Override
   public void giveAway(String file, OptionalInt uid, OptionalInt gid)
       throws IOException, StorageException {

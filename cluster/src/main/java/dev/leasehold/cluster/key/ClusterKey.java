@@ -71,12 +71,15 @@ public final class ClusterKey {
     return new ClusterKey(List.of(new SecretKeySpec(random(KEY_BYTES), "AES")));
   }
 
-  /** Begins a change: a new random key, with the newest of these as the old one. */
+  /**
+   * Begins a change of the key: returns a new random key, with the newest present key as the old
+   * one.
+   */
   public ClusterKey withNewKey() {
     return new ClusterKey(List.of(generate().keys.getFirst(), keys.getFirst()));
   }
 
-  /** Ends a change: the newest key alone. */
+  /** Ends a change of the key: returns only the newest key. */
   public ClusterKey withoutOldKey() {
     return new ClusterKey(keys.subList(0, 1));
   }
@@ -178,7 +181,7 @@ public final class ClusterKey {
     AtomicFile.replace(file, text().getBytes(StandardCharsets.UTF_8), 0600);
   }
 
-  /** What authenticates the messages between hosts with this key. */
+  /** Returns the authenticator for messages between hosts, which uses this key. */
   public MessageTags messageTags() {
     return new MessageTags(keys);
   }

@@ -49,7 +49,8 @@ record DeviceKey(DiskFacts facts) {
       return deviceMapper(mapped.get());
     }
     Optional<String> partition = facts.ofBlock(device, "partition");
-    String disk = partition.isPresent() ? "../" : ""; // a partition lies below its disk
+    // In sysfs, the directory of a partition lies below that of its disk.
+    String disk = partition.isPresent() ? "../" : "";
     Optional<String> name =
         facts.ofBlock(device, disk + "wwid").or(() -> facts.ofBlock(device, disk + "device/wwid"));
     if (name.isEmpty()) {

@@ -16,7 +16,8 @@ import java.util.Optional;
 /**
  * What the kernel says about disks.
  *
- * @param root what {@code /sys} and {@code /proc} are below, {@code /} outside of tests
+ * @param root the directory that contains {@code /sys} and {@code /proc}: {@code /} outside of
+ *     tests
  */
 public record DiskFacts(Path root) {
   /**

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.naming;
 
-/** What makes two paths one disk. */
+/** The rule that decides when two paths are the same disk. */
 public enum LeaseIdentity {
-  /** The path as it is written, which is what libvirt's plugin and C hosts go by. */
+  /** The path as it is written, which is what libvirt's sanlock plugin uses. */
   PATH,
   /** The path, and also the path with every symbolic link resolved. */
   CANONICAL,

@@ -6,7 +6,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
-/** Names of leases and of their files, which are the same. */
+/** Computes the names of leases. A lease's file has the same name as the lease. */
 public final class LeaseName {
   private static final int LENGTH = 32;
 

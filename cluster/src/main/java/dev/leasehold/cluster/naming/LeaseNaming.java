@@ -10,9 +10,10 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * Which leases a disk has. The first is always the one of its path as written: that is what hosts
- * with libvirt's C plugin take, so they are kept off whatever {@code lease_identity} is. The other
- * identities add a second one, which all paths of one disk share (libvirt-sanlock.md 8, row 10).
+ * Decides which leases a disk has. The first lease is always that of the disk's path as written.
+ * Hosts with libvirt's sanlock plugin take that lease, so they are locked out whatever {@code
+ * lease_identity} is. The other identities add a second one, which all paths of one disk share
+ * (libvirt-sanlock.md 8, row 10).
  *
  * <p>A disk in {@code local_directories} is the exception: its keys begin with the name of this
  * host ({@link LocalDisks}). Thread-safe.
@@ -58,7 +59,7 @@ public record LeaseNaming(LeaseIdentity identity, LocalDisks localDisks) {
   /**
    * Returns advice to append when another host holds the lease of a disk. The advice is present if
    * the disk is on a file system that looks local and {@code local_directories} does not cover it.
-   * This method looks at the disk, and can block as {@link #keys} does.
+   * This method accesses the disk, and can block as {@link #keys} does.
    */
   public Optional<String> localDirectoryHint(String diskPath) {
     List<String> missing = localDisks.missingDirectories(diskPath);

@@ -56,7 +56,7 @@ public enum Sharing {
     }
   }
 
-  /** A clause for messages, to stand behind the type and a comma. */
+  /** A clause for messages, which follows the type and a comma. */
   public String words() {
     return words;
   }

@@ -10,7 +10,7 @@ import java.io.Serial;
 public final class UnsafeIdentityException extends Exception {
   @Serial private static final long serialVersionUID = 1L;
 
-  /** Creates the exception with a message for people. */
+  /** Creates the exception with a message for the administrator. */
   public UnsafeIdentityException(String message) {
     super(message);
   }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * From a disk's path to the names of its leases (docs/spec/libvirt-sanlock.md 4,
+ * Derives the names of a disk's leases from its path (docs/spec/libvirt-sanlock.md 4,
  * docs/internals/design.md "Aliases").
  *
- * <p>It looks at the disk, never at leases, and changes nothing.
+ * <p>This package examines disks, never leases, and changes nothing.
  */
 @NullMarked
 package dev.leasehold.cluster.naming;

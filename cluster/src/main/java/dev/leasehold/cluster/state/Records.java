@@ -95,8 +95,8 @@ public interface Records {
   }
 
   /**
-   * Where a record is, for messages, such as the path of its file. The empty name stands for all
-   * records.
+   * The location of a record for messages, such as the path of its file. The empty name stands for
+   * all records.
    */
   String describe(String name);
 

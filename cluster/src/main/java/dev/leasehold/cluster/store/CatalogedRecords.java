@@ -86,7 +86,8 @@ final class CatalogedRecords implements Records {
               if (extent.isPresent() && device.overwrite(name, extent.get(), content)) {
                 return extent.get();
               }
-              Extent _ = device.allocate(name, pages); // A full device fails without the guard.
+              // If the device is full, fail before the guard is taken.
+              Extent _ = device.allocate(name, pages);
               return device.guarded(guard -> device.move(name, content, guard));
             });
   }
@@ -101,7 +102,7 @@ final class CatalogedRecords implements Records {
     boolean _ = change(name, (catalog, _) -> catalog.without(name));
   }
 
-  /** Changes the catalog if it has a record, and returns whether it had. */
+  /** Changes the catalog if it has a record of this name, and returns whether it had one. */
   private boolean change(String name, BiFunction<RecordCatalog, Extent, RecordCatalog> change)
       throws IOException {
     return reading(device -> device.catalog().find(name).isPresent())
@@ -147,7 +148,7 @@ final class CatalogedRecords implements Records {
     }
   }
 
-  /** Tells an administrator how a device gets more room for records. */
+  /** Returns advice on how to give a device more room for records. */
   static String enlargement(String path) {
     return ("enlarge the device (a logical volume: lvextend --size +1G %1$s, then on each other"
             + " host: lvchange --refresh %1$s)")

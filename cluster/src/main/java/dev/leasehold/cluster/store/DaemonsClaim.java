@@ -81,7 +81,7 @@ public final class DaemonsClaim implements Claim {
     try {
       manager.leases().releaseAll(holder);
     } catch (LeaseException e) {
-      // A lease that was removed needs no release. Any other release goes on in the background.
+      // A lease that was removed needs no release. Any other release continues in the background.
     }
   }
 

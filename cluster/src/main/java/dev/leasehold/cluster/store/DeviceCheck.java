@@ -22,7 +22,7 @@ import java.util.Optional;
 record DeviceCheck(DeviceStore device) {
   private static final String NO_GUEST = "until then no guest can be started on this host";
 
-  /** Returns whether the lockspace can be checked next. */
+  /** Checks the device, and returns whether the lockspace can be checked next. */
   boolean look(LeaseholdConfig config, Findings found) {
     Optional<String> absence = device.absence();
     if (absence.isPresent()) {
@@ -115,7 +115,7 @@ record DeviceCheck(DeviceStore device) {
       }
     }
     if (!device.leases().contains(name)) {
-      return Optional.empty(); // a cleanup has just removed it
+      return Optional.empty(); // A cleanup has just removed the lease.
     }
     return Optional.of(
         Finding.warning(

@@ -47,7 +47,7 @@ final class DeviceGuard {
         if (!e.code().isInUse()) {
           throw e;
         }
-        // After one wait in vain, later calls do not wait for the guard again.
+        // After one unsuccessful wait, later calls do not wait for the guard again.
         if (--tries <= 0) {
           throw ErrorCode.EBUSY.fault(
               "somebody else is making or removing a lease or a record on "

@@ -27,7 +27,7 @@ import java.util.stream.Stream;
  */
 record DeviceRecords(Storage storage, String device) implements Records {
 
-  /** How much of a device the records take. */
+  /** The bytes that the records take on a device. */
   static final long BYTES = RecordCopies.STRIPE;
 
   private static final String HOST = "host-";

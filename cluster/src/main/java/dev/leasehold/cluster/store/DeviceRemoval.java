@@ -28,7 +28,7 @@ final class DeviceRemoval implements LeaseRemover {
     this.guard = new DeviceGuard(device);
   }
 
-  /** Each removal needs the one guard of the device. */
+  /** Removals run one at a time, because each needs the device's only guard. */
   @Override
   public int width() {
     return 1;

@@ -125,7 +125,7 @@ final class DeviceStore extends LeaseStore {
     return reading(device -> LeaseDevice.on(device, TIMEOUT).map(LeaseDevice::layout));
   }
 
-  /** For how many more leases there is room. */
+  /** The number of further leases that the device has room for. */
   long room() throws LeaseFailure {
     return reading(
         device ->

@@ -43,7 +43,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
   private static final int GROUP_WRITE = 0020;
   private static final int STICKY = 01000;
 
-  /** Returns whether the lockspace can be checked next. */
+  /** Checks the directory, and returns whether the lockspace can be checked next. */
   boolean look() {
     try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
       found.ok(Topic.DIRECTORY, "the lease directory " + directory + " is there");

@@ -49,7 +49,7 @@ final class DirectoryStore extends LeaseStore {
   private static final String RECORDS = ".leasehold";
   private static final int SET_GROUP_ID = 02000;
 
-  /** How many removals at once keep the storage busy. */
+  /** The number of parallel removals that keeps the storage busy. */
   private static final int WIDTH = 32;
 
   DirectoryStore(HostSystem host, StoreAddress address) {

@@ -16,7 +16,7 @@ import java.util.Set;
 
 /**
  * A read of a lease file through the page cache, which may be stale. It serves messages and the
- * choice of candidates; nothing is removed on its account alone.
+ * choice of candidates; nothing is removed because of this read alone.
  *
  * @param content what the file seems to be
  * @param owned whether the leader names an owner
@@ -27,7 +27,7 @@ record LeasePeek(Content content, boolean owned, String lockspace, String disk) 
   private static final int SECTOR = 4096;
   private static final int PART = 1 << 16;
 
-  /** 1, 2, 4 and 8 MiB (docs/spec/ondisk.md 2). */
+  /** The possible sizes of a lease file: 1, 2, 4 and 8 MiB (docs/spec/ondisk.md 2). */
   private static final Set<Long> LEASE_SIZES = Set.of(1L << 20, 2L << 20, 4L << 20, 8L << 20);
 
   /** Reads and classifies a file. */

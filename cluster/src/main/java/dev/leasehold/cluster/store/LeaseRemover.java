@@ -11,7 +11,7 @@ public interface LeaseRemover {
   int width();
 
   /**
-   * Makes an entry that is {@link StoreEntry.Content#HALF_REMOVED} a lease that can be taken.
+   * Turns a {@link StoreEntry.Content#HALF_REMOVED} entry back into a lease that can be taken.
    *
    * @param claim holds nothing, before and afterwards
    * @return false if that cannot be done

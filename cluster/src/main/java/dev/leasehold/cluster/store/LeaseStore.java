@@ -55,11 +55,11 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
 
   /** The uses that not every kind of store supports. */
   public enum Use {
-    /** To be the primary store of a cluster that has additional ones. */
+    /** Serving as the primary store of a cluster that has additional stores. */
     FORWARDING,
-    /** To serve libvirt's sanlock plugin. */
+    /** Serving libvirt's sanlock plugin. */
     SANLOCK_PLUGIN,
-    /** To have leases made and removed by a command that has no daemon and no watchdog. */
+    /** Letting a command that has no daemon and no watchdog create and remove leases. */
     WITHOUT_DAEMON
   }
 
@@ -131,7 +131,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
     return storageType.equals(DeviceStore.TYPE) || Sharing.of(storageType) == Sharing.SHARED;
   }
 
-  /** A text that is the same on all hosts, and is another one for a copy of the store. */
+  /** A text that is the same on all hosts, but differs for a copy of the store. */
   public abstract Optional<String> fingerprint();
 
   /** Whether another path leads to this very store. */
@@ -144,7 +144,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
    * Reads a sector directly, and waits at most ten seconds. The kernel answers other questions
    * about a file from its caches, also while the storage hangs.
    *
-   * @throws LeaseFailure of the kind {@code HANGS}. if no answer comes; other faults are not
+   * @throws LeaseFailure of the kind {@code HANGS} if no answer comes; other faults are not
    *     reported
    */
   public final void requireAnswer() throws LeaseFailure {
@@ -355,7 +355,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   /** A warning if there is no room for another lease. */
   public abstract Optional<Finding> full();
 
-  /** What can be said of the storage without writing to it or reading its leases. */
+  /** The findings about the storage that need neither a write nor a read of its leases. */
   public abstract List<Finding> storageFindings();
 
   /** A warning about the lockspace of the store that only this kind of store can have. */

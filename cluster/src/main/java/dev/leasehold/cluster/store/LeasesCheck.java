@@ -53,7 +53,7 @@ final class LeasesCheck {
     try {
       return LeasePeek.at(directory, name).content() == StoreEntry.Content.LEASE;
     } catch (NoSuchFileException e) {
-      return true; // removed in this moment
+      return true; // The lease has just been removed.
     }
   }
 }

@@ -47,7 +47,7 @@ public record NewLockspace(HostSystem host, StoreAddress store) {
       throws LeaseFailure, StorageException, IOException {
     requireNoLeases();
     int unit = host.ioUnitIn(store.path());
-    // 512-byte sectors as C hosts have them for files, unless the storage cannot write so little.
+    // Use 512-byte sectors, as sanlock does for files, unless the storage cannot write so little.
     Geometry geometry = unit == LARGE_SECTOR ? Geometry.SECTOR_4K_8M : Geometry.SECTOR_512;
     LockspaceIdentity identity =
         new LockspaceIdentity(id, host.clock().wallTime().getEpochSecond());
@@ -57,7 +57,7 @@ public record NewLockspace(HostSystem host, StoreAddress store) {
     switch (host.storage().publish(path, file.apply(image), TIMEOUT)) {
       case Publication.Created created -> created.store().close();
       case Publication.NameTaken _ -> {
-        // Another host has just made it.
+        // Another host has just created the lockspace.
       }
       case Publication.Failed failed -> throw failed.error();
       case Publication.Unknown _ ->

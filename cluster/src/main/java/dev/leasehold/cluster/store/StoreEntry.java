@@ -4,8 +4,8 @@ package dev.leasehold.cluster.store;
 import java.time.Instant;
 
 /**
- * What a store has under one name, as far as a quick and perhaps stale read tells. Nothing is
- * removed on the word of an entry alone.
+ * One entry of a store, according to a quick and perhaps stale read. Nothing is removed because of
+ * this read alone.
  *
  * @param owned whether its leader record names an owner
  * @param notedDisk the path in the note of its last exclusive holder; empty if there is none
@@ -25,7 +25,7 @@ public record StoreEntry(
     HALF_REMOVED,
     /** A lease that was marked for its removal. Nobody can hold it any more. */
     CLEARED,
-    /** An empty file whose making was interrupted. */
+    /** An empty file whose creation was interrupted. */
     UNFINISHED,
     /** A file that was being made under a temporary name. */
     TEMPORARY,

@@ -49,7 +49,8 @@ public final class SeLinux {
   /**
    * Whether the kernel's answer refuses a permission.
    *
-   * @param permission which bit, from 1
+   * @param answer six numbers: first the permissions that are allowed, last the flags
+   * @param permission the number of the permission's bit, counted from 1
    */
   static boolean refuses(String answer, int permission) {
     String[] numbers = answer.strip().split(" ", -1);

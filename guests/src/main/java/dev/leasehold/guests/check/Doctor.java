@@ -43,7 +43,9 @@ public final class Doctor {
     return found.all();
   }
 
-  /** What would keep libvirt from asking for the leases of disks through its lockd driver. */
+  /**
+   * Checks for anything that would keep libvirt's lockd driver from asking for the leases of disks.
+   */
   public static List<Finding> lockdDriver(Surroundings host, LeaseholdConfig config) {
     Findings found = new Findings();
     new LibvirtCheck(host, config, found).lockdDriver();

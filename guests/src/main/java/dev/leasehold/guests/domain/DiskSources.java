@@ -44,7 +44,8 @@ record DiskSources(Path pools) {
   /** The path of the {@code <source>} directly inside an element, if it has a path. */
   Optional<String> path(XmlElement image) {
     if (image.attribute("type").equals("vhostvdpa")) {
-      return Optional.empty(); // its character device leads to storage that only the driver knows
+      // The disk's character device leads to storage that only the driver knows.
+      return Optional.empty();
     }
     return image
         .first("source")

@@ -6,7 +6,7 @@ import java.util.List;
 /**
  * A file, device or directory that a guest uses as a disk.
  *
- * @param path of the top image, as the XML has it
+ * @param path the path of the top image, as it is written in the XML
  * @param dataFiles the external data file of the top image, if it has one
  * @param backing the images that the top image is based on, from the top down, with their external
  *     data files. A status file lists them all; a definition often lists none

@@ -39,7 +39,10 @@ public record DomainStatus(
   /** VIR_MIGRATE_NON_SHARED_DISK and VIR_MIGRATE_NON_SHARED_INC of libvirt's public API. */
   private static final long COPIES_STORAGE = 0x40 | 0x80;
 
-  /** Bytes. The UUID is among QEMU's first arguments, before those of the devices. */
+  /**
+   * The most bytes that are read of a command line. The UUID is among QEMU's first arguments,
+   * before those of the devices.
+   */
   private static final int MOST_COMMAND_LINE = 1 << 20;
 
   /** The long operations of libvirt that matter for leases. */

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
  * The virtual hardware of a definition, as far as its guest would miss it. Descriptions, CDs,
  * addresses, the images behind the disks, and whatever libvirt fills in at a start are left out.
  *
- * @param parts in words for people, such as {@code 4096 MiB of memory} and {@code disk vdb}
+ * @param parts descriptions such as {@code 4096 MiB of memory} and {@code disk vdb}
  */
 public record Hardware(List<String> parts) {
   /** The hardware of a guest whose definition is not known. */

@@ -144,7 +144,7 @@ public record HostNeeds(List<Need> needs, Emulation emulation, Optional<Long> hu
 
   private static String secret(XmlElement part) {
     if (part.name().equals("encryption")) {
-      return part.attribute("secret"); // of a TPM
+      return part.attribute("secret"); // This is the secret of a TPM.
     }
     if (!part.name().equals("secret")) {
       return "";

@@ -13,8 +13,8 @@ import java.util.Optional;
  * What libvirt has asked for and has not written into the guest's status file yet: a disk that is
  * being plugged in, the overlay of a snapshot, the target of a block job. QEMU opens such an image
  * before the file lists it (docs/spec/libvirt-lockd.md 7.4). An announcement ends when the status
- * file takes over, or when libvirt gives the thing up. Where there is no status file, the
- * announcements are all that is known of a guest.
+ * file takes over, or when libvirt releases the image or lease element. Where there is no status
+ * file, the announcements are all that is known of a guest.
  *
  * <p>Not thread-safe.
  */
@@ -23,7 +23,7 @@ final class Announcements {
 
   /**
    * @param before the status file when libvirt asked
-   * @param withdrawn whether libvirt has given the thing up since
+   * @param withdrawn whether libvirt has released the image or lease element since
    */
   private record Announcement(Wanted wanted, Optional<DomainStatus> before, boolean withdrawn) {}
 
@@ -43,7 +43,10 @@ final class Announcements {
     byKey.remove(key);
   }
 
-  /** Notes that libvirt has given something up; {@link #expire} says when that takes effect. */
+  /**
+   * Records that libvirt has released an image or a lease element; {@link #expire} says when that
+   * takes effect.
+   */
   void withdraw(Wanted.Key key) {
     byKey.computeIfPresent(key, (_, it) -> new Announcement(it.wanted(), it.before(), true));
   }

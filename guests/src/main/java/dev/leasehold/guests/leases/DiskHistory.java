@@ -29,7 +29,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 /**
  * What has happened to the disks of one guest, by the {@link LastWriter} records in their leases. A
  * lease keeps two guests from using a disk at the same time. This class keeps a guest from using a
- * disk that has changed behind its back: with stale memory state, or by a definition from before a
+ * disk that another process has changed: with stale memory state, or by a definition from before a
  * snapshot (docs/guide/libvirt.md).
  *
  * <p>All methods block on storage. One call at a time.
@@ -141,7 +141,10 @@ final class DiskHistory {
     }
   }
 
-  /** Commands and guests of the sanlock plugin leave only a holder's note, without a UUID. */
+  /**
+   * Finds another holder that has had the lease since a time. Commands and guests of the sanlock
+   * plugin leave only a holder's note, without a UUID.
+   */
   private Optional<String> otherHolderSince(Instant time, Need lease) {
     try {
       return manager.leases().notes(lease.where()).stream()
@@ -245,7 +248,7 @@ final class DiskHistory {
         && (!change.runs() || written.contains(change.image()));
   }
 
-  /** Returns whether the record is as it should be now. */
+  /** Applies a change to a record, and returns whether the record is up to date now. */
   private boolean make(Change change, Need lease) {
     try {
       Optional<LastWriter> last = manager.leases().lastWriter(lease.where());
@@ -279,7 +282,10 @@ final class DiskHistory {
         "");
   }
 
-  /** The guest is about to give the lease of an image back, so others may change its record. */
+  /**
+   * Called before the guest releases the lease of an image, after which other guests may change its
+   * record.
+   */
   void leave(Wanted wanted, Need lease, GuestNeeds needs) {
     // If the disk stays and the image goes, a block job has made the disk independent of it.
     if (wanted instanceof Wanted.Backing(String path, Wanted.Disk disk)

@@ -162,7 +162,8 @@ public final class DiskLeases implements AutoCloseable {
    * Gives a guest's new process its leases, before that process becomes QEMU. Without a status file
    * it only registers the process, and the leases follow libvirt's calls.
    *
-   * @throws LeaseFailure if QEMU must not be executed, in words for whoever started the guest
+   * @throws LeaseFailure if QEMU must not be executed, with a message for the user who started the
+   *     guest
    */
   public void beforeExec(Guest guest) throws LeaseFailure {
     GuestHolder holder = holders.of(guest);
@@ -244,13 +245,13 @@ public final class DiskLeases implements AutoCloseable {
   }
 
   /**
-   * Something that is wrong with a guest's leases.
+   * A problem with a guest's leases.
    *
-   * @param cause in words for people
+   * @param cause a description for the administrator
    * @param urgent whether a guest is not protected
    */
   public record Trouble(Kind kind, Guest guest, String cause, boolean urgent) {
-    /** What is wrong. */
+    /** The kind of problem. */
     public enum Kind {
       /** The guest runs while another holder has the lease of one of its disks. */
       SPLIT_BRAIN,
@@ -261,7 +262,7 @@ public final class DiskLeases implements AutoCloseable {
     }
   }
 
-  /** What is wrong with the leases of guests. */
+  /** The current problems with the leases of guests. */
   public List<Trouble> troubles() {
     return follower.troubles();
   }

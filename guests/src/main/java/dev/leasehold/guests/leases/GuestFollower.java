@@ -23,7 +23,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Has the leases of each guest reconciled whenever libvirt writes the guest's status file, and
+ * Reconciles the leases of each guest whenever libvirt writes the guest's status file, and
  * repeatedly while a lease is missing. It reports what cannot be repaired. Each guest has a task of
  * its own, so storage that hangs holds up only the guests that use it. Thread-safe.
  */
@@ -97,12 +97,12 @@ final class GuestFollower implements AutoCloseable {
     world.tasks().start("leases of " + holder.guest(), follow::run);
   }
 
-  /** Has a guest's leases reconciled now. */
+  /** Wakes a guest's task, so that its leases are reconciled now. */
   void wake(GuestHolder holder) {
     Optional.ofNullable(followed.get(holder)).ifPresent(follow -> follow.changed.raise());
   }
 
-  /** What is wrong with the leases of guests that live. */
+  /** The current problems with the leases of live guests. */
   List<DiskLeases.Trouble> troubles() {
     return followed.values().stream()
         .filter(follow -> follow.holder.alive())
@@ -169,7 +169,10 @@ final class GuestFollower implements AutoCloseable {
       }
     }
 
-    /** Returns whether there is nothing to do until the status file changes. */
+    /**
+     * Reconciles the guest's leases, and returns whether there is nothing to do until the status
+     * file changes.
+     */
     private boolean reconcile() {
       try {
         GuestHolder.Outcome outcome = holder.reconcile();

@@ -35,10 +35,10 @@ import java.util.concurrent.locks.ReentrantLock;
  * with those that it needs, and corrects the difference.
  *
  * <p><b>The process has the leases of its disks from before QEMU is executed until it cannot write
- * to them any more.</b> What it needs is what libvirt's status file lists, and the {@link
+ * to them any more.</b> It needs leases for what libvirt's status file lists, and the {@link
  * Announcements} that the file does not list yet. libvirt's calls are just hints to compare again:
  * they only bracket the time in which the guest's CPUs run, and QEMU uses its images outside that
- * time, too. Only a migration takes leases from a process that lives ({@link Handover}). The engine
+ * time, too. Only a migration takes leases from a live process ({@link Handover}). The engine
  * watches the process, and releases its leases when it has ended.
  *
  * <p>Thread-safe: one command at a time. Commands block on storage.
@@ -47,16 +47,16 @@ final class GuestHolder {
   /** For how long the destination of a migration waits for the source to offer the leases. */
   private static final Duration OFFER = Duration.ofSeconds(30);
 
-  /** For how long a process waits for the other process of a migration that is over to end. */
+  /** How long a process waits for the other process of a finished migration to exit. */
   private static final Duration OTHER_END = Duration.ofSeconds(5);
 
   private static final AcquireOptions NO_WAIT = AcquireOptions.DEFAULT.withoutWaiting();
 
   /**
-   * What a comparison has found.
+   * The result of comparing a guest's leases with its needs.
    *
    * @param runs whether the guest's CPUs run
-   * @param late the disks that the guest has been without, and has got now
+   * @param late the disks whose leases the guest lacked, and has acquired now
    * @param failures why the guest still lacks leases
    * @param isSettled whether there is nothing to do until libvirt changes the status file
    */
@@ -299,7 +299,9 @@ final class GuestHolder {
     }
   }
 
-  /** Returns the refusal if the source of the migration seems to hold the leases. */
+  /**
+   * Acquires the leases, or returns the refusal if the source of the migration seems to hold them.
+   */
   private Optional<Refusal> takeUnlessAtSource(List<Need> needs) throws LeaseFailure {
     Optional<Refusal> refusal =
         held.tryAcquire(needs.stream().map(need -> need.request(need.mode())).toList());
@@ -356,11 +358,12 @@ final class GuestHolder {
     return needs.isStarting() && shared instanceof Wanted.Disk;
   }
 
-  /** Returns whether the announcement is a new one. */
+  /** Records an announcement, and returns whether it is a new one. */
   private boolean announce(GuestNeeds needs, Wanted asked) throws LeaseFailure {
     Optional<Wanted> before = announcements.get(asked.key());
     announcements.add(asked, needs.status());
-    rememberAnnouncements(); // first, so that nothing is granted that could not be saved
+    // Save the announcements first, so that nothing is granted that could not be saved.
+    rememberAnnouncements();
     Wanted wanted = announcements.get(asked.key()).orElseThrow();
     try {
       leases.take(
@@ -490,7 +493,10 @@ final class GuestHolder {
     return new Outcome(needs.runs(), late, failures, isDone && !waitsForPeer);
   }
 
-  /** Returns whether the guest was without the lease of one of its disks, and has it now. */
+  /**
+   * Acquires the missing leases of one image or lease element. Returns whether the guest was
+   * without the lease of one of its disks, and has it now.
+   */
   private boolean takeMissing(GuestNeeds needs, Wanted wanted) throws LeaseFailure {
     Terms terms = Terms.of(staleProcessCheck(needs), NO_WAIT);
     List<Need> plan = leases.plan(List.of(wanted), terms).getOrDefault(wanted, List.of());
@@ -596,7 +602,10 @@ final class GuestHolder {
         && held.holdersOf(need.where()).stream().anyMatch(this::isSameGuestElsewhere);
   }
 
-  /** Compares UUIDs and not host ids, because a host may have a different id in each store. */
+  /**
+   * Whether the holder is this guest on another host. Compares UUIDs and not host ids, because a
+   * host may have a different id in each store.
+   */
   private boolean isSameGuestElsewhere(LeaseHolder holder) {
     return !holder.local() && holder.guestUuid().equals(Optional.of(guest.uuid()));
   }

@@ -23,7 +23,8 @@ import java.util.function.Consumer;
 
 /**
  * The guests of this host that have registered, by the pid of their process. A process is pinned
- * when it is first heard of, so a later one with the same pid is not taken for it. Thread-safe.
+ * when it first registers, so that a later process with the same pid is not mistaken for it.
+ * Thread-safe.
  */
 final class GuestHolders {
   /**
@@ -52,7 +53,7 @@ final class GuestHolders {
     this.follow = follow;
   }
 
-  /** The holder of a guest's process, if it is known and lives. */
+  /** The holder of a guest's process, if the process is known and alive. */
   synchronized Optional<GuestHolder> find(Guest guest) {
     return Optional.ofNullable(byPid.get(guest.pid())).filter(GuestHolder::alive);
   }

@@ -33,10 +33,16 @@ final class GuestLeases {
   private final GuestServices services;
   private final HeldLeases held;
 
-  /** The leases of wanted things, where they lie; the first of each list is the thing's own. */
+  /**
+   * The leases of each wanted image or lease element, with their stores. The first lease of each
+   * list is its own.
+   */
   private final Map<Wanted, List<Need>> plans = new LinkedHashMap<>();
 
-  /** Refuses a thing that the process does not have yet, by what its lease tells of the past. */
+  /**
+   * Refuses an image or lease element that the process does not have yet, because of the history
+   * that its lease records.
+   */
   @FunctionalInterface
   interface Check {
     /** Refuses nothing. */

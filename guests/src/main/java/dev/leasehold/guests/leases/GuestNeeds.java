@@ -39,7 +39,7 @@ record GuestNeeds(
     return limitation().isEmpty();
   }
 
-  /** Why not everything is known that QEMU has open, in words for people. */
+  /** The reason why not everything that QEMU has open is known, as a message. */
   Optional<String> limitation() {
     return status.isEmpty()
         ? Optional.of("libvirt's status file of it is missing or cannot be read")
@@ -48,7 +48,7 @@ record GuestNeeds(
             .map(volume -> "only libvirt knows the path of its volume " + volume);
   }
 
-  /** The wanted things that the guest needs for itself alone. */
+  /** The images and lease elements that the guest needs exclusively. */
   List<Wanted> exclusive() {
     return wanted.values().stream().filter(thing -> !thing.shared()).toList();
   }

@@ -8,8 +8,8 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /**
- * Which part one QEMU process plays in a migration, and so what becomes of the leases that the
- * guest needs for itself alone (docs/decisions/0081).
+ * The role of one QEMU process in a migration, which decides what happens to the guest's exclusive
+ * leases (docs/decisions/0081).
  *
  * <p>The role follows from libvirt's status file. libvirt's calls come a moment before it writes
  * that file, so they count as news about the CPUs. Nothing here has to outlive the daemon.
@@ -17,7 +17,7 @@ import java.util.function.BooleanSupplier;
  * <p>Not thread-safe.
  */
 final class Handover {
-  /** The part that a process plays. */
+  /** The role of a process in a migration. */
   enum Role {
     /** The guest lives in this process, which needs its leases. */
     OWNER,
@@ -56,21 +56,27 @@ final class Handover {
     this.hasDestination = hasDestination;
   }
 
-  /** libvirt asks for a disk that the guest has: it is about to start the CPUs. */
+  /**
+   * Records that libvirt has asked for a disk that the guest already has, which means that it is
+   * about to start the CPUs.
+   */
   void cpusStart(DomainStatus status) {
     follow(status);
     cpusStart = true;
     outdated = Optional.empty();
   }
 
-  /** libvirt gives up a disk that the guest has: the CPUs have stopped. */
+  /**
+   * Records that libvirt has released a disk that the guest has, which means that the CPUs have
+   * stopped.
+   */
   void cpusStopped(DomainStatus status, Optional<Instant> written) {
     follow(status);
     cpusStart = false;
     outdated = Optional.of(new Outdated(status, written));
   }
 
-  /** Tells when the status file was written. To be called before that file is read. */
+  /** Records when the status file was written. Call this before that file is read. */
   void statusWritten(Optional<Instant> written) {
     outdated = outdated.filter(it -> it.written().equals(written));
   }
@@ -88,7 +94,7 @@ final class Handover {
   /**
    * The role of the process now. May block on storage.
    *
-   * @param sharesOwnDisk whether the process holds shared what the guest needs for itself
+   * @param sharesOwnDisk whether the process holds a lease shared that the guest needs exclusively
    */
   Role role(DomainStatus status, boolean sharesOwnDisk) {
     follow(status);

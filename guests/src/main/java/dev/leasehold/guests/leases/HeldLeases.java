@@ -111,7 +111,7 @@ final class HeldLeases {
     return mode(lease).equals(Optional.of(mode));
   }
 
-  /** Where the lease of a disk is that the guest holds under this name. */
+  /** The location of the disk lease that the guest holds under this name. */
   Optional<ResourceLocation> named(Name lease) throws LeaseFailure {
     return all().stream()
         .map(GrantedLease::where)
@@ -205,7 +205,7 @@ final class HeldLeases {
   }
 
   /**
-   * Acquires leases side by side. If one is refused, only that one is tried again and again: each
+   * Acquires leases in parallel. If one is refused, only that one is tried again and again: each
    * acquisition gives a lease a new version, and a failover relies on getting the very next one.
    */
   private Optional<Refusal> acquireTogether(
@@ -294,7 +294,7 @@ final class HeldLeases {
     }
   }
 
-  /** Releases leases. A release that cannot be completed now goes on in the background. */
+  /** Releases leases. A release that cannot be completed now continues in the background. */
   void release(Collection<ResourceId> leases) {
     try {
       if (!leases.isEmpty()) {

@@ -3,11 +3,12 @@ package dev.leasehold.guests.leases;
 
 import dev.leasehold.cluster.ClusterLog;
 
-/** Where an administrator reads what happens to the leases of guests. Thread-safe. */
+/** The administrator's log of what happens to the leases of guests. Thread-safe. */
 @FunctionalInterface
 public interface Log extends ClusterLog {
   /**
-   * A guest runs here, and somebody else holds the lease of one of its disks.
+   * Reports a split brain: a guest runs here while another holder has the lease of one of its
+   * disks.
    *
    * @param cause names the disk and its holder
    */
@@ -15,7 +16,7 @@ public interface Log extends ClusterLog {
     say(System.Logger.Level.ERROR, "split brain of " + guest + ": " + cause);
   }
 
-  /** A guest that ran without a lease has got it, or has ended. */
+  /** Reports that a guest that ran without a lease has acquired it, or has ended. */
   default void protectedAgain(Guest guest, String words) {
     warn(words);
   }

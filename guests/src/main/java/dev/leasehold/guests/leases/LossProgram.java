@@ -14,7 +14,7 @@ import java.util.UUID;
  * the disks are safe even if libvirt does not answer (docs/guide/libvirt.md).
  */
 public record LossProgram(LeaseholdConfig config) {
-  /** Limits virsh to well below the grace period, so that none that hangs is left behind. */
+  /** Limits virsh to well below the grace period, so that no hanging virsh is left behind. */
   private static final String BOUND = "timeout 30 ";
 
   private static final String DESTROY = "destroy";

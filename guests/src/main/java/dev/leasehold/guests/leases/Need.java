@@ -13,8 +13,8 @@ import java.util.Optional;
  * One lease that a wanted thing needs.
  *
  * @param where the lease
- * @param mode how it is to be held at least
- * @param create how to make it if it is missing; empty: it must be there
+ * @param mode the weakest mode that is enough
+ * @param create how to create the lease if it is missing; empty if it must exist
  * @param disk the disk that it protects
  */
 record Need(

@@ -24,8 +24,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * What a guest wants by its status file, and which leases each wanted thing needs
- * (docs/spec/libvirt-sanlock.md 4; docs/guide/libvirt.md). Thread-safe.
+ * Finds the images and lease elements in a guest's status file, and the leases that each of them
+ * needs (docs/spec/libvirt-sanlock.md 4; docs/guide/libvirt.md). Thread-safe.
  */
 final class Planner {
   private static final int LONGEST_NAME = 47;
@@ -41,7 +41,9 @@ final class Planner {
     this.naming = naming;
   }
 
-  /** What a status file lists, each thing once and in the strongest use that it has. */
+  /**
+   * The images and lease elements that a status file lists, each once and with its strongest use.
+   */
   Map<Wanted.Key, Wanted> wanted(DomainStatus status) {
     Domain domain = status.domain();
     Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>();
@@ -85,7 +87,7 @@ final class Planner {
   }
 
   /**
-   * The leases of a thing in the primary store, its own first; none if it needs none. May look at
+   * The leases of a thing in the primary store, its own first; none if it needs none. May access
    * the disk, and fails if the disk's storage does not answer in time.
    */
   List<Need> needs(Wanted wanted) throws LeaseFailure {

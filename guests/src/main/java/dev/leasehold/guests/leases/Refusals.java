@@ -90,7 +90,10 @@ final class Refusals {
             .formatted(disk.described(), owner.guestName(), host(migration)));
   }
 
-  /** A guest cannot come to this host, because an earlier migration of it is not complete. */
+  /**
+   * The failure for a guest that cannot migrate to this host, because an earlier migration of it is
+   * not complete.
+   */
   static LeaseFailure stillMigrating(Guest guest, Refusal migration) {
     if (migration.code() == ErrorCode.EBUSY) {
       // No other host is involved: this host is still settling the lease, as after a crash.
@@ -112,7 +115,7 @@ final class Refusals {
         .orElse("another host");
   }
 
-  /** A migration would copy a disk to the path that the source holds the lease of. */
+  /** The failure for a migration that would copy a disk to a path whose lease the source holds. */
   static LeaseFailure copiedOntoItself(Refusal refusal, Planner planner) {
     return busy(
         refusal.message()

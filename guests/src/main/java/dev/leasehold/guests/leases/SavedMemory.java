@@ -70,7 +70,7 @@ record SavedMemory(Path file, Instant written) {
       Instant written = is.lastModifiedTime().toInstant();
       return Optional.of(new SavedMemory(name, written.isAfter(begun) ? written : begun));
     } catch (IOException e) {
-      return Optional.empty(); // closed meanwhile, or nothing to read
+      return Optional.empty(); // The descriptor was closed meanwhile, or there is nothing to read.
     }
   }
 

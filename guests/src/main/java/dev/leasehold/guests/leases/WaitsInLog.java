@@ -17,7 +17,7 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * Tells the log why the start of a guest takes so long: {@code virsh start} says nothing while it
+ * Logs why the start of a guest takes so long, because {@code virsh start} says nothing while it
  * waits for an unresponsive host to count as dead. There is one line for each lease. Thread-safe.
  */
 final class WaitsInLog implements AcquireProgress {

@@ -74,7 +74,7 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
   private static final int STOP_SECONDS = 5;
 
   /**
-   * What became of the command.
+   * The result of the command.
    *
    * @param code its exit code; empty if it took too long, or was cancelled
    * @param said its last line of output
@@ -120,7 +120,7 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
    * Takes a lease in the primary store for this process, so that only one host at a time runs the
    * command. The lease is released when the process ends.
    *
-   * @param label the holder's name, for people
+   * @param label the holder's name, for status and messages
    * @return false if the lease is held by somebody else
    */
   public boolean claims(LeaseManager manager, LeaseholdConfig config, String lease, String label)

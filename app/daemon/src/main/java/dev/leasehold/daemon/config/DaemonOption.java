@@ -38,7 +38,7 @@ public enum DaemonOption {
   GNAME('G', "gname", ""),
   OUR_HOST_NAME('e', "our_host_name", ""),
 
-  // ---- what the original does not have ----
+  // ---- options that sanlock's daemon does not have ----
 
   /** The path of the watchdog device, for hosts without wdmd. */
   WATCHDOG_DEVICE(' ', "watchdog_device", ""),
@@ -58,7 +58,7 @@ public enum DaemonOption {
   GRACE_PERIOD(' ', "", -1, 0, Integer.MAX_VALUE),
   /** The least fire timeout of other hosts that publish none; 0 for this host's. */
   UNPUBLISHED_FIRE_TIMEOUT(' ', "", 0, 0, 3600),
-  /** The command that notifies people of events. */
+  /** The command that notifies the administrator of events. */
   NOTIFY_COMMAND(' ', "", ""),
   /** The directory with the leases of this host's guests, if the daemon serves libvirt. */
   LEASE_DIRECTORY(' ', "", "");
@@ -72,7 +72,7 @@ public enum DaemonOption {
   private final int least;
   private final int most;
 
-  /** What a value may be. */
+  /** The form that a value must have. */
   private enum Form {
     FLAG,
     NUMBER,
@@ -122,8 +122,8 @@ public enum DaemonOption {
   }
 
   /**
-   * Checks a value and returns it in normal form. Text is refused where a number is expected. The
-   * original takes it for 0, so that {@code use_watchdog = yes} means "no watchdog".
+   * Checks a value and returns it in normal form. Text is refused where a number is expected.
+   * sanlock's daemon reads it as 0, so that {@code use_watchdog = yes} means "no watchdog".
    */
   String checked(String said, String value) throws BadOption {
     if (form == Form.TEXT) {

@@ -17,7 +17,7 @@ public final class DaemonOptions {
 
   private final Map<DaemonOption, String> values = new EnumMap<>(DaemonOption.class);
 
-  /** Creates options with the defaults of the original. */
+  /** Creates options with the defaults of sanlock's daemon. */
   public DaemonOptions() {}
 
   /** Sets an option to a value that was checked already. */
@@ -46,7 +46,7 @@ public final class DaemonOptions {
       case MAX_WORKER_THREADS -> put(option, Math.max(2, Integer.parseInt(value)));
       case RENEWAL_HISTORY_SIZE -> put(option, Math.max(1, Integer.parseInt(value)));
       case KILL_GRACE_SECONDS -> {
-        // A value out of range is ignored, as in the original.
+        // A value out of range is ignored, as in sanlock's daemon.
         int seconds = Integer.parseInt(value);
         put(option, seconds >= 0 && seconds <= 60 ? seconds : number(option));
       }
@@ -123,7 +123,7 @@ public final class DaemonOptions {
   }
 
   /**
-   * Returns the options as STATUS reports them, with the original's keys in their order
+   * Returns the options as STATUS reports them, with sanlock's keys in their order
    * (docs/spec/wire.md 4.21).
    */
   public Map<String, String> shown(int uid, int gid) {

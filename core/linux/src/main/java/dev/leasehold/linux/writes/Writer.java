@@ -606,7 +606,10 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     return flushed >= 0 && (!mayOutliveIt || overtaken());
   }
 
-  /** A flush covers only writes that had ended: those of io_uring are given some time after it. */
+  /**
+   * Whether enough time has passed since the flush for writes of io_uring to land. A flush covers
+   * only writes that had already ended.
+   */
   private boolean overtaken() {
     if (alive.getAsBoolean()) {
       return false;
