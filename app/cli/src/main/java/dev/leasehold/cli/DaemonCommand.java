@@ -25,9 +25,11 @@ import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.SanlockConf;
 import dev.leasehold.daemon.failover.FailoverService;
 import dev.leasehold.daemon.failover.OutageRecovery;
+import dev.leasehold.daemon.failover.RecordWithdrawal;
 import dev.leasehold.daemon.fence.FencingService;
 import dev.leasehold.daemon.http.HttpService;
 import dev.leasehold.daemon.http.ListenAddress;
+import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.sanlockcommand.ServiceOptions;
 import java.nio.file.Path;
@@ -164,6 +166,8 @@ final class DaemonCommand implements Command {
               restarts.add(new FailoverService(context, leases));
               return restarts.getFirst();
             });
+      } else if (ThisMachine.hasId(StateDirectory.path())) {
+        services.add(context -> new RecordWithdrawal(context, leases));
       }
       services.add(
           context -> {

@@ -20,11 +20,14 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
+import java.util.function.Supplier;
 
 /** Scans one lease store, and removes what nobody uses. An instance serves one cleanup. */
 public final class Cleaner {
@@ -36,6 +39,7 @@ public final class Cleaner {
   private final KnownDisks disks;
   private final Clock clock;
   private final LeaseRemover remover;
+  private final Set<String> reserved = ConcurrentHashMap.newKeySet();
   private final List<Item> items = Collections.synchronizedList(new ArrayList<>());
   private final List<Surveyed> candidates = Collections.synchronizedList(new ArrayList<>());
 
@@ -72,20 +76,32 @@ public final class Cleaner {
    * @throws StorageException if the store cannot be listed
    */
   public int survey() throws StorageException {
-    inParallel(store.names(), Collections.nCopies(WIDTH, this::survey));
+    return survey(Set::of);
+  }
+
+  /**
+   * Like {@link #survey()}, but keeps the leases that a failover needs. They are the evidence that
+   * a guest is lost, so a guest whose leases were removed would stay down.
+   *
+   * @param forFailover gives the names of those leases; it is asked once the store has been listed
+   */
+  public int survey(Supplier<Set<String>> forFailover) throws StorageException {
+    List<String> names = store.names();
+    reserved.addAll(forFailover.get());
+    inParallel(names, Collections.nCopies(WIDTH, this::inspect));
     return candidates.size();
   }
 
-  private void survey(String name) {
+  private void inspect(String name) {
     try {
-      store.inspect(name).ifPresent(this::survey);
+      store.inspect(name).ifPresent(this::classify);
     } catch (IOException e) {
       String words = "cannot be looked at: " + Reason.of(e);
       items.add(new Item(name, Outcome.FAILED, Optional.empty(), DiskState.UNKNOWN, 0, words));
     }
   }
 
-  private void survey(StoreEntry entry) {
+  private void classify(StoreEntry entry) {
     Optional<String> disk = disks.of(entry.name(), entry.notedDisk());
     Surveyed found = new Surveyed(entry, disk, KnownDisks.state(disk));
     switch (entry.content()) {
@@ -112,6 +128,8 @@ public final class Cleaner {
     boolean owned = lease.entry().owned();
     if (isYounger(lease, options.olderThan())) {
       tell(lease, owned ? Outcome.IN_USE : Outcome.RECENT, "last written " + age(lease));
+    } else if (reserved.contains(lease.name())) {
+      tell(lease, owned ? Outcome.IN_USE : Outcome.KEPT, "its guest has high availability");
     } else if (options.onlyGone() && lease.state() != DiskState.GONE) {
       tell(lease, Outcome.KEPT, "nobody need use it, but its disk may exist");
     } else if (options.dryRun() && owned) {

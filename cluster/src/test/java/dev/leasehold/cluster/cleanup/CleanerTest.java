@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -136,6 +137,18 @@ class CleanerTest {
           assertThat(LeaderRecord.decode(block.bytes(), 0).isCleared()).isTrue();
         }
       }
+    }
+  }
+
+  @Test
+  void aLeaseThatAFailoverNeedsIsKept() throws Exception {
+    try (LeaseDir dir = new LeaseDir()) {
+      String needed = LeaseDir.lease("/srv/crashed");
+      dir.makeFree(needed);
+      dir.makeFree(LeaseDir.lease("/srv/stopped"));
+      Cleaner cleaner = dir.cleaner(CleanupOptions.ALL, KnownDisks.of(List.of()));
+      assertThat(cleaner.survey(() -> Set.of(needed))).isOne();
+      assertThat(outcomes(cleaner.report())).containsOnly(Map.entry(needed, Outcome.KEPT));
     }
   }
 

@@ -59,16 +59,24 @@ public final class GuestArchive {
     try (ZipOutputStream out = new ZipOutputStream(bytes)) {
       out.setLevel(Deflater.BEST_SPEED);
       for (Map.Entry<String, InputStream> part : new TreeMap<>(parts).entrySet()) {
-        ZipEntry entry = new ZipEntry(part.getKey());
-        entry.setTimeLocal(LocalDateTime.of(2000, 1, 1, 0, 0)); // Equal parts give equal bytes.
-        out.putNextEntry(entry);
+        out.putNextEntry(entry(part.getKey()));
         copy(part.getValue(), out, MOST_PART_BYTES, () -> bytes.size() > MOST_BYTES);
       }
     }
-    if (bytes.size() > MOST_BYTES) {
+    return limited(bytes);
+  }
+
+  private static ZipEntry entry(String name) {
+    ZipEntry entry = new ZipEntry(name);
+    entry.setTimeLocal(LocalDateTime.of(2000, 1, 1, 0, 0)); // Equal parts give equal bytes.
+    return entry;
+  }
+
+  private static GuestArchive limited(ByteArrayOutputStream zip) throws IOException {
+    if (zip.size() > MOST_BYTES) {
       throw tooLong();
     }
-    return new GuestArchive(bytes.toByteArray());
+    return new GuestArchive(zip.toByteArray());
   }
 
   /**
@@ -109,6 +117,24 @@ public final class GuestArchive {
       xml(part).ifPresent(xml -> parts.put(part, new ByteArrayInputStream(xml)));
     }
     return of(parts);
+  }
+
+  /** Returns this archive with another persistent definition. */
+  GuestArchive withDefinition(byte[] xml) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (ZipInputStream in = new ZipInputStream(new ByteArrayInputStream(zip));
+        ZipOutputStream out = new ZipOutputStream(bytes)) {
+      out.setLevel(Deflater.BEST_SPEED);
+      out.putNextEntry(entry(DEFINED));
+      out.write(xml);
+      for (ZipEntry part = in.getNextEntry(); part != null; part = in.getNextEntry()) {
+        if (!part.getName().equals(DEFINED)) {
+          out.putNextEntry(entry(part.getName()));
+          copy(in, out, MOST_PART_BYTES, () -> bytes.size() > MOST_BYTES);
+        }
+      }
+    }
+    return limited(bytes);
   }
 
   /** Writes a part of at most {@code most} bytes to a stream; false if the archive lacks it. */

@@ -255,6 +255,37 @@ public record GuestRecord(
     return new GuestRecord(unfit, run, leases, restarts, tried, starter);
   }
 
+  /**
+   * This record after an administrator has changed the definition of the guest while it was shut
+   * off. It keeps the leases of the disks that the guest still has.
+   *
+   * @param withOtherDisks the new definition, if the change concerns its disks
+   */
+  GuestRecord edited(Definition definition, Optional<Domain> withOtherDisks) {
+    List<String> disks = withOtherDisks.map(GuestFiles::disksIn).orElse(guest.disks());
+    Traits edited =
+        new Traits(
+            guest.uuid(),
+            guest.name(),
+            guest.wanted(),
+            definition,
+            guest.memory(),
+            disks,
+            withOtherDisks.map(Domain::networkDisks).orElse(guest.network()),
+            withOtherDisks.map(GuestFiles::belowIn).orElse(guest.below()),
+            leftFor(disks),
+            guest.identities(),
+            guest.paths(),
+            guest.bound(),
+            guest.unfit(),
+            guest.digest());
+    List<RecordedLease> remaining =
+        leases.stream()
+            .filter(it -> withOtherDisks.isEmpty() || disks.contains(it.disk()))
+            .toList();
+    return new GuestRecord(edited, run, remaining, restarts, tried, starter);
+  }
+
   /** A record that names no host and no disks: no host starts the guest, and none refuses it. */
   public GuestRecord forgotten() {
     List<String> none = List.of();
@@ -315,6 +346,12 @@ public record GuestRecord(
    * @param domain the definition on this host
    */
   public Optional<String> refusal(String name, Domain domain) {
+    return refusal(
+        name, domain, GuestFiles.changed(GuestFiles.defined(name)).filter(_ -> isCalled(name)));
+  }
+
+  /** Like {@link #refusal(String, Domain)}, for a definition that was written at the given time. */
+  Optional<String> refusal(String name, Domain domain, Optional<Instant> written) {
     List<String> disks = GuestFiles.disksIn(domain);
     List<String> leased = leases.stream().map(RecordedLease::disk).toList();
     List<String> coming =
@@ -338,7 +375,7 @@ public record GuestRecord(
                     .filter(disk -> !coming.contains(disk))
                     .toList(),
                 GuestFiles.belowIn(domain),
-                GuestFiles.changed(GuestFiles.defined(name)).filter(_ -> isCalled(name)))
+                written)
             .stream()
             .filter(disk -> guest.network().contains(disk) || mayExist(disk))
             .toList();
@@ -393,8 +430,18 @@ public record GuestRecord(
             && (isOnOlder
                 || others.stream()
                     .anyMatch(disk -> guest.below().contains(disk) || guest.former().contains(disk))
-                || edited.filter(run.noted()::isAfter).isPresent());
+                || edited.filter(this::predatesHistory).isPresent());
     return had.stream().filter(disk -> isOlder && !disks.contains(disk)).toList();
+  }
+
+  /**
+   * Whether a definition may be older than what this record remembers of the guest's disks. One
+   * that has the last change of the hardware is not, as after {@code attach-disk --config}.
+   */
+  private boolean predatesHistory(Instant written) {
+    Instant lastEdit = guest.definition().edited();
+    return written.isBefore(run.noted())
+        && (lastEdit.equals(Instant.EPOCH) || written.isBefore(lastEdit));
   }
 
   private static boolean mayExist(String disk) {

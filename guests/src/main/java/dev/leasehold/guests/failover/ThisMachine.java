@@ -2,6 +2,7 @@
 package dev.leasehold.guests.failover;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
@@ -11,11 +12,15 @@ import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 
 /**
@@ -26,6 +31,7 @@ import java.util.UUID;
  */
 public record ThisMachine(String id, String name) {
   private static final RecordKind KIND = new RecordKind("machine", 1);
+  private static final String DIRECTORY = "failover";
   private static final String RECORD = "machine";
 
   /** For this long after its start, a guest is expected to allocate the rest of its memory. */
@@ -33,29 +39,53 @@ public record ThisMachine(String id, String name) {
 
   /**
    * Identifies this host by a random number, because host ids and names may change hands. The name
-   * counts too, because cloned hosts have the same state directory.
+   * counts too, because cloned hosts have the same state directory. A host that was renamed keeps
+   * its id if it still has one of its network cards, which a clone does not.
    *
    * @param state the state directory, where the number is kept from the first call on
+   * @param networkCards see {@link HostSystem#networkCards}
    */
-  public static ThisMachine of(Path state, LeaseholdConfig config) throws IOException {
-    String name = config.hostName().orElseGet(HostName::current);
-    String seed = seed(RecordDirectory.readableByAll(state.resolve("failover")));
-    byte[] both = (seed + name).getBytes(StandardCharsets.UTF_8);
-    return new ThisMachine(UUID.nameUUIDFromBytes(both).toString(), name);
+  public static ThisMachine of(Path state, LeaseholdConfig config, Set<String> networkCards)
+      throws IOException {
+    return of(state, config.hostName().orElseGet(HostName::current), networkCards);
   }
 
-  private static String seed(Records records) throws IOException {
+  static ThisMachine of(Path state, String name, Set<String> networkCards) throws IOException {
+    Origin origin =
+        origin(RecordDirectory.readableByAll(state.resolve(DIRECTORY)), name, networkCards);
+    boolean isSameHardware = !Collections.disjoint(origin.networkCards(), networkCards);
+    String both = origin.seed() + (isSameHardware ? origin.name() : name);
+    return new ThisMachine(
+        UUID.nameUUIDFromBytes(both.getBytes(StandardCharsets.UTF_8)).toString(), name);
+  }
+
+  /** Whether this host has ever been given an id, and so may be named in the records of guests. */
+  public static boolean hasId(Path state) {
+    return Files.exists(state.resolve(DIRECTORY).resolve(RECORD));
+  }
+
+  /** The random number, with the name and the network cards of the host that has chosen it. */
+  private record Origin(String seed, String name, List<String> networkCards) {}
+
+  private static Origin origin(Records records, String name, Set<String> networkCards)
+      throws IOException {
+    String seed = UUID.randomUUID().toString();
     try {
       Optional<Fields> kept = records.read(RECORD, KIND);
       if (kept.isPresent()) {
-        return kept.get().text("seed");
+        seed = kept.get().text("seed");
+        Optional<String> firstName = kept.get().find("name");
+        if (firstName.isPresent()) {
+          return new Origin(seed, firstName.get(), kept.get().all("network_card"));
+        }
       }
     } catch (DamagedRecordException e) {
       // The number is lost, so this host counts as a new one.
     }
-    String seed = UUID.randomUUID().toString();
-    records.replace(RECORD, KIND.encode(new Fields().put("seed", seed)));
-    return seed;
+    List<String> cards = List.copyOf(networkCards);
+    Fields fields = new Fields().put("seed", seed).put("name", name).putAll("network_card", cards);
+    records.replace(RECORD, KIND.encode(fields));
+    return new Origin(seed, name, cards);
   }
 
   /** Returns the free memory in MiB, less what recently started guests will still allocate. */

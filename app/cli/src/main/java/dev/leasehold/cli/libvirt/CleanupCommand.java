@@ -96,7 +96,9 @@ public final class CleanupCommand implements Command {
             && LocalHost.ask(store).storage() != DaemonInquiry.Answering.SOON) {
           throw new Failure(ExitCode.IO_ERROR, "its storage does not answer");
         }
-        report = new CleanupRun(files, store.address(), options, ioTimeout, terminal).run();
+        report =
+            new CleanupRun(files, store.address(), options, ioTimeout, terminal)
+                .run(primary.path());
       } catch (Failure e) {
         if (store.equals(primary)) {
           throw e;

@@ -12,19 +12,27 @@ import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Faults;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.function.IntConsumer;
+import java.util.stream.Collectors;
 
 /** The cleanup of one store, with its progress on the terminal. */
 final class CleanupRun {
@@ -66,9 +74,14 @@ final class CleanupRun {
             Clock.systemUTC());
   }
 
-  CleanupReport run() throws Failure {
+  /**
+   * Removes the unused leases of this store.
+   *
+   * @param primaryStore the path of the cluster's primary store, which has the records of guests
+   */
+  CleanupReport run(String primaryStore) throws Failure {
     try {
-      int candidates = cleaner.survey();
+      int candidates = cleaner.survey(() -> leasesForFailover(primaryStore));
       if (candidates > 0) {
         remove(done -> terminal.progress("cleanup: " + done + " of " + candidates + " leases"));
       }
@@ -77,6 +90,25 @@ final class CleanupRun {
       throw Faults.of(e);
     } finally {
       terminal.endProgress();
+    }
+  }
+
+  /** The leases of the guests that run with high availability, or that wait for a restart. */
+  private Set<String> leasesForFailover(String primaryStore) {
+    try {
+      return GuestStore.of(HostPorts.system(), StateDirectory.path(), primaryStore)
+          .records()
+          .stream()
+          .filter(GuestRecord::wantsFailover)
+          .flatMap(guest -> guest.leases().stream())
+          .map(GuestRecord.RecordedLease::name)
+          .collect(Collectors.toSet());
+    } catch (IOException e) {
+      terminal.say(
+          "the records of guests cannot be read, so this cleanup may cancel the failover of a guest"
+              + " that is down now: "
+              + Reason.of(e));
+      return Set.of();
     }
   }
 

@@ -88,7 +88,8 @@ public final class DrainCommand implements Command {
               + "Name the host that is to get the guests: leasehold drain --to HOST");
     }
     try {
-      ThisMachine machine = ThisMachine.of(StateDirectory.path(), config);
+      ThisMachine machine =
+          ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards());
       if (target.filter(machine.name()::equalsIgnoreCase).isPresent()) {
         throw new UsageException("--to names this host; name another one");
       }

@@ -162,7 +162,8 @@ public final class GuestsCommand implements Command {
       store.change(
           name.isPresent()
               ? one(name, guests).uuid().toString()
-              : ThisMachine.of(StateDirectory.path(), config).id(),
+              : ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards())
+                  .id(),
           // The epoch is in the past by the clock of every host.
           policy -> policy.withPause(until.equals(now) ? Instant.EPOCH : until));
       String whose =
@@ -194,7 +195,8 @@ public final class GuestsCommand implements Command {
 
   /**
    * Returns the definition that a guest ran with, or its persistent definition if only that has the
-   * newest hardware, as after {@code virsh setmaxmem --config}.
+   * newest hardware or disks, as after {@code virsh setmaxmem --config} or a snapshot of a guest
+   * that is shut off.
    */
   private static String newestXml(GuestStore.Kept kept) throws IOException {
     Definition definition = kept.record().guest().definition();
@@ -204,7 +206,19 @@ public final class GuestsCommand implements Command {
         definition.edited().isAfter(Instant.EPOCH)
             && Hardware.of(defined).equals(definition.hardware())
             && !Hardware.of(running).equals(definition.hardware());
-    return isEditPending ? defined : running;
+    List<String> disks = kept.record().guest().disks();
+    boolean hasNewerDisks =
+        kept.record().run().end() == GuestRecord.End.ON_PURPOSE
+            && !defined.isEmpty()
+            && disksIn(defined).equals(disks)
+            && !disksIn(running).equals(disks);
+    return isEditPending || hasNewerDisks ? defined : running;
+  }
+
+  private static List<String> disksIn(String xml) {
+    return GuestFiles.parse(xml.getBytes(StandardCharsets.UTF_8))
+        .map(GuestFiles::disksIn)
+        .orElse(List.of());
   }
 
   private static String text(Optional<byte[]> xml) {

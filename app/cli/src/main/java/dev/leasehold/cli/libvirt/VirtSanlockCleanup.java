@@ -37,7 +37,7 @@ public final class VirtSanlockCleanup {
     LeaseholdConfig config = files.config();
     CleanupReport report =
         new CleanupRun(files, config.primary(), CleanupOptions.ALL, config.ioTimeout(), terminal)
-            .run();
+            .run(config.diskLeaseDir());
     if (!args.contains("-q")) {
       // Leftovers of interrupted creations are not listed: the original sees only leases.
       report.items().stream()

@@ -85,6 +85,7 @@ public final class FailoverService implements Service {
   private final DaemonContext context;
   private final LeaseManager manager;
   private final LeaseholdConfig config;
+  private final HostSystem host;
   private final GuestStore store;
   private final Records hostRecords;
   private final StoreLives lives;
@@ -104,7 +105,7 @@ public final class FailoverService implements Service {
     this.manager = context.manager();
     this.config = config;
     Path state = context.environment().stateDirectory();
-    HostSystem host = new LinuxHost(context.ports().storage(), context.clock(), state);
+    this.host = new LinuxHost(context.ports().storage(), context.clock(), state);
     LeaseStore primary = LeaseStore.at(host, config.primary());
     this.lives =
         new StoreLives(
@@ -142,7 +143,7 @@ public final class FailoverService implements Service {
   public void start() {
     try {
       Path state = context.environment().stateDirectory();
-      ThisMachine machine = ThisMachine.of(state, config);
+      ThisMachine machine = ThisMachine.of(state, config, host.networkCards());
       Path own = Files.createDirectories(state.resolve("guests"));
       Files.setPosixFilePermissions(own, PosixFilePermissions.fromString("rwx------"));
       AtWork begun = new AtWork(machine, own);
@@ -282,6 +283,7 @@ public final class FailoverService implements Service {
 
     private Optional<ClusterKeyException> keyFault = Optional.empty();
     private Optional<Long> surveyedAt = Optional.empty();
+    private Optional<Long> editsReadAt = Optional.empty();
     private Optional<Long> keysReadAt = Optional.empty();
     private Verdicts offeredVerdicts = Verdicts.NONE;
     private volatile List<String> offeredKeys = List.of();
@@ -353,6 +355,10 @@ public final class FailoverService implements Service {
         markForAutostart();
         if (keyFault.isPresent()) {
           throw keyFault.get();
+        }
+        if (isDue(editsReadAt, SURVEY)) {
+          editsReadAt = Optional.of(nanos());
+          keeper.recordEdits();
         }
         if ((!keys.equals(offeredKeys) || isDue(offered, OFFER)) && !retired) {
           offer(me.get());

@@ -28,6 +28,7 @@ import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.OfflineEdit;
 import dev.leasehold.guests.failover.PathLinks;
 import dev.leasehold.guests.failover.QemuLog;
 import dev.leasehold.guests.failover.Restarter;
@@ -129,6 +130,9 @@ final class GuestKeeper implements DiskLeases.Witness {
    * The last comparison of each guest. Only the thread that calls {@link #follow} uses this map.
    */
   private final Map<UUID, Followed> followed = new HashMap<>();
+
+  /** The versions of the record and the definition that {@link #recordEdits} has compared last. */
+  private final Map<UUID, List<Object>> comparedEdits = new HashMap<>();
 
   /**
    * The state of a guest when {@link #follow} last compared it with its record.
@@ -477,6 +481,47 @@ final class GuestKeeper implements DiskLeases.Witness {
             .debug("the end of " + record.guest().name() + " is not recorded: " + Reason.of(e));
       }
     }
+  }
+
+  /**
+   * Records the changes that were made to guests which have ended on this host and are shut off.
+   * The thread that calls {@link #follow} calls this every few seconds.
+   */
+  void recordEdits() throws IOException {
+    Map<UUID, List<Object>> before = Map.copyOf(comparedEdits);
+    comparedEdits.clear();
+    for (GuestRecord record : store.records()) {
+      if (!OfflineEdit.counts(record, machine.id())) {
+        continue;
+      }
+      String name = record.guest().name();
+      List<Object> version =
+          List.of(record, GuestFiles.changed(GuestFiles.defined(name)), GuestFiles.isMarked(name));
+      try {
+        if (version.equals(before.get(record.uuid())) || recordEdit(record)) {
+          comparedEdits.put(record.uuid(), version);
+        }
+      } catch (IOException | RuntimeException e) {
+        // The next call tries again, and one guest must not hold up the others.
+        context.log().debug("the definition of " + name + " is not recorded: " + Reason.of(e));
+      }
+    }
+  }
+
+  /** Returns false if the definition could not be compared, because the guest is being started. */
+  private boolean recordEdit(GuestRecord record) throws IOException {
+    String name = record.guest().name();
+    if (GuestFiles.of(name).isPresent()) {
+      return false;
+    }
+    Optional<OfflineEdit> edit = OfflineEdit.read(name);
+    Optional<GuestStore.Kept> kept =
+        store.kept(record.uuid()).filter(it -> it.record().equals(record));
+    if (edit.isEmpty() || kept.isEmpty()) {
+      return true;
+    }
+    Optional<GuestStore.Kept> edited = edit.get().applyTo(kept.get());
+    return edited.isEmpty() || replace(record, edited.get().record(), _ -> edited.get().archive());
   }
 
   private void tellOfCrash(GuestRecord record) {

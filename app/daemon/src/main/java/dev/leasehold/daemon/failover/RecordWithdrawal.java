@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.store.DaemonsClaim;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.Service;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.HostLives;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Replaces the {@link FailoverService} on a host on which high availability has been turned off.
+ * The guests that still run here have records which nobody keeps up to date any more. This service
+ * {@linkplain GuestStore#withdraw withdraws} them, so that no other host restarts a guest with the
+ * disks that it had back then. Thread-safe.
+ */
+public final class RecordWithdrawal implements Service {
+  private static final Duration WHILE_JOINING = Duration.ofSeconds(1);
+  private static final Duration AFTER_FAULT = Duration.ofSeconds(20);
+
+  private final DaemonContext context;
+  private final LeaseholdConfig config;
+  private volatile boolean closed;
+
+  /** Creates the service for a configuration without {@code restart_guests}. */
+  public RecordWithdrawal(DaemonContext context, LeaseholdConfig config) {
+    this.context = context;
+    this.config = config;
+  }
+
+  @Override
+  public String name() {
+    return "withdrawal from failover";
+  }
+
+  @Override
+  public void start() {
+    // This is a platform thread, because file calls would block the carrier of a virtual one.
+    Threads.start("leasehold-withdrawal", this::withdrawOnceJoined);
+  }
+
+  private void withdrawOnceJoined() {
+    Path state = context.environment().stateDirectory();
+    HostSystem host = new LinuxHost(context.ports().storage(), context.clock(), state);
+    HostLives lives =
+        new HostLives(context.manager(), context.clock(), config.primary(), config.ioTimeout());
+    GuestStore store =
+        GuestStore.of(
+            host, state, config.diskLeaseDir(), () -> new DaemonsClaim(context.manager(), host));
+    while (!closed) {
+      if (lives.member().isEmpty()) {
+        context.tasks().sleep(WHILE_JOINING);
+        continue;
+      }
+      try {
+        for (GuestFiles guest : runningGuests()) {
+          store.withdraw(guest.uuid());
+        }
+        return;
+      } catch (IOException e) {
+        context
+            .log()
+            .warn(
+                ("high availability is off on this host, but its guests cannot be withdrawn from"
+                        + " failover in %s: %s; check the storage")
+                    .formatted(config.diskLeaseDir(), Reason.of(e)));
+        context.tasks().sleep(AFTER_FAULT);
+      }
+    }
+  }
+
+  /** A guest that is only starting or arriving may still belong to another host. */
+  private static List<GuestFiles> runningGuests() {
+    return LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS).stream()
+        .flatMap(name -> GuestFiles.of(name).stream())
+        .filter(guest -> !guest.status().isStarting())
+        .toList();
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+  }
+}
