@@ -3,9 +3,12 @@ package dev.leasehold.guests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainDisk;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -66,5 +69,28 @@ class GuestDisksTest {
                 new DomainDisk(
                     "/srv/images/a.qcow2", DomainDisk.Access.EXCLUSIVE, List.of(), List.of())));
     assertThat(GuestDisks.in(List.of(guests))).contains("/srv/images/a.qcow2");
+  }
+
+  @Test
+  void aPoolThatWasActiveAtBootIsKnownUntilItIsRedefined() throws Exception {
+    Instant boot = Instant.parse("2026-05-03T10:00:00Z");
+    Path active = Files.createDirectories(dir.resolve("run/libvirt/storage"));
+    Files.setLastModifiedTime(Files.createFile(active.resolve("autostarted")), FileTime.from(boot));
+    Path pool = Files.createDirectories(dir.resolve("etc/libvirt/storage")).resolve("images.xml");
+    Files.writeString(pool, "<pool type='dir'><target><path>/srv/images</path></target></pool>");
+    String xml =
+        "<domain><uuid>00000000-0000-4000-8000-000000000001</uuid><devices>"
+            + "<disk type='volume' device='disk'><source pool='images' volume='a.qcow2'/></disk>"
+            + "</devices></domain>";
+    Path running = active.resolveSibling("qemu");
+
+    Files.setLastModifiedTime(pool, FileTime.from(boot.minusSeconds(1)));
+    assertThat(Domain.parse(xml, running).orElseThrow().disks())
+        .extracting(DomainDisk::path)
+        .containsExactly("/srv/images/a.qcow2");
+
+    Files.setLastModifiedTime(pool, FileTime.from(boot.plusSeconds(1)));
+    assertThat(Domain.parse(xml, running).orElseThrow().unresolvedVolumes())
+        .containsExactly("images/a.qcow2");
   }
 }

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.domain;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -88,8 +91,26 @@ record DiskSources(Path pools) {
   private Optional<XmlElement> pool(XmlElement source) {
     return Optional.of(source.attribute("pool"))
         .filter(name -> !name.isEmpty())
-        .flatMap(name -> LibvirtFiles.read(pools, name))
+        .flatMap(name -> LibvirtFiles.read(pools, name).or(() -> definitionAtBoot(name)))
         .flatMap(XmlElement::parse)
         .map(root -> root.first("pool").orElse(root));
+  }
+
+  /**
+   * The persistent definition of a pool, if it is unchanged since libvirt first ran in this boot.
+   * libvirt keeps no state file for a pool that it has found active then
+   * (docs/spec/libvirt-lockd.md). A later definition may name another path than the active pool
+   * has.
+   */
+  private Optional<String> definitionAtBoot(String name) {
+    Instant booted;
+    try {
+      booted = Files.getLastModifiedTime(pools.resolve("autostarted")).toInstant();
+    } catch (IOException e) {
+      return Optional.empty(); // This is not the directory of the active pools.
+    }
+    Path definitions = pools.resolve("../../../etc/libvirt/storage").normalize();
+    return LibvirtFiles.read(definitions, name)
+        .filter(_ -> LibvirtFiles.written(definitions, name).filter(booted::isAfter).isPresent());
   }
 }

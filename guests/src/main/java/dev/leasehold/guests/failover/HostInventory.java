@@ -82,7 +82,9 @@ public final class HostInventory {
               "set it there: virsh secret-set-value");
       case POOL ->
           unless(
-              has(root.resolve("run/libvirt/storage"), name),
+              // libvirt keeps no state file for a pool that it has found active at boot.
+              has(root.resolve("run/libvirt/storage"), name)
+                  || has(root.resolve("etc/libvirt/storage/autostart"), name),
               "storage pool " + name + " is not active",
               "define and start it there, with autostart");
       case PROGRAM ->

@@ -131,6 +131,8 @@ class StartCheckTest {
   void poolsProgramsFilesPortsAndProcessorsAreLookedFor() throws IOException {
     assertThat(device("<disk type='volume'><source pool='p' volume='v'/></disk>"))
         .isEqualTo("storage pool p is not active");
+    write("etc/libvirt/storage/autostart/p.xml", "<pool/>");
+    assertThat(device("<disk type='volume'><source pool='p' volume='v'/></disk>")).isEmpty();
     assertThat(device("<tpm><backend type='emulator'/></tpm>")).contains("swtpm");
     assertThat(cause("<os><loader>" + root + "/OVMF.fd</loader></os>"))
         .endsWith("OVMF.fd is missing");
