@@ -3,7 +3,7 @@
 \* whoever is cut off stops its holders, at the latest by its watchdog; the other one waits until that
 \* must have happened. Writes may land at any time after they were sent, also when their sender has
 \* long given up or was reset. The second machine has a longer io timeout than the first.
-\* docs/tla.md maps the actions to the code.
+\* docs/internals/tla.md maps the actions to the code.
 EXTENDS Naturals
 
 CONSTANTS

@@ -1,7 +1,7 @@
 ---------------------------- MODULE PaxosLease ----------------------------
 \* The lease of one resource on one disk (docs/spec/algorithms.md 3): Disk Paxos decides each version's
 \* owner, one version after the other. Writes may be given up and land later, or never; machines may
-\* fail at any moment. That a dead owner is known to be dead is the subject of DeltaLease. docs/tla.md
+\* fail at any moment. That a dead owner is known to be dead is the subject of DeltaLease. docs/internals/tla.md
 \* maps the actions to the code.
 EXTENDS Naturals
 

@@ -1,7 +1,7 @@
 --------------------------- MODULE SeveralStores ---------------------------
 (***************************************************************************)
 (* When a guest counts as lost in a cluster with several lease stores      *)
-(* (docs/stores.md, "High availability").                                  *)
+(* (docs/guide/stores.md, "High availability").                                  *)
 (*                                                                         *)
 (* Two hosts, the primary store "P", which also has the guest's record,    *)
 (* and the additional store "A". One guest has two disks, whose            *)

@@ -1,5 +1,5 @@
 --------------------------- MODULE StorageOutage ---------------------------
-\* A host keeps its leases through an outage of the storage (docs/outage-design.md). The model has
+\* A host keeps its leases through an outage of the storage (docs/internals/outage-design.md). The model has
 \* one OWNER of a lease, and one OBSERVER, which is a host id that wants the lease. The owner's
 \* record states a short time and a long time, and either names the observer as a witness or not.
 \* A witness may take the lease after the short time, unless it has promised not to. Anybody may
@@ -8,7 +8,7 @@
 \* The storage may stop answering at any moment, because no step is ever obliged to happen. Writes
 \* land late, messages are lost, delayed and repeated, daemons restart, the observer's host id
 \* changes hands, and the owner's clock is slow. All times count down, so there is no last step.
-\* docs/tla.md maps the actions to the code.
+\* docs/internals/tla.md maps the actions to the code.
 EXTENDS Integers
 
 CONSTANTS

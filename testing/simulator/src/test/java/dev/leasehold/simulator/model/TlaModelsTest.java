@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "a73cae1cb7b72b8842ba91cc4fd7930723e3be9c2fa4601a63acc5052929e761";
+      "a40a58ae25f7760d9cbf8cd053d1c774f32f21767ae27ddca347d3f53fa72407";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {
