@@ -46,7 +46,8 @@ import java.util.List;
 public final class Main {
   /** The purpose of Leasehold in one sentence, for help and man pages. */
   public static final String PURPOSE =
-      "High availability (HA) and disk locking for KVM guests under libvirt.";
+      "Keeps two processes, on one host or on many, off one disk: holds a lease on shared storage"
+          + " for every disk while a command runs.";
 
   private Main() {}
 
@@ -112,7 +113,7 @@ public final class Main {
     String names = String.join(", ", known);
     if (args.isEmpty()) {
       throw new UsageException(
-          "a command is missing. Give one of " + names + "; \"leasehold --help\" explains them");
+          "which command? One of " + names + "; \"leasehold --help\" explains them");
     }
     checkEncoding(args);
     String name = args.getFirst();
@@ -154,8 +155,8 @@ public final class Main {
     for (String arg : args) {
       if (arg.indexOf('\uFFFD') >= 0) {
         throw new UsageException(
-            ("the argument \"%s\" is not valid %s text; start leasehold with LC_ALL=C.UTF-8, or"
-                    + " give the disk a name in UTF-8")
+            ("the argument \"%s\" holds bytes that are no %s text; start leasehold with"
+                    + " LC_ALL=C.UTF-8, or give the disk a name in UTF-8")
                 .formatted(arg, System.getProperty("sun.jnu.encoding", "text")));
       }
     }

@@ -59,7 +59,7 @@ final class UnprotectedGuests {
     told.forEach(
         (pid, name) -> {
           if (!sure.containsKey(pid)) {
-            String words = "guest " + name + " no longer runs without leases";
+            String words = "guest " + name + " does not run without leases any more";
             events.guestLeases(EventName.GUEST_PROTECTED, name, words);
           }
         });

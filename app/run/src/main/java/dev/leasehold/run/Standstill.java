@@ -72,7 +72,7 @@ final class Standstill {
       ended = now;
       last =
           Optional.of(
-              "this run was paused from "
+              "this run stood still from "
                   + Clocks.timeOfDay(clock, seen)
                   + " to "
                   + Clocks.timeOfDay(clock, now)

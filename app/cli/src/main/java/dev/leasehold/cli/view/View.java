@@ -123,9 +123,8 @@ final class View implements AutoCloseable {
           ExitCode.IO_ERROR,
           "the storage of "
               + directory.shown()
-              + " does not answer\n"
-              + "Check that storage. \"leasehold status\" shows what this host's daemon knows"
-              + " without it.");
+              + " does not answer\nLook at that storage. What this host's daemon knows without it:"
+              + " leasehold status");
     }
     loadMeanwhile();
     List<LeaseLine> locals =

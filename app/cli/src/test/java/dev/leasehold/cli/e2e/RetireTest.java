@@ -24,7 +24,7 @@ class RetireTest {
           .contains("host two lives");
 
       daemon.signal("KILL");
-      box.lookUntil(out -> out.matches("(?s).*(unresponsive|dead).*"), "hosts", "--lease-dir", dir);
+      box.lookUntil(out -> out.matches("(?s).*(silent|dead).*"), "hosts", "--lease-dir", dir);
       assertThat(box.start("retire", "two", "--yes", "--lease-dir", dir).expect(0).out())
           .contains("the leases of two are free", "Host two is retired");
       assertThat(box.lookUntil(out -> out.contains("cluster of one since"), status))
