@@ -16,7 +16,7 @@ mistakes() {
     says kvm1 "$setup /dev/vg/data" 'holds data' && says kvm1 "$setup /dev/vg/laeses" 'there is no block device' &&
     says kvm1 "$setup /dev/vg" 'there is no block device' &&
     must kvm1 "echo 'disk_lease_dir = \"$dev\"' >> /etc/leasehold/leasehold.conf; systemctl restart leasehold" &&
-    says kvm1 'sleep 3; leasehold status' 'is no lease device' && must kvm1 'systemctl stop leasehold; md5sum -c /tmp/sums'
+    says kvm1 'sleep 3; leasehold status' 'is not a lease device' && must kvm1 'systemctl stop leasehold; md5sum -c /tmp/sums'
 }
 starts() { must kvm1 'virsh start web' & must kvm2 'virsh start db' && wait $! && refused kvm2 web kvm1 && refused kvm1 db kvm2; }
 looks() {

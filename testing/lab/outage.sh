@@ -87,7 +87,7 @@ fast() {
     must kvm2 'virsh start db && sync' && writes_on db &&
     both 'until leasehold status --no-wait | grep "without a promise for 16 s"; do sleep 3; done' && sleep 60 || return
   from=$SECONDS
-  "$L" stop kvm2 && must kvm1 'until leasehold events | grep "guest db runs again"; do sleep 1; done' && echo ": after $((SECONDS - from)) s" &&
+  "$L" stop kvm2 && must kvm1 'until leasehold events | grep "guest db was restarted"; do sleep 1; done' && echo ": after $((SECONDS - from)) s" &&
     boot kvm2 && survivable
 }
 

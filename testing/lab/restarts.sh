@@ -13,7 +13,7 @@ runs() { # HOST GUESTS: waits until just these run there
 }
 told() { must "$1" "until leasehold events | grep -q '$2'; do sleep 5; done"; } # HOST WORDS
 guest() { define "$1" "$2" "$3" "/mnt/share/$2.raw"; } # HOST GUEST NUMBER
-down() { on "$1" "leasehold events | grep -o 'guest $2 runs again.*' | tail -n 1 | sed 's/^/: /'"; } # HOST GUEST
+down() { on "$1" "leasehold events | grep -o 'guest $2 was restarted.*' | tail -n 1 | sed 's/^/: /'"; } # HOST GUEST
 
 begin() {
   guest kvm1 web 1 && guest kvm2 web 1 && guest kvm1 db 2 && guest kvm2 db 2 && guest kvm1 off 3 &&
@@ -27,7 +27,7 @@ begin() {
 }
 dies() {
   "$L" stop kvm1 && runs kvm2 'db web' && must kvm2 'virsh domblklist web | grep web.qcow2 && virsh domstate db --reason | grep booted && sync' &&
-    told kvm2 'guest web runs again' && down kvm2 web
+    told kvm2 'guest web was restarted' && down kvm2 web
 }
 comes_back() {
   must kvm2 'virsh destroy db && sync' && boot kvm1 && must kvm1 'systemctl is-system-running --wait; virsh list && leasehold status | grep "NOT READY"' &&
@@ -38,7 +38,7 @@ all_off() {
 }
 cut_off() {
   sleep 60
-  "$L" mute kvm1 on && runs kvm2 'db web' && must kvm1 '! pgrep -f guest=d[b]' && told kvm2 'guest db runs again' && down kvm2 db
+  "$L" mute kvm1 on && runs kvm2 'db web' && must kvm1 '! pgrep -f guest=d[b]' && told kvm2 'guest db was restarted' && down kvm2 db
 }
 
 bring_key() { must kvm2 "echo '$(on kvm1 'leasehold key export')' | leasehold key import"; } # these hosts have no ssh

@@ -63,7 +63,7 @@ groups:
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: 'host {{ $labels.host }} shows no sign of life in {{ $labels.lockspace }}'
+          summary: 'host {{ $labels.host }} is unresponsive in {{ $labels.lockspace }}'
           runbook: docs/reference/runbook.md, host_silent
       # Until it has joined again, or somebody says that it is off: leasehold fenced HOST.
       - alert: LeaseholdHostDead

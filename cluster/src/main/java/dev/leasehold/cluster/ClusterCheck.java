@@ -62,7 +62,7 @@ public record ClusterCheck(
         if (answers.test(address)) {
           boolean _ = examine(LeaseStore.at(host, address), there, ClusterCheck::examineAbsent);
         } else {
-          there.unsafe(Topic.DIRECTORY, "its storage does not answer", "look at that storage");
+          there.unsafe(Topic.DIRECTORY, "its storage does not answer", "check that storage");
         }
         there.all().forEach(it -> found.add(it.about("additional store " + address.path())));
       }
@@ -109,8 +109,8 @@ public record ClusterCheck(
       case LEADER_VERSION, VERSION_INCOMPAT ->
           "hosts with a later version use it: install that here too. Do not remove or wipe it";
       default ->
-          "look at the storage, and at who may read the lockspace; other hosts may use it, so do"
-              + " not remove it";
+          "check the storage, and who may read the lockspace; other hosts may use it, so do not"
+              + " remove it";
     };
   }
 
@@ -141,7 +141,7 @@ public record ClusterCheck(
     found.warning(
         Topic.LOCKSPACE,
         "there is no lockspace yet in the lease directory",
-        "the first daemon that starts makes it; if other hosts run already, this is not the"
+        "the first daemon that starts creates it; if other hosts run already, this is not the"
             + " directory that they use");
   }
 
@@ -244,8 +244,7 @@ public record ClusterCheck(
         .flatMap(_ -> config.unfenced(others, hostName))
         .ifPresent(
             remedy ->
-                found.warning(
-                    Topic.LOCKSPACE, "fence_command does not switch off every host", remedy));
+                found.warning(Topic.LOCKSPACE, "fence_command cannot fence every host", remedy));
   }
 
   private Finding examineHostId(LockspaceSnapshot lockspace) {
@@ -270,7 +269,7 @@ public record ClusterCheck(
     }
     return Finding.warning(
         Topic.HOST_ID,
-        "host id %s was taken by %s: this host joins only when that one is surely gone"
+        "host id %s was taken by %s: this host joins only when that host is certainly gone"
             .formatted(id, HostNames.shown(other.get()).replaceAll("\\p{Cntrl}", "?")),
         "if that host still exists, give this one another host_id, or \"auto\"");
   }

@@ -30,11 +30,11 @@ public interface ClusterLog {
    * The host keeps trying.
    */
   default void cannotJoin(Name lockspace, String why) {
-    warn(why + "; it is tried again and again");
+    warn(why + "; retrying");
   }
 
   /** Reports that a store was removed from the cluster, and that this host has left it. */
   default void removed(StoreAddress store) {
-    info(store.path() + " is no store of the cluster any more");
+    info(store.path() + " is not a store of the cluster any more");
   }
 }

@@ -349,7 +349,7 @@ final class HostRegistry implements HostPublications {
       }
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
-          "the record of this host cannot be written in %s: %s; look at that storage"
+          "the record of this host cannot be written in %s: %s; check that storage"
               .formatted(store.path(), Reason.of(e)));
     }
   }

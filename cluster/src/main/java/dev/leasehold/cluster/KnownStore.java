@@ -122,7 +122,7 @@ public final class KnownStore {
       requireMounted();
     } else if (!found.map(LockspaceIdentity::id).equals(Optional.of(known.get().identity().id()))) {
       throw stranger(
-          "there is another one now"
+          "a different lockspace is there now"
               + found.map(other -> ", a " + inWords(other, List.of())).orElse(""));
     } else if (isCopy(store)) {
       // Hosts that still use the original would not see the leases in the copy.
@@ -146,7 +146,7 @@ public final class KnownStore {
   private LeaseFailure stranger(String now) {
     Optional<Identified> known = identified();
     String before =
-        known.map(Identified::cluster).orElse("of which no more is known")
+        known.map(Identified::cluster).orElse("no details are known")
             + storageType().map(type -> ", on " + type).orElse("");
     String where =
         store.storageType().map(type -> ", on " + type).orElse(", since the directory is not there")

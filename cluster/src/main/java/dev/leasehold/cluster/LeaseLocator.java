@@ -102,7 +102,7 @@ final class LeaseLocator {
       }
     }
     throw LeaseFailure.unavailable(
-        pathInPrimary(search) + " is made and removed again and again; try again");
+        pathInPrimary(search) + " keeps being created and removed; try again");
   }
 
   private ForwardingRecord read(Search search) throws LeaseFailure {
@@ -178,8 +178,8 @@ final class LeaseLocator {
       // The primary store was restored from a backup, or the forwarding record was removed.
       throw new LeaseFailure(
           LeaseFailure.Kind.BUSY,
-          ("disk %s has two leases, %s and %s. End the guest that has the first, on whatever host;"
-                  + " then: leasehold cleanup --older-than 0")
+          ("disk %s has two leases, %s and %s. End the guest that has the first, on any host; then:"
+                  + " leasehold cleanup --older-than 0")
               .formatted(
                   search.disk(),
                   pathInPrimary(search),

@@ -208,7 +208,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
 
   private LeaseFailure failure(Exception e) {
     return LeaseFailure.unavailable(
-        "%s cannot be read or written: %s; look at that storage, and run this again as root"
+        "%s cannot be read or written: %s; check that storage, and run this again as root"
             .formatted(
                 store.path(), e instanceof LeaseException fault ? fault.detail() : Reason.of(e)));
   }

@@ -120,7 +120,7 @@ public record PrimaryChange(
       }
       if (!sleep.test(POLL)) {
         throw LeaseFailure.unavailable(
-            "it is not known whether another host has its leases in %s: the wait was broken off"
+            "it is not known whether another host has its leases in %s: the wait was interrupted"
                 .formatted(former.store().path()));
       }
     }
@@ -149,7 +149,7 @@ public record PrimaryChange(
         why == ErrorCode.AIO_TIMEOUT || why == ErrorCode.EAGAIN
             ? Optional.of(
                 new LeaseStore.Detachment(
-                    "the storage of " + path + " does not answer", "look at that storage"))
+                    "the storage of " + path + " does not answer", "check that storage"))
             : former.store().detachment();
     if (away.isPresent()) {
       throw LeaseFailure.unavailable(
@@ -236,7 +236,7 @@ public record PrimaryChange(
       records.remove(SUCCESSOR);
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
-          "%s cannot be used: %s; look at that storage. If the record is damaged: %s"
+          "%s cannot be used: %s; check that storage. If the record is damaged: %s"
               .formatted(
                   records.describe(SUCCESSOR), Reason.of(e), records.removalCommand(SUCCESSOR)));
     }

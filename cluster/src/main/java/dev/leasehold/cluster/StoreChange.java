@@ -121,8 +121,8 @@ public record StoreChange(
       if (stores.isEmpty()) {
         throw LeaseFailure.unavailable(
             path
-                + " is no additional store of this cluster; \"leasehold stores\" lists them, after"
-                + " the primary one");
+                + " is not an additional store of this cluster; \"leasehold stores\" lists them,"
+                + " after the primary one");
       }
       for (StoreAddress address : stores) {
         LeaseStore store = LeaseStore.at(host, address);
@@ -134,8 +134,8 @@ public record StoreChange(
       }
     } catch (IOException | StorageException | LeaseException e) {
       throw LeaseFailure.unavailable(
-          ("the removal of %s is not finished: %s; put that right and do it again, or say --gone if"
-                  + " that storage is gone for good")
+          ("the removal of %s is not finished: %s; fix that and do it again, or add --gone if that"
+                  + " storage is gone for good")
               .formatted(path, reason(e)));
     }
   }
@@ -180,7 +180,7 @@ public record StoreChange(
       }
     } catch (IOException | StorageException | LeaseException e) {
       throw LeaseFailure.unavailable(
-          "the removal of %s is not finished: %s; put that right, then: leasehold stores remove %s"
+          "the removal of %s is not finished: %s; fix that, then: leasehold stores remove %s"
               .formatted(address.path(), reason(e), ShellWord.of(address.path())));
     }
   }
@@ -262,7 +262,7 @@ public record StoreChange(
     private LockspaceSnapshot requirePrimary() throws LeaseFailure, LeaseException {
       if (!primary.supports(LeaseStore.Use.FORWARDING) || primary.absence().isPresent()) {
         throw LeaseFailure.unavailable(
-            "the primary store of several must be a directory, and %s is none; is its storage mounted?"
+            "the primary store of several must be a directory, and %s is not a directory; is its storage mounted?"
                 .formatted(primary.path()));
       }
       Optional<LockspaceSnapshot> found =
@@ -367,9 +367,9 @@ public record StoreChange(
       if (!ForwardingRecord.read(primary, lease, TIMEOUT)
           .equals(new ForwardingRecord.To(to.lockspace()))) {
         throw LeaseFailure.unavailable(
-            ("one disk has two leases, %s and %s. End the guest that has the first, on whatever"
-                    + " host; then: leasehold cleanup --older-than 0, and add the store again. If"
-                    + " the first leads to a store that is no more: leasehold stores remove --gone")
+            ("one disk has two leases, %s and %s. End the guest that has the first, on any host;"
+                 + " then: leasehold cleanup --older-than 0, and add the store again. If the first"
+                 + " leads to a store that no longer exists: leasehold stores remove --gone")
                 .formatted(primary.address().leasePath(lease), to.leasePath(lease)));
       }
     }
@@ -604,8 +604,8 @@ public record StoreChange(
     private static void requireNotGivenUp(LockspaceSnapshot found) throws LeaseFailure {
       if (isSealed(found)) {
         throw LeaseFailure.unavailable(
-            ("%s was said to be gone, and guests may have their leases elsewhere. On a host that"
-                    + " has seen that, \"leasehold status\" says what to do")
+            ("%s was removed with --gone, and guests may have their leases elsewhere. On a host"
+                    + " that has seen that, \"leasehold status\" says what to do")
                 .formatted(found.address().path()));
       }
     }

@@ -532,8 +532,8 @@ final class StoreMembership implements AutoCloseable {
         throw LeaseFailure.unavailable(now.obstacle().get().words());
       } else if (!left.isPositive()) {
         throw LeaseFailure.unavailable(
-            ("the lockspace %s is still being joined after %s s (a host id that was not given back"
-                    + " is waited for); try again later%s")
+            ("the lockspace %s is still being joined after %s s (it waits for a host id that was"
+                    + " not released); try again later%s")
                 .formatted(
                     lockspacePath(),
                     limit.toSeconds(),

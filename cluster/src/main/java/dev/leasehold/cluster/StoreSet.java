@@ -221,8 +221,9 @@ final class StoreSet implements AutoCloseable {
   static void requireRoom(long number, int listed, int leaving) throws LeaseFailure {
     if (number > StoreList.MOST_ENTRIES) {
       throw LeaseFailure.unavailable(
-          ("more than %d stores were added since this daemon has started, and it joins no further"
-               + " one. Find out who changes the list of stores, then: systemctl restart leasehold")
+          ("more than %d stores were added since this daemon has started, and it joins no more"
+                  + " stores. Find out who changes the list of stores, then: systemctl restart"
+                  + " leasehold")
               .formatted(StoreList.MOST_ENTRIES));
     }
     if (listed + leaving > MOST_JOINED) {
@@ -281,7 +282,7 @@ final class StoreSet implements AutoCloseable {
       try {
         if ((member.isWell() || member.keepsGuests()) && records.read(question).isPresent()) {
           records.remove(question);
-          services.log().warn(path + " was said to be gone, but this host still uses it");
+          services.log().warn(path + " was removed with --gone, but this host still uses it");
         }
       } catch (IOException e) {
         services
@@ -360,8 +361,8 @@ final class StoreSet implements AutoCloseable {
             .log()
             .warn(
                 store.path()
-                    + " was said to be gone, and other hosts can have its disks: guests that have"
-                    + " leases there are killed");
+                    + " was removed with --gone, and other hosts can have its disks: guests that"
+                    + " have leases there are killed");
       }
     }
   }

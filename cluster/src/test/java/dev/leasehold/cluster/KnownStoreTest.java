@@ -82,10 +82,10 @@ class KnownStoreTest {
         .hasMessageContaining("mount the right storage")
         .hasMessageEndingWith("rm " + note(leases));
     assertThatThrownBy(() -> of(leases).requireSame(Optional.of(OTHER)))
-        .hasMessageContaining("there is another one now, a cluster since 3 May 2026");
+        .hasMessageContaining("a different lockspace is there now, a cluster since 3 May 2026");
     assertThatThrownBy(() -> of(leases).requireSame(Optional.empty()))
         .as("sanlock has made a new one")
-        .hasMessageContaining("there is another one now");
+        .hasMessageContaining("a different lockspace is there now");
     of("/others").requireNew();
     Files.delete(note(leases));
     of(leases).requireNew();

@@ -6,7 +6,7 @@ enum Control {
   PROGRAM(
       "leasehold",
       "Apache-2.0",
-      "lock manager that keeps two virtual machines off one disk",
+      "high availability and disk locking for KVM guests under libvirt",
       """
       Every read-write disk of a guest gets a lease on the shared storage itself,
       held while the guest runs, and safe to take over once the host that held it

@@ -133,7 +133,7 @@ class RestartsRuns {
     host.shutDown();
     host.reboot();
     String log = host.ok("journalctl -u leasehold --cursor-file /root/cursor");
-    assertThat(log).contains("and nobody has leases").doesNotContain("all leases stay");
+    assertThat(log).contains("and nobody has leases").doesNotContain("all leases are kept");
     return log;
   }
 }

@@ -50,45 +50,48 @@ final class DaemonCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of("daemon", "serve leases to other programs until stopped")
+    return CommandSpec.of("daemon", "run the daemon, which holds the leases of this host")
         .described(
             "Runs in the foreground and serves the virtlockd socket, so that libvirt with"
                 + " lock_manager = \"lockd\" in qemu.conf keeps guests off each other's disks, and"
                 + " the sanlock socket, so that libvirt's sanlock plugin, lvmlockd, VDSM and the"
                 + " sanlock command work against it unchanged.",
-            "Guests' leases are as /etc/leasehold/leasehold.conf says, else"
-                + " /etc/libvirt/qemu-sanlock.conf; both may be missing. The lockspace in the lease"
-                + " directory is made and joined by itself (docs/guide/libvirt.md).",
-            "Tells systemd when it is ready. Ends by SIGTERM, SIGINT and SIGHUP, but not while"
-                + " anybody has leases: then it goes on until they are given back, or another"
-                + " daemon is started, which takes over. \"leasehold sanlock client shutdown -f 1\""
+            "It takes its settings from /etc/leasehold/leasehold.conf, and those that are not set"
+                + " there from /etc/libvirt/qemu-sanlock.conf. Both files are optional. The daemon"
+                + " creates and joins the lockspace in the lease directory automatically"
+                + " (docs/guide/libvirt.md).",
+            "The daemon notifies systemd when it is ready. It exits on SIGTERM, SIGINT and SIGHUP,"
+                + " but not while a process has leases: it keeps running until they are released,"
+                + " or until a new daemon takes over. \"leasehold sanlock client shutdown -f 1\""
                 + " kills the processes that have leases.",
-            "Reads /etc/sanlock/sanlock.conf. SANLOCK_RUN_DIR names another run directory, and"
-                + " SANLOCK_PRIVILEGED=0 leaves user and limits as they are"
+            "The daemon also reads /etc/sanlock/sanlock.conf. SANLOCK_RUN_DIR names another run"
+                + " directory, and SANLOCK_PRIVILEGED=0 leaves user and limits as they are"
                 + " (docs/reference/daemon.md).")
         .with(
             Option.value("config", "FILE", "Read this file instead of sanlock.conf."),
             Option.value(
                 "leases", "FILE", "Read this file instead of /etc/leasehold/leasehold.conf."),
             Option.value(
-                "log-level", "LEVEL", "What is logged: error, warning, info or debug; info."),
+                "log-level",
+                "LEVEL",
+                "The log level: error, warning, info or debug. Default: info."),
             Option.value(
                 "metrics-listen",
                 "HOST:PORT",
-                "Serve metrics and the status page there instead of where leasehold.conf says"
-                    + " (docs/reference/metrics.md). Without HOST: the loopback."),
+                "Serve metrics and the status page at this address, overriding metrics_listen"
+                    + " (docs/reference/metrics.md). HOST defaults to the loopback address."),
             Option.flag(
                 "no-watchdog",
-                "Do without wdmd. Nothing resets this host then when leases are lost and their"
-                    + " holders cannot be killed."))
+                "Run without a watchdog. Nothing then resets this host when leases are lost and"
+                    + " their holders cannot be killed."))
         .example(
             "leasehold daemon",
             "Serves /run/libvirt/virtlockd-sock and /run/sanlock/sanlock.sock; needs root.")
         .example(
             "SANLOCK_RUN_DIR=/tmp/lab SANLOCK_PRIVILEGED=0 leasehold daemon --no-watchdog"
                 + " --leases lab.conf",
-            "Serves /tmp/lab/sanlock.sock, to try things out. With virtlockd_socket = \"\" in"
-                + " lab.conf: this host's guests are not its business.");
+            "Serves /tmp/lab/sanlock.sock, to try things out. Set virtlockd_socket = \"\" in"
+                + " lab.conf, so that it leaves this host's guests alone.");
   }
 
   @Override

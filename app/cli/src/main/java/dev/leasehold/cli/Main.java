@@ -46,8 +46,7 @@ import java.util.List;
 public final class Main {
   /** The purpose of Leasehold in one sentence, for help and man pages. */
   public static final String PURPOSE =
-      "Keeps two processes, on one host or on many, off one disk: holds a lease on shared storage"
-          + " for every disk while a command runs.";
+      "High availability (HA) and disk locking for KVM guests under libvirt.";
 
   private Main() {}
 
@@ -113,7 +112,7 @@ public final class Main {
     String names = String.join(", ", known);
     if (args.isEmpty()) {
       throw new UsageException(
-          "which command? One of " + names + "; \"leasehold --help\" explains them");
+          "a command is missing. Give one of " + names + "; \"leasehold --help\" explains them");
     }
     checkEncoding(args);
     String name = args.getFirst();
@@ -155,8 +154,8 @@ public final class Main {
     for (String arg : args) {
       if (arg.indexOf('\uFFFD') >= 0) {
         throw new UsageException(
-            ("the argument \"%s\" holds bytes that are no %s text; start leasehold with"
-                    + " LC_ALL=C.UTF-8, or give the disk a name in UTF-8")
+            ("the argument \"%s\" is not valid %s text; start leasehold with LC_ALL=C.UTF-8, or"
+                    + " give the disk a name in UTF-8")
                 .formatted(arg, System.getProperty("sun.jnu.encoding", "text")));
       }
     }

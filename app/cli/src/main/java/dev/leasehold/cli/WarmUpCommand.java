@@ -58,7 +58,7 @@ final class WarmUpCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of(NAME, "do once what users do")
+    return CommandSpec.of(NAME, "run the usual commands once")
         .described("For the start-up cache.")
         .taking("FILE");
   }

@@ -72,7 +72,7 @@ class CommandLineTest {
         "run --disk D/a.img --grace 51 -- true|64|expected seconds from 0 to 50",
         "run --disk D/a.img --identity inode -- true|64|expected one of path, canonical",
         "run --disk D/a.img --lease-dir D/none -- true|66|none does not exist",
-        "run --disk D/a.img --lease-dir D/a.img -- true|66|a.img is no directory",
+        "run --disk D/a.img --lease-dir D/a.img -- true|66|a.img is not a directory",
         "run --disk D/a.img -- no-such-command|127|\"no-such-command\" was not found on PATH",
         "run --disk D/a.img -- D/none|127|none does not exist",
         "run --disk D/a.img -- D/a.img|126|a.img may not be executed",
@@ -82,7 +82,7 @@ class CommandLineTest {
         "who a b|64|\"b\" is one argument too many",
         "hosts -- x|64|\"--\" has no meaning here",
         "status --lease-dir D/none|66|none does not exist",
-        "dump D/a.img|65|it is empty, was cut off, or is no lease file",
+        "dump D/a.img|65|it is empty, was cut off, or is not a lease file",
         "dump D/none|66|none: cannot be opened",
         "dump D|66|is a directory",
         "dump --offset 100 D/a.img|64|a multiple of 512",
@@ -112,7 +112,8 @@ class CommandLineTest {
   void nothingAtAll() {
     assertThat(run(List.of())).isEqualTo(64);
     assertThat(err())
-        .contains("which command? One of run, status, who, why, events, hosts, guests, ha,");
+        .contains(
+            "a command is missing. Give one of run, status, who, why, events, hosts, guests, ha,");
   }
 
   @ParameterizedTest
@@ -128,7 +129,7 @@ class CommandLineTest {
         of("/srv/" + "x".repeat(300), "than Linux allows: 4095 bytes, 255 for a name"),
         of("/srv/a\nb", "/srv/a\\nb: the path has a line break or another control character"),
         of("/srv/\u001b[2J", "/srv/\\u001b[2J: the path has a line break or another control"),
-        of("/srv/gr\uFFFDn", "holds bytes that are no"),
+        of("/srv/gr\uFFFDn", "is not valid"),
         of("", "the path is empty"));
   }
 

@@ -41,8 +41,9 @@ public final class Program {
     } catch (RuntimeException | Error e) {
       terminal.say(
           Reason.of(e)
-              + "\nThis is a fault of leasehold itself. Please report it with the output of the"
-              + " same command under LEASEHOLD_DEBUG=1.");
+              + "\n"
+              + "This is a bug in Leasehold. Please report it with the output of the same command"
+              + " under LEASEHOLD_DEBUG=1.");
       debug(e);
       return ExitCode.INTERNAL.number();
     }

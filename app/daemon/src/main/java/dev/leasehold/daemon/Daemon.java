@@ -180,8 +180,8 @@ final class Daemon {
       configuration.keep();
     } catch (IOException e) {
       log.warn(
-          "if somebody makes a mistake in the configuration, the next daemon does not start, though"
-              + " guests need it: "
+          "no copy of the valid configuration was saved, so a mistake in it would keep the next"
+              + " daemon from starting: "
               + WhyNot.words(e));
     }
   }
@@ -257,7 +257,7 @@ final class Daemon {
         ports.tasks().start("looks", () -> watch(restart, known, guests, ports.tasks()));
         ready(manager);
         if (environment.isSubstitute()) {
-          end.begin("was killed and not started again, so this process took its place");
+          end.begin("was killed and not started again, so this process replaced it");
         }
         ended.join();
         awaitCommands(manager, ports.tasks());
@@ -427,8 +427,8 @@ final class Daemon {
       tasks.sleep(NEXT_TRY);
     }
     if (service.exists() && !end.hasBegun()) {
-      troubles.over(CONFIGURATION, "the configuration is right again, and is used");
-      ended.complete(null); // systemd starts the next daemon.
+      troubles.over(CONFIGURATION, "the configuration is valid again, and is used");
+      ended.complete(null); // systemd starts the next daemon
     } else {
       troubles.begin(CONFIGURATION, ProblemKind.CONFIGURATION_PENDING.problem());
     }

@@ -188,7 +188,8 @@ final class DaemonGuard implements LeaseListener {
               new GuardProcess(line, variables, List.of(files.descriptor()), this::changed));
       outageFiles = Optional.of(new OutageFiles(files, warning));
     } catch (IOException e) {
-      warning.accept("nobody looks after the guests if this daemon is killed: " + WhyNot.words(e));
+      warning.accept(
+          "no guard process protects the guests if this daemon is killed: " + WhyNot.words(e));
     }
   }
 

@@ -112,7 +112,7 @@ final class LastingListener implements StreamListener {
         seen = identity(file.path());
         fault = Optional.empty();
         before.close(); // a waiting accept() continues with the new listener
-        warning.accept("somebody has removed " + file.path() + "; it is made again");
+        warning.accept("a process has removed " + file.path() + "; it is created again");
       } catch (IOException e) {
         Optional<String> words =
             Optional.of(file.path() + " does not lead to the daemon: " + e.getMessage());

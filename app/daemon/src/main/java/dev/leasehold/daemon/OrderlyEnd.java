@@ -66,12 +66,12 @@ final class OrderlyEnd {
     if (ServiceJob.now(context.environment().variables()) == ServiceJob.RESTART
         && !isMissing()
         && !mustOutlastOutage()) {
-      context.log().info(signal + "ending, to be started again; all leases stay");
+      context.log().info(signal + "exiting for a restart; all leases are kept");
       context.end().run();
     } else if (!begun) {
       begin("was told to end (signal " + number + ")");
     } else if (number == SIGINT) {
-      context.log().warn(signal + "ending at once, as it was told twice; leases in use stay");
+      context.log().warn(signal + "exiting at once after a second signal; leases in use are kept");
       context.end().run();
     }
   }
@@ -112,7 +112,7 @@ final class OrderlyEnd {
         users = users().or(this::used);
       }
       if (users.isEmpty()) {
-        context.log().info("ending: the daemon " + why + ", and nobody has leases");
+        context.log().info("exiting: the daemon " + why + ", and nobody has leases");
         break;
       }
       if (!users.get().equals(told)) {
@@ -120,7 +120,7 @@ final class OrderlyEnd {
         Problem problem = ending.with(Field.HOLDER, waitsFor(told));
         context.log().warn(ProblemText.sentence(problem));
         troubles.note("end", List.of(problem));
-        service.status("goes on for " + waitsFor(told));
+        service.status("keeps running for " + waitsFor(told));
       }
       ServiceJob job = ServiceJob.now(context.environment().variables());
       if (job == ServiceJob.SHUTDOWN || job == ServiceJob.LAST_OF_SHUTDOWN) {
@@ -128,7 +128,7 @@ final class OrderlyEnd {
       }
       // The snapshot was taken before leaveUnused, so leaveUnused has run after the last release.
       if (isReplaced(job) || shutdown.poll(job, resources, context.clock().bootNanos())) {
-        context.log().info("ending; all leases stay");
+        context.log().info("exiting; all leases are kept");
         break;
       }
       service.extend(MORE_TIME);
@@ -208,10 +208,10 @@ final class OrderlyEnd {
 
   private String waitsFor(String users) {
     return users
-        + ", whose leases nobody else would renew; it ends by itself when they are given back. "
+        + ", whose leases nobody else would renew; it exits when they are released. "
         + (service.exists()
-            ? "To let it run on: systemctl restart leasehold"
-            : "To let it run on, start another daemon, which takes over")
+            ? "To keep it running: systemctl restart leasehold"
+            : "To keep it running, start another daemon, which takes over")
         + "; else shut these guests down, or move them to another host";
   }
 
@@ -224,7 +224,7 @@ final class OrderlyEnd {
     }
     return context.restart().isDecided()
         ? Optional.empty()
-        : Optional.of("guests of the daemon before it");
+        : Optional.of("guests of the previous daemon");
   }
 
   /**

@@ -139,8 +139,8 @@ record OutageReporter(
       return names(
               standing,
               witnesses.stream().filter(it -> !it.promises()).map(OutageView.WitnessView::hostId))
-          + " can reach the storage and wants the disks of this host; look at this host's path to"
-          + " the storage";
+          + " can reach the storage and wants the disks of this host; check this host's path to the"
+          + " storage";
     }
     return socket
         .fault()

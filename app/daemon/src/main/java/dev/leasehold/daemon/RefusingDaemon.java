@@ -89,7 +89,7 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
         ports.tasks().sleep(LOOK);
       }
     } catch (IOException | LeaseException e) {
-      log.warn("nobody can be told that the daemon cannot start: " + WhyNot.words(e));
+      log.warn("clients cannot be told that the daemon cannot start: " + WhyNot.words(e));
     } finally {
       reportServer.ifPresent(ReportServer::close);
     }

@@ -83,7 +83,7 @@ final class ReportServer implements AutoCloseable {
       return Optional.of(server);
     } catch (IOException e) {
       warning.accept(
-          "\"leasehold status\" cannot show problems, because the report socket cannot be made: "
+          "\"leasehold status\" cannot show problems, because the report socket cannot be created: "
               + WhyNot.words(e));
       return Optional.empty();
     }

@@ -91,7 +91,7 @@ final class RunDirectory implements AutoCloseable {
                 + ", process "
                 + other.get().pid()
                 + ", though somebody has removed its files there. Guests may have leases of it:"
-                + " restart that one, which goes on with them (systemctl restart leasehold)");
+                + " restart that daemon, which keeps them (systemctl restart leasehold)");
       }
     }
     FileChannel channel =
@@ -115,7 +115,7 @@ final class RunDirectory implements AutoCloseable {
       // Only after the lock: a running daemon of a former version writes there as another user.
       Optional<String> strange = provide(path);
       if (Files.notExists(file)) {
-        throw new IOException(path + " was somebody else's until now: start the daemon again");
+        throw new IOException(path + " belonged to another user until now: start the daemon again");
       }
       writePid(channel, file);
       return new RunDirectory(path, channel, strange);
@@ -210,8 +210,8 @@ final class RunDirectory implements AutoCloseable {
     }
     String names = strange.stream().map(file -> "" + file.getFileName()).collect(joining(", "));
     return Optional.of(
-        ("files in %s were not this daemon's, and are not believed: %s; they are in %s now. Find"
-                + " out who has written them, then remove them")
+        ("files in %s were not this daemon's, and are not trusted: %s; they are in %s now. Find out"
+                + " who has written them, then remove them")
             .formatted(path, names, aside));
   }
 
@@ -259,11 +259,15 @@ final class RunDirectory implements AutoCloseable {
       Files.setPosixFilePermissions(path, PosixFilePermissions.fromString("rwxr-xr-x"));
     } catch (FileAlreadyExistsException e) {
       if (!Files.isDirectory(path)) {
-        throw new IOException(path + " is no directory", e);
+        throw new IOException(path + " is not a directory", e);
       }
     } catch (NoSuchFileException e) {
       throw new IOException(
-          "the run directory " + path + " cannot be made: " + path.getParent() + " does not exist",
+          "the run directory "
+              + path
+              + " cannot be created: "
+              + path.getParent()
+              + " does not exist",
           e);
     }
   }

@@ -59,7 +59,7 @@ final class UnprotectedGuests {
     told.forEach(
         (pid, name) -> {
           if (!sure.containsKey(pid)) {
-            String words = "guest " + name + " does not run without leases any more";
+            String words = "guest " + name + " no longer runs without leases";
             events.guestLeases(EventName.GUEST_PROTECTED, name, words);
           }
         });

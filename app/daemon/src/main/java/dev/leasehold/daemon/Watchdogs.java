@@ -70,7 +70,7 @@ final class Watchdogs implements Restart.FormerTests {
           () -> Files.exists(Path.of(path)),
           events::watchdog);
     }
-    log.info("the watchdog device " + path + " is used itself, without wdmd");
+    log.info("the watchdog device " + path + " is used directly, without wdmd");
     return device.get();
   }
 

@@ -34,14 +34,14 @@ class RunDirectoryTest {
   void aMissingParentIsNamed() {
     assertThatThrownBy(() -> lock(dir.resolve("no/run")))
         .hasMessage(
-            "the run directory %s cannot be made: %s does not exist",
+            "the run directory %s cannot be created: %s does not exist",
             dir.resolve("no/run"), dir.resolve("no"));
   }
 
   @Test
   void aFileIsNoDirectory() throws Exception {
     Path file = Files.createFile(dir.resolve("file"));
-    assertThatThrownBy(() -> lock(file)).hasMessage(file + " is no directory");
+    assertThatThrownBy(() -> lock(file)).hasMessage(file + " is not a directory");
   }
 
   @Test

@@ -93,14 +93,14 @@ final class BesideDaemon {
                 ExitCode.IO_ERROR,
                 Printable.line(path)
                     + ": the storage did not answer in time when the lease file was made\n"
-                    + "Look at the storage, then try again.");
+                    + "Check the storage, then try again.");
       }
     } catch (LeaseException e) {
       throw Faults.of("disk " + disk.shown(), e);
     } catch (IOException e) {
       throw new Failure(
           ExitCode.NO_INPUT,
-          "the lockspace in %s cannot be looked at: %s\nCheck that the directory is mounted."
+          "the lockspace in %s cannot be inspected: %s\nCheck that the directory is mounted."
               .formatted(options.directory().shown(), Reason.of(e)),
           e);
     }

@@ -59,7 +59,7 @@ final class DaemonConnection implements KeptConnection, AutoCloseable {
       filled += read;
     }
     if (Header.decode(answer, 0).data() < 0) {
-      throw new IOException("this user may only look there");
+      throw new IOException("this user has read-only access there");
     }
   }
 

@@ -238,7 +238,7 @@ final class DaemonLeases implements RunLeases {
             ExitCode.IO_ERROR,
             "this host's daemon does not answer: "
                 + Printable.line(String.valueOf(e.getMessage()))
-                + "\nLook at its log, or let the run join by itself with --own-engine.",
+                + "\nCheck its log, or let the run join by itself with --own-engine.",
             e);
       }
     }
@@ -290,7 +290,7 @@ final class DaemonLeases implements RunLeases {
     if (culprit.isPresent()) {
       words = culprit.get().sentence(request.described(), clock.wallTime(), ZoneId.systemDefault());
       if (code == ErrorCode.ACQUIRE_OWNED_RETRY) {
-        words += "; that host shows no sign of life, but is not yet known to be dead";
+        words += "; that host is unresponsive, but is not yet known to be dead";
       }
     } else {
       String reason = why.code().map(ErrorCode::sentence).orElse("unknown reason");

@@ -164,8 +164,8 @@ final class EngineLeases implements RunLeases {
     if (!close()) {
       run.announcer()
           .say(
-              "the storage does not answer, so the leases are not given back: they are free for"
-                  + " others when the time for a dead host has passed");
+              "the storage does not answer, so the leases are not released: other hosts can take"
+                  + " them when they have expired");
       return;
     }
     if (last.phase() == Phase.JOINING) {

@@ -74,7 +74,7 @@ final class LossWatch implements LeaseListener {
     announcer.say(
         standstill
             + (atRisk
-                ? "; its leases cannot be renewed at present, and are lost if that goes on"
+                ? "; its leases cannot be renewed at present, and are lost if that continues"
                 : "; its leases are still held"));
   }
 

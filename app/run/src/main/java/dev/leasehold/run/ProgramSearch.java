@@ -54,7 +54,7 @@ final class ProgramSearch {
     if (!isProgram(file)) {
       throw new Failure(
           ExitCode.CANNOT_EXECUTE,
-          "command " + shown + " may not be executed, or is no file; nothing was started");
+          "command " + shown + " may not be executed, or is not a file; nothing was started");
     }
   }
 }

@@ -159,7 +159,7 @@ public final class Reap {
       Wdmd wdmd = new Wdmd(sockets, Wdmd.SOCKET, Timing.DEFAULT.watchdogFire());
       clear(wdmd.inherited(connection, "the test of the run"));
     } catch (IOException | WatchdogException e) {
-      terminal.say("wdmd may reset this host for nothing: " + e.getMessage());
+      terminal.say("wdmd may reset this host needlessly: " + e.getMessage());
     }
   }
 

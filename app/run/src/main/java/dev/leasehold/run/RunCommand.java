@@ -30,9 +30,9 @@ public final class RunCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of("run", "hold leases on disks while a command runs")
+    return CommandSpec.of("run", "lock disks while a command runs")
         .described(
-            "Takes a lease on every disk, runs COMMAND, and gives the leases back when it ends. If"
+            "Takes a lease on every disk, runs COMMAND, and releases the leases when it ends. If"
                 + " somebody else holds one of the leases, nothing is started, and the message says"
                 + " who. The exit code is that of COMMAND; docs/reference/cli.md lists the others.",
             "COMMAND must stay in the foreground. Processes that it leaves behind keep the leases"
@@ -42,9 +42,10 @@ public final class RunCommand implements Command {
             Option.repeated(
                 "disk",
                 "PATH[:shared|:ro]",
-                "A disk that COMMAND uses: alone; with :shared, beside others that share it"
-                    + " knowingly; with :ro, only for reading, which needs no lease. Give it once"
-                    + " for each disk. Other colons are part of the path."),
+                "A disk that COMMAND uses exclusively. With :shared, it is shared with other"
+                    + " commands that also give :shared. With :ro, it is only read, which needs no"
+                    + " lease. Give the option once for each disk. Other colons are part of the"
+                    + " path."),
             Option.repeated(
                 "disk-exact",
                 "PATH",
@@ -52,13 +53,13 @@ public final class RunCommand implements Command {
                     + " :ro."),
             Option.flag(
                 "create",
-                "COMMAND makes the disks that do not exist yet. Without this option they are"
+                "COMMAND creates the disks that do not exist yet. Without this option they are"
                     + " refused, since their names are probably mistyped."),
             LeaseDirectories.OPTION,
             Option.value(
                 "wait",
                 "TIME",
-                "Wait so long for leases that somebody else holds, instead of giving up: seconds,"
+                "Wait this long for leases that somebody else holds, instead of giving up: seconds,"
                     + " or a number with m, h or d, such as 5m."),
             Option.value(
                 "host-id",
@@ -80,25 +81,25 @@ public final class RunCommand implements Command {
             Option.value(
                 "max-hosts",
                 "NUMBER",
-                "For how many host ids a lease that is made new has room, 1 to 2000; each run in"
-                    + " the lease directory has one. Default: 254. Fewer make leases cheaper."),
+                "The number of host ids that a new lease has room for, 1 to 2000. Each run in the"
+                    + " lease directory has a host id. Default: 254. Fewer make leases cheaper."),
             Option.value(
                 "identity",
                 "path|canonical",
-                "With --lease-dir, where a disk's lease goes by the disk's name: accept a disk with"
-                    + " several names, and take the lease of the path as given (path), as libvirt"
-                    + " and sanlock hosts do, or of the path with symbolic links resolved"
+                "With --lease-dir, where a lease is named after the path of its disk: accept a disk"
+                    + " with several names, and take the lease of the path as given (path), as"
+                    + " libvirt and sanlock hosts do, or of the path with symbolic links resolved"
                     + " (canonical). Use the same on all hosts."),
             Option.flag(
                 "no-watchdog",
-                "With --lease-dir: do without wdmd, which resets this host if the leases are lost"
+                "With --lease-dir: run without wdmd, which resets this host if the leases are lost"
                     + " and what COMMAND wrote could still reach a disk."),
             Option.flag(
                 "own-engine",
                 "Join the lease directory by itself, also if this host's daemon (Leasehold's or"
                     + " sanlock's) has joined it and could hold the leases. So does a run with"
                     + " --no-watchdog, --io-timeout or a --host-id."),
-            Option.flag("quiet", "Say nothing but errors."))
+            Option.flag("quiet", "Print only errors."))
         .followedBy("COMMAND [ARG]...")
         .example(
             "leasehold run --disk vm.qcow2 -- qemu-system-x86_64 -drive file=vm.qcow2",

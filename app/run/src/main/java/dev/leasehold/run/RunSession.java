@@ -205,7 +205,8 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
     }
     for (Disk disk : options.disks()) {
       if (disk.file().isEmpty()) {
-        remark("disk " + disk.shown() + " does not exist yet: the command is to make it");
+        remark(
+            "disk " + disk.shown() + " does not exist yet: the command is expected to create it");
       }
     }
   }

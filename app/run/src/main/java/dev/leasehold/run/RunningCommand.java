@@ -82,7 +82,8 @@ final class RunningCommand implements AutoCloseable {
     this.self = processes.self();
     this.kept = kept;
     this.writes = new RunWrites(processes, options.leasedPaths());
-    Runnable onLoss = () -> announcer.say("the guard was killed; another one took its place");
+    Runnable onLoss =
+        () -> announcer.say("the guard was killed; a new guard process has replaced it");
     this.guard = new Guard(mark, record, options, kept, onLoss);
     boolean started = false;
     try {
@@ -288,7 +289,7 @@ final class RunningCommand implements AutoCloseable {
 
   private String words(RunProcesses.Found found) {
     if (found.alive().isEmpty()) {
-      return "it cannot be told whether the command has left processes behind ("
+      return "it is not known whether the command has left processes behind ("
           + found.doubt().orElse("")
           + "): the leases stay held until it can";
     }

@@ -72,7 +72,7 @@ final class Standstill {
       ended = now;
       last =
           Optional.of(
-              "this run stood still from "
+              "this run was paused from "
                   + Clocks.timeOfDay(clock, seen)
                   + " to "
                   + Clocks.timeOfDay(clock, now)

@@ -51,7 +51,7 @@ public final class WaitReport implements AcquireProgress {
             + Printable.line(HostNames.shown(wait.ownerName()))
             + " (host id "
             + wait.leader().ownerId()
-            + "), which shows no sign of life; it counts as dead at "
+            + "), which is unresponsive; it counts as dead at "
             + Clocks.timeOfDay(clock, wait.untilBootNanos()),
         wait.untilBootNanos(),
         calls > CALLS_BEFORE_A_WORD);

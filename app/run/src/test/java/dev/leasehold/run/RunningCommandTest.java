@@ -135,7 +135,7 @@ class RunningCommandTest {
     waiting.join();
     announcer.close();
     assertThat(said.toString(StandardCharsets.UTF_8))
-        .contains("cannot be told whether the command has left processes behind")
+        .contains("is not known whether the command has left processes behind")
         .contains("too many open files");
   }
 

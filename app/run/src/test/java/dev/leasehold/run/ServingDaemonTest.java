@@ -136,7 +136,7 @@ class ServingDaemonTest {
     PrintStream err = new PrintStream(said, true, StandardCharsets.UTF_8);
     assertThat(find().orElseThrow().connect(new Terminal(err, err, false))).isEmpty();
     assertThat(said.toString(StandardCharsets.UTF_8))
-        .contains("this user may only look there")
+        .contains("this user has read-only access there")
         .contains("joins by itself");
   }
 

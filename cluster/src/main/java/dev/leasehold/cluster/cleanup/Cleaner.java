@@ -96,7 +96,7 @@ public final class Cleaner {
     try {
       store.inspect(name).ifPresent(this::classify);
     } catch (IOException e) {
-      String words = "cannot be looked at: " + Reason.of(e);
+      String words = "cannot be inspected: " + Reason.of(e);
       items.add(new Item(name, Outcome.FAILED, Optional.empty(), DiskState.UNKNOWN, 0, words));
     }
   }
@@ -107,8 +107,8 @@ public final class Cleaner {
     switch (entry.content()) {
       case FORWARDING -> {} // A forwarding record stays for as long as the store that it names.
       case LEASE, HALF_REMOVED -> surveyLease(found);
-      case TEMPORARY -> removeLeftover(found, "left of a file that was being made");
-      case UNFINISHED -> removeLeftover(found, "empty: its making was interrupted");
+      case TEMPORARY -> removeLeftover(found, "remains of an incomplete file");
+      case UNFINISHED -> removeLeftover(found, "empty: its creation was interrupted");
       case CLEARED -> {
         if (isYounger(found, CleanupOptions.LEFTOVER_AGE)) {
           tell(found, Outcome.RECENT, "about to be removed by another cleanup");
@@ -120,7 +120,7 @@ public final class Cleaner {
           tell(
               found,
               Outcome.FAILED,
-              "not a lease; look at it with leasehold dump, and remove it if no host uses it");
+              "not a lease; inspect it with leasehold dump, and remove it if no host uses it");
     }
   }
 
@@ -131,7 +131,7 @@ public final class Cleaner {
     } else if (reserved.contains(lease.name())) {
       tell(lease, owned ? Outcome.IN_USE : Outcome.KEPT, "its guest has high availability");
     } else if (options.onlyGone() && lease.state() != DiskState.GONE) {
-      tell(lease, Outcome.KEPT, "nobody need use it, but its disk may exist");
+      tell(lease, Outcome.KEPT, "unused, but its disk may still exist");
     } else if (options.dryRun() && owned) {
       tell(lease, Outcome.IN_USE, "held, as far as its file says");
     } else if (options.dryRun()) {
@@ -201,7 +201,7 @@ public final class Cleaner {
     try {
       if (lease.entry().content() == StoreEntry.Content.HALF_REMOVED
           && !remover.revive(lease.name(), claim)) {
-        tell(lease, Outcome.FAILED, "its slot has another lease; ask leasehold check");
+        tell(lease, Outcome.FAILED, "its slot has another lease; run leasehold check");
         return;
       }
     } catch (LeaseException | StorageException e) {

@@ -112,7 +112,7 @@ final class ConfParser {
 
   private ConfValue list(int depth) throws ConfException {
     if (depth == DEEPEST) {
-      throw fault("lists in lists in lists", "at most " + DEEPEST + " deep");
+      throw fault("lists are nested too deeply", "at most " + DEEPEST + " deep");
     }
     take(OPENING);
     List<ConfValue> values = new ArrayList<>();

@@ -61,7 +61,7 @@ public final class ConfigFiles {
     } catch (ConfException e) {
       found.clear();
       found.putAll(files.found);
-      remarks.add("the cluster's settings do not count on this host: " + e.words());
+      remarks.add("the cluster's settings are ignored on this host: " + e.words());
     }
     config = merged;
   }
@@ -71,7 +71,7 @@ public final class ConfigFiles {
     Found own = found.put(key, new Found(ClusterSettings.SOURCE, value));
     if (own != null && !own.value().equals(value)) {
       remarks.add(
-          "%s: %s does not count: the cluster has set it to %s (leasehold settings); remove the line"
+          "%s: %s is ignored: the cluster has set it to %s (leasehold settings); remove the line"
               .formatted(own.place(), key.text(), text));
     }
   }
@@ -171,11 +171,10 @@ public final class ConfigFiles {
         throw new ConfException(
             place, name + " is set already in line " + before + "; remove one of the two");
       } else if (before != null) {
-        remarks.add(
-            place + ": " + name + " does not count: the key is set already in line " + before);
+        remarks.add(place + ": " + name + " is ignored: the key is set already in line " + before);
       } else if (key.isPresent() && original && found.containsKey(key.get())) {
         remarks.add(
-            place + ": " + name + " does not count: " + place(key.get()).orElse("") + " does");
+            place + ": " + name + " is ignored: " + place(key.get()).orElse("") + " overrides it");
       } else if (original
           && name.equals(Key.DISK_LEASE_DIR.text())
           && setting.value() instanceof ConfValue.Items) {

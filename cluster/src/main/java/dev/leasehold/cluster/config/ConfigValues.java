@@ -47,7 +47,7 @@ final class ConfigValues {
               107,
               "/(.*/)?sanlock\\.sock",
               "an absolute path of at most 107 bytes that ends in /sanlock.sock, where clients"
-                  + " look, or \"\" for none"),
+                  + " expect it, or \"\" for none"),
           Key.MIGRATE_URI,
           new Form(Integer.MAX_VALUE, "[^-].*\\{host}.*", "a libvirt URI that contains {host}"),
           Key.WITNESS_LISTEN,

@@ -39,7 +39,7 @@ public final class TimedCalls implements BoundedCalls {
           1,
           TimeUnit.SECONDS,
           new SynchronousQueue<>(),
-          Thread.ofPlatform().daemon().name("look at files").stackSize(STACK).factory());
+          Thread.ofPlatform().daemon().name("file access").stackSize(STACK).factory());
 
   /** Creates a runner for up to 64 concurrent calls, each with this time limit. */
   public TimedCalls(Duration limit) {
@@ -58,8 +58,8 @@ public final class TimedCalls implements BoundedCalls {
       if (!free.tryAcquire(limit.toNanos(), TimeUnit.NANOSECONDS)) {
         throw new LeaseFailure(
             LeaseFailure.Kind.HANGS,
-            ("%s: not looked at, since %s earlier looks at files hang in their storage; look at"
-                    + " that storage")
+            ("%s: not tried, because %s earlier file operations hang in their storage; check that"
+                    + " storage")
                 .formatted(what, most));
       }
       return begun(what, call).get(limit.toNanos(), TimeUnit.NANOSECONDS);
@@ -98,7 +98,7 @@ public final class TimedCalls implements BoundedCalls {
   private LeaseFailure late(String what) {
     return new LeaseFailure(
         LeaseFailure.Kind.HANGS,
-        "%s: its storage did not answer within %s s; look at the storage, then try again"
+        "%s: its storage did not answer within %s s; check the storage, then try again"
             .formatted(what, limit.toSeconds()));
   }
 }

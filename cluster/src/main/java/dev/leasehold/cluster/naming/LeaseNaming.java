@@ -42,7 +42,7 @@ public record LeaseNaming(LeaseIdentity identity, LocalDisks localDisks) {
           };
       return second.equals(first) ? List.of(first) : List.of(first, second);
     } catch (IOException e) {
-      reason = "it cannot be looked at: " + Reason.of(e);
+      reason = "it cannot be inspected: " + Reason.of(e);
       remedy = "check the path";
     } catch (UnsafeIdentityException e) {
       reason = String.valueOf(e.getMessage());

@@ -104,7 +104,7 @@ public final class RecordDirectory implements Records {
     } catch (NoSuchFileException e) {
       return Optional.empty();
     } catch (OpenDirectory.NotRegularFileException e) {
-      throw new DamagedRecordException("it is no regular file");
+      throw new DamagedRecordException("it is not a regular file");
     }
   }
 

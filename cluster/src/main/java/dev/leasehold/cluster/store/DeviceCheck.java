@@ -99,15 +99,14 @@ record DeviceCheck(DeviceStore device) {
             Finding.warning(
                 Topic.LEASES,
                 "a lease cannot be used, and blocks the start of its disk's guest: " + e.detail(),
-                "look at the storage; if it is well, and no host uses the lease: sanlock direct"
-                    + " init -r %s:%s:%s:%s -n %s -Z %s -A 1M"
-                        .formatted(
-                            lockspace,
-                            name,
-                            device.path(),
-                            slot.origin(),
-                            DeviceLayout.HOSTS,
-                            slot.ioUnit())));
+                "check the storage; if it is healthy, and no host uses the lease: sanlock direct init -r %s:%s:%s:%s -n %s -Z %s -A 1M"
+                    .formatted(
+                        lockspace,
+                        name,
+                        device.path(),
+                        slot.origin(),
+                        DeviceLayout.HOSTS,
+                        slot.ioUnit())));
       }
     } catch (StorageException e) {
       if (e.toLeaseException().code() != ErrorCode.ENOENT) {
@@ -120,7 +119,7 @@ record DeviceCheck(DeviceStore device) {
     return Optional.of(
         Finding.warning(
             Topic.LEASES,
-            "the index of %s names the lease %s, and its slot has it no more"
+            "the index of %s names the lease %s, but its slot no longer holds that lease"
                 .formatted(device.path(), name),
             "\"leasehold cleanup\" finishes a removal that was interrupted. If that fails, a write"
                 + " has landed late: "

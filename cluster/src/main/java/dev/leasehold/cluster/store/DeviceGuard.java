@@ -50,7 +50,7 @@ final class DeviceGuard {
         // After one unsuccessful wait, later calls do not wait for the guard again.
         if (--tries <= 0) {
           throw ErrorCode.EBUSY.fault(
-              "somebody else is making or removing a lease or a record on "
+              "another process is creating or removing a lease or a record on "
                   + device
                   + "; try again later",
               e);

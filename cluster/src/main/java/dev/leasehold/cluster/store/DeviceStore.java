@@ -97,7 +97,9 @@ final class DeviceStore extends LeaseStore {
       // Reported by the next line.
     }
     return Optional.of(
-        new Detachment("the device " + path() + " cannot be read", "activate it, or look at it"));
+        new Detachment(
+            "the device " + path() + " cannot be read",
+            "activate the device, or check its storage"));
   }
 
   @Override
@@ -138,7 +140,11 @@ final class DeviceStore extends LeaseStore {
       return host.sizeOf(path());
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
-          "the size of " + path() + " cannot be told: " + Reason.of(e) + "; look at the device");
+          "the size of "
+              + path()
+              + " cannot be determined: "
+              + Reason.of(e)
+              + "; check the device");
     }
   }
 
@@ -196,7 +202,7 @@ final class DeviceStore extends LeaseStore {
           e.code() == ErrorCode.AIO_TIMEOUT
               ? "a write may still land, and would wipe out what hosts have written: start no guest"
                   + " with leases there before this command has ended, then run it again"
-              : "look at the storage, then run this again";
+              : "check the storage, then run this again";
       throw LeaseFailure.unavailable(
           "%s is not formatted: %s; %s".formatted(path(), e.detail(), remedy));
     }
@@ -223,8 +229,8 @@ final class DeviceStore extends LeaseStore {
                   .firstForeign(progress);
           if (foreign.isPresent() && LeaseDevice.on(device, TIMEOUT).isEmpty()) {
             throw LeaseFailure.unavailable(
-                ("%s holds data (at byte %s) and is no lease device, so it is left alone; check the"
-                        + " name. Only if it is a new volume, which no host uses and on which"
+                ("%s holds data (at byte %s) and is not a lease device, so it is left alone; check"
+                        + " the name. Only if it is a new volume, which no host uses and on which"
                         + " nothing is needed, fill it with zeros first: blkdiscard --zeroout %s")
                     .formatted(path(), foreign.getAsLong(), ShellWord.of(path())));
           }

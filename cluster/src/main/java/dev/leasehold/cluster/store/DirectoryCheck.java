@@ -58,7 +58,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
               .formatted(
                   directory,
                   e instanceof NotDirectoryException
-                      ? " is no directory"
+                      ? " is not a directory"
                       : " does not exist or is not visible"),
           "mount the storage that all hosts share there, or set disk_lease_dir");
       return false;
@@ -74,8 +74,8 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
       return List.of(
           Finding.unsafe(
               Topic.SHARED,
-              "the file system of " + directory + " cannot be told: " + Reason.of(e),
-              "look at /proc/mounts"));
+              "the file system of " + directory + " cannot be determined: " + Reason.of(e),
+              "check /proc/mounts"));
     }
   }
 
@@ -98,7 +98,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
               Topic.SHARED,
               words + ": the leases protect on this host only",
               "mount storage there that all hosts share (NFS, GFS2, OCFS2 …); if this host is"
-                  + " alone, say --accept shared");
+                  + " alone, add --accept shared");
       case UNKNOWN ->
           Finding.warning(
               Topic.SHARED,
@@ -125,15 +125,15 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
       if (config.gid().orElse(0) != 0 && (group != config.gid().getAsInt() || !groupWrites)) {
         found.warning(
             Topic.PERMISSIONS,
-            "group is set to %s, and that group may not make files in %s"
+            "group is set to %s, and that group may not create files in %s"
                 .formatted(config.gid().getAsInt(), directory),
             "chgrp " + config.gid().getAsInt() + " and chmod g+rwx " + directory);
       }
     } catch (IOException e) {
       found.warning(
           Topic.PERMISSIONS,
-          "the permissions of " + directory + " cannot be told: " + Reason.of(e),
-          "look at them");
+          "the permissions of " + directory + " cannot be determined: " + Reason.of(e),
+          "check its owner and mode");
     }
   }
 
@@ -184,8 +184,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
     return Optional.of(
         Finding.warning(
             Topic.PERMISSIONS,
-            "%s may write to %s, and so can put another directory in the place of the leases"
-                .formatted(who, above),
+            "%s may write to %s, and so can replace the lease directory".formatted(who, above),
             remedy));
   }
 
@@ -211,13 +210,13 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
               e.errno() == 1 || e.errno() == 13 || e.errno() == 30
                   ? Topic.PERMISSIONS
                   : Topic.DIRECT_IO,
-              "no lease can be made: " + e.getMessage(),
+              "no lease can be created: " + e.getMessage(),
               "until then no guest can be started that has no lease yet");
       case Publication.NameTaken _, Publication.Unknown _ ->
           found.warning(
               Topic.DIRECT_IO,
-              "the storage did not make a file within " + timeout.toSeconds() + " s",
-              "look at the storage; io_timeout must be longer than it ever stalls");
+              "the storage did not create a file within " + timeout.toSeconds() + " s",
+              "check the storage; io_timeout must be longer than it ever stalls");
     }
   }
 
@@ -235,13 +234,13 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
         found.unsafe(
             Topic.DIRECT_IO,
             "what was written to " + directory + " could not be read back",
-            "look at the storage");
+            "check the storage");
       } else if (millis > timeout.toMillis() / 4) {
         found.warning(
             Topic.DIRECT_IO,
             "a write and a read took %s ms; io_timeout is %s s"
                 .formatted(millis, timeout.toSeconds()),
-            "look at the storage, or raise io_timeout on all hosts");
+            "check the storage, or raise io_timeout on all hosts");
       } else {
         found.ok(Topic.DIRECT_IO, "direct I/O works; a write and a read took " + millis + " ms");
       }

@@ -77,8 +77,8 @@ final class DirectoryStore extends LeaseStore {
           Optional.of(path() + " leads to a block device; name that by its path below /dev");
       case MISSING, FILE ->
           Optional.of(
-              ("the lease directory %s does not exist or is no directory; mount the shared storage"
-                      + " there, or set disk_lease_dir")
+              ("the lease directory %s does not exist or is not a directory; mount the shared"
+                      + " storage there, or set disk_lease_dir")
                   .formatted(path()));
     };
   }
@@ -134,7 +134,7 @@ final class DirectoryStore extends LeaseStore {
     if (host.typeOf(above) != FileType.DIRECTORY) {
       throw new LeaseFailure(
           LeaseFailure.Kind.MISSING,
-          "%s cannot be made, since there is no %s: is the storage mounted?"
+          "%s cannot be created, since there is no %s: is the storage mounted?"
               .formatted(path(), above));
     }
     boolean _ = new DirectoryCheck(storage, config, above, found).look();
@@ -151,7 +151,7 @@ final class DirectoryStore extends LeaseStore {
         OpenDirectory.createWithParents(Path.of(path())).close();
       }
     } catch (IOException e) {
-      throw LeaseFailure.unavailable(path() + " cannot be made: " + withRemedy(Reason.of(e)));
+      throw LeaseFailure.unavailable(path() + " cannot be created: " + withRemedy(Reason.of(e)));
     }
   }
 
@@ -189,7 +189,7 @@ final class DirectoryStore extends LeaseStore {
       new NewLockspace(host, address)
           .make(identity, config.ioTimeout(), image -> fileOf(image, config));
     } catch (StorageException e) {
-      throw LeaseFailure.unavailable("the lockspace cannot be made: " + e.getMessage());
+      throw LeaseFailure.unavailable("the lockspace cannot be created: " + e.getMessage());
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
           "the lease directory " + path() + " cannot be written to: " + withRemedy(Reason.of(e)));
@@ -267,11 +267,11 @@ final class DirectoryStore extends LeaseStore {
       case Publication.NameTaken _ -> {}
       case Publication.Failed failed ->
           throw LeaseFailure.unavailable(
-              "no file can be made in " + path(), failed.error().toLeaseException());
+              "no file can be created in " + path(), failed.error().toLeaseException());
       case Publication.Unknown _ ->
           throw new LeaseFailure(
               LeaseFailure.Kind.HANGS,
-              file + ": the storage did not answer in time; look at it, then try again");
+              file + ": the storage did not answer in time; check the storage, then try again");
     }
   }
 
@@ -481,6 +481,6 @@ final class DirectoryStore extends LeaseStore {
 
   @Override
   public String replacement() {
-    return "remove the file and all leases, and they are made anew";
+    return "remove the file and all leases, and they are created again";
   }
 }

@@ -159,7 +159,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
     }
     throw new LeaseFailure(
         LeaseFailure.Kind.HANGS,
-        ("the storage of the lease %s %s does not answer; look at that storage: until it answers no"
+        ("the storage of the lease %s %s does not answer; check that storage: until it answers no"
                 + " guest that needs it can be started on this host")
             .formatted(noun(), path()));
   }

@@ -32,20 +32,20 @@ final class LeasesCheck {
     } catch (IOException e) {
       return Finding.warning(
           Topic.LEASES,
-          "the leases in " + directory + " cannot be looked at: " + Reason.of(e),
+          "the leases in " + directory + " cannot be inspected: " + Reason.of(e),
           "run this as the user of the daemon");
     }
     return unusable.isEmpty()
         ? Finding.ok(Topic.LEASES, leases.size() + " leases, all of them sound")
         : Finding.warning(
             Topic.LEASES,
-            ("%s files are no leases, or links, and may block the start of their disks'"
-                    + " guests: %s%s")
+            ("%s files are links or are not leases, and may block the start of their disks' guests:"
+                    + " %s%s")
                 .formatted(
                     unusable.size(),
                     String.join(", ", unusable.stream().limit(MOST_NAMES).toList()),
                     unusable.size() > MOST_NAMES ? ", …" : ""),
-            "\"leasehold cleanup\" removes what was left half-made more than an hour ago; look at"
+            "\"leasehold cleanup\" removes incomplete files that are more than an hour old; inspect"
                 + " the others with \"leasehold dump\"");
   }
 

@@ -64,8 +64,8 @@ public record NewLockspace(HostSystem host, StoreAddress store) {
           throw new StorageException(
               StorageException.TIMED_OUT,
               path,
-              ("%s: the storage did not answer within %s s while the lockspace was made; look at"
-                      + " the storage, then try again")
+              ("%s: the storage did not answer within %s s while the lockspace was made; check the"
+                      + " storage, then try again")
                   .formatted(path, TIMEOUT.toSeconds()));
     }
   }
@@ -85,7 +85,7 @@ public record NewLockspace(HostSystem host, StoreAddress store) {
             + " of the directory was put back. Hosts may still use it, and with a new one their"
             + " disks could be taken from running guests. End all guests that have leases"
             + " there, on all hosts; then remove the lease files, too (those with names of 32"
-            + " hexadecimal digits): everything is made anew as needed")
+            + " hexadecimal digits): everything is created again as needed")
         .formatted(
             directory, leases, leases == 1 ? " lease" : " leases", LeaseholdConfig.LOCKSPACE);
   }

@@ -33,8 +33,7 @@ class ClusterSettingsTest {
     ConfigFiles member = files("disk_lease_dir = '/mnt/a'" + own);
     assertThat(member.config().watchdogFireTimeout()).isEqualTo(30);
     assertThat(member.config().gracePeriod()).isEqualTo(30);
-    assertThat(member.remarks().toString())
-        .contains("ours:2: watchdog_fire_timeout does not count");
+    assertThat(member.remarks().toString()).contains("ours:2: watchdog_fire_timeout is ignored");
     assertThat(files("disk_lease_dir = '/mnt/b'" + own).config().watchdogFireTimeout())
         .isEqualTo(90);
   }

@@ -77,7 +77,7 @@ class ConfigFilesTest {
     assertThat(files.place(Key.HOST_ID)).hasValue("q.conf:1");
     assertThat(files.place(Key.USER)).isEmpty();
     assertThat(files.remarks())
-        .containsExactly("q.conf:2: io_timeout does not count: l.conf:1 does");
+        .containsExactly("q.conf:2: io_timeout is ignored: l.conf:1 overrides it");
   }
 
   @Test
@@ -215,7 +215,7 @@ class ConfigFilesTest {
         "metrics_listen = \"9600\" | metrics_listen = \"9600\": expected \"HOST:PORT\","
             + " \"unix:PATH\" or \"\"",
         "sanlock_socket = \"s\" | sanlock_socket = \"s\": expected an absolute path of at most 107"
-            + " bytes that ends in /sanlock.sock, where clients look, or \"\" for none",
+            + " bytes that ends in /sanlock.sock, where clients expect it, or \"\" for none",
         "host_idd = 1 | unknown key host_idd; did you mean host_id?",
         "host_id = 1;host_id = 1 | host_id is set already in line 2; remove one of the two",
       })
@@ -275,7 +275,7 @@ class ConfigFilesTest {
     assertThat(files.config().hostId()).hasValue(3);
     assertThat(files.remarks())
         .containsExactly(
-            "q.conf:2: host_id does not count: the key is set already in line 1",
+            "q.conf:2: host_id is ignored: the key is set already in line 1",
             "q.conf:3: ignore_readonly_and_shared_disks is obsolete and has no effect; remove the"
                 + " line");
   }

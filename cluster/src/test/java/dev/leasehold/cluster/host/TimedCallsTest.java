@@ -61,7 +61,7 @@ class TimedCallsTest {
       assertThat(begun.await(2, TimeUnit.MINUTES)).isTrue();
       assertThatThrownBy(() -> files.get("disk /b", () -> true))
           .isInstanceOf(LeaseFailure.class)
-          .hasMessageContaining("disk /b: not looked at");
+          .hasMessageContaining("disk /b: not tried");
     } finally {
       hangs.countDown();
     }

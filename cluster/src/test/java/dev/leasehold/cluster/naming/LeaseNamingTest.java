@@ -170,7 +170,7 @@ class LeaseNamingTest {
         .isInstanceOf(Target.Regular.class);
     assertThat(Target.of(Path.of("/dev/null"))).isInstanceOf(Target.Other.class);
     assertThatThrownBy(() -> keys(LeaseIdentity.DEVICE, files + "/none"))
-        .hasMessageContaining("it cannot be looked at");
+        .hasMessageContaining("it cannot be inspected");
   }
 
   @Test

@@ -144,8 +144,9 @@ final class DeltaAcquire {
         && !rebooted) {
       throw ErrorCode.HOSTID_BUSY.fault(
           busy(record).detail()
-              + ", which is silent, but in this lockspace nothing expires; make sure that no guest"
-              + " of it runs any more, then say so on another host: leasehold fenced "
+              + ", which is unresponsive, but leases in this lockspace never expire; make sure that"
+              + " none of its guests runs any more, then confirm that on another host: leasehold"
+              + " fenced "
               + ShellWord.ofHost(HostNames.shown(record.resourceName()), own.hostId())
               + " (sanlock client set_host if it is no lockspace of libvirt's disks)");
     }
@@ -284,7 +285,7 @@ final class DeltaAcquire {
 
   private void sleep(Duration duration) throws LeaseException {
     if (pause.calledOff() || (duration.isPositive() && !pause.sleep(duration))) {
-      throw ErrorCode.ERROR.fault("the join of lockspace " + own.lockspace() + " was called off");
+      throw ErrorCode.ERROR.fault("the join of lockspace " + own.lockspace() + " was cancelled");
     }
   }
 }

@@ -232,7 +232,7 @@ public final class DeltaLease {
       return Optional.of(e);
     }
     if (found.hasFlag(LeaderRecord.DECLARED_DEAD)) {
-      return changed(ErrorCode.RENEW_DEAD_EXT, "a mark by which a host declares us dead", found);
+      return changed(ErrorCode.RENEW_DEAD_EXT, "a notice that this host was fenced", found);
     }
     // Compare all 48 bytes of the name, including those after its terminator.
     if (found.ownerId() != before.ownerId()

@@ -62,7 +62,7 @@ public final class DeviceStorage implements Storage {
 
   /** The error message, with advice, for a device that is not formatted as a lease device. */
   public static String unformatted(String device) {
-    return ("%s is no lease device; check the name. If it is a new volume for leases: leasehold"
+    return ("%s is not a lease device; check the name. If it is a new volume for leases: leasehold"
             + " setup %s")
         .formatted(device, ShellWord.of(device));
   }
@@ -231,7 +231,7 @@ public final class DeviceStorage implements Storage {
   public boolean unlink(String path, BlockStore expected, Duration timeout)
       throws StorageException {
     if (expected instanceof Area) {
-      throw new StorageException(ENOTDIR, path, path + " is no file; use leasehold cleanup");
+      throw new StorageException(ENOTDIR, path, path + " is not a file; use leasehold cleanup");
     }
     return files.unlink(path, expected, timeout);
   }

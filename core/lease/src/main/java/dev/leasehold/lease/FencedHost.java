@@ -151,7 +151,7 @@ public record FencedHost(
       told.accept(Step.REVIVED);
       if (i == MOST_REVIVALS) {
         throw ErrorCode.HOSTID_BUSY.fault(
-            area.store().path() + ": the host writes to its record again and again: it lives");
+            area.store().path() + ": the host is alive: it keeps writing to its record");
       }
     }
   }
@@ -189,7 +189,7 @@ public record FencedHost(
 
   private boolean sleep() throws LeaseException {
     if (!pause.sleep(LOOK)) {
-      throw ErrorCode.ERROR.fault("called off");
+      throw ErrorCode.ERROR.fault("cancelled");
     }
     return true;
   }
@@ -197,7 +197,7 @@ public record FencedHost(
   private void requireUnchanged(LeaderRecord expected, LeaderRecord found) throws LeaseException {
     if (!found.sameCopy(expected) || found.timestamp() != expected.timestamp()) {
       throw ErrorCode.HOSTID_BUSY.fault(
-          "%s: host %s (host id %s) lives: it has written to its record just now"
+          "%s: host %s (host id %s) is alive: it has written to its record just now"
               .formatted(
                   area.store().path(), HostNames.shown(found.resourceName()), expected.ownerId()));
     }

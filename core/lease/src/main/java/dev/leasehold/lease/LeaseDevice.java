@@ -98,7 +98,7 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
   /** Like {@link #on}, but throws ENOTDIR if the store is not a lease device. */
   public static LeaseDevice required(BlockStore store, Duration timeout) throws LeaseException {
     return on(store, timeout)
-        .orElseThrow(() -> ErrorCode.ENOTDIR.fault(store.path() + " is no lease device"));
+        .orElseThrow(() -> ErrorCode.ENOTDIR.fault(store.path() + " is not a lease device"));
   }
 
   private static RindexHeader header(BlockStore store, int index, Duration timeout)

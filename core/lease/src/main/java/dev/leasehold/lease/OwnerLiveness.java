@@ -81,13 +81,13 @@ record OwnerLiveness(
           listener.waiting(watch.wait(leader, delta));
           throw disks.refused(
               ErrorCode.ACQUIRE_OWNED_RETRY,
-              "its owner, " + describe(leader, delta) + ", is silent but may be alive",
+              "its owner, " + describe(leader, delta) + ", is unresponsive but may be alive",
               leader);
         }
       }
       listener.waiting(watch.wait(leader, delta));
       if (pause.calledOff() || !pause.sleep(LOOK_EVERY)) {
-        throw disks.refused(ErrorCode.EPERM, "the wait for its owner was called off", leader);
+        throw disks.refused(ErrorCode.EPERM, "the wait for its owner was cancelled", leader);
       }
       if (!disks.readLeader().equals(leader)) {
         return new Verdict(true, Optional.empty());
@@ -145,8 +145,8 @@ record OwnerLiveness(
         code,
         "its owner, "
             + describe(leader, delta)
-            + ", is silent, and the leases of its lockspace never expire; make sure that the host"
-            + " is off, then declare it dead (sanlock client set_host)",
+            + ", is unresponsive, and the leases of its lockspace never expire; make sure that the"
+            + " host is off, then declare it dead (sanlock client set_host)",
         leader);
   }
 

@@ -278,7 +278,7 @@ record PaxosAcquire(
       if (terms.has(Term.WANTED_LVER) && lver != terms.get(Term.WANTED_LVER) + 1) {
         throw disks.refused(
             ErrorCode.ACQUIRE_LVER,
-            "its leader record is out of date: hosts have gone on to version "
+            "its leader record is out of date: other hosts have reached version "
                 + Long.toUnsignedString(lver),
             start);
       }
@@ -413,6 +413,6 @@ record PaxosAcquire(
   }
 
   private LeaseException calledOff() {
-    return ErrorCode.EPERM.fault(disks.name() + ": the acquisition was called off");
+    return ErrorCode.EPERM.fault(disks.name() + ": the acquisition was cancelled");
   }
 }

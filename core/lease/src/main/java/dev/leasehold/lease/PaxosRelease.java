@@ -180,7 +180,8 @@ final class PaxosRelease {
             .anyMatch(sector -> !sector.dblock().isUnused() || sector.mode().isShared());
     if (!used) {
       throw ErrorCode.RELEASE_OWNER.fault(
-          disks.name() + ": its file was removed and made anew, so there is nothing to give back");
+          disks.name()
+              + ": its file was removed and created again, so there is nothing to release");
     }
   }
 

@@ -136,7 +136,7 @@ public enum ErrorCode {
       "Try again later, or let the request wait."),
   ACQUIRE_OWNED_NO_TIMEOUT(
       -249,
-      "The lease's owner is silent, and its lockspace lets no lease expire by time.",
+      "The lease's owner is unresponsive, and its lockspace lets no lease expire by time.",
       "Make sure that the owner's host is off, then declare it dead: sanlock client set_host."),
 
   RELEASE_LVER(

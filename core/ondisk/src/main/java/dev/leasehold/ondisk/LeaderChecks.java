@@ -14,7 +14,8 @@ final class LeaderChecks {
   /** Advice on making hosts with sanlock 5 create areas that every host can use. */
   private static final String OLD_FORMAT =
       "set create_old_delta_disk_version = 3.4 and create_old_paxos_disk_version = 6.4 in"
-          + " /etc/sanlock/sanlock.conf of each host with sanlock 5, then have the area made anew";
+          + " /etc/sanlock/sanlock.conf of each host with sanlock 5, then have the area created"
+          + " again";
 
   private LeaderChecks() {}
 

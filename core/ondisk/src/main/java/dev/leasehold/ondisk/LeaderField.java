@@ -41,7 +41,7 @@ public enum LeaderField {
       case Short.BYTES -> Bytes.u16(segment, at + offset);
       case Integer.BYTES -> Integer.toUnsignedLong(Bytes.u32(segment, at + offset));
       case Long.BYTES -> Bytes.u64(segment, at + offset);
-      default -> throw new IllegalArgumentException(this + " is no number");
+      default -> throw new IllegalArgumentException(this + " is not a number");
     };
   }
 
@@ -51,7 +51,7 @@ public enum LeaderField {
       case Short.BYTES -> Bytes.putU16(segment, at + offset, (int) value);
       case Integer.BYTES -> Bytes.putU32(segment, at + offset, (int) value);
       case Long.BYTES -> Bytes.putU64(segment, at + offset, value);
-      default -> throw new IllegalArgumentException(this + " is no number");
+      default -> throw new IllegalArgumentException(this + " is not a number");
     }
   }
 }

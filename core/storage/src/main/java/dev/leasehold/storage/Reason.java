@@ -32,7 +32,7 @@ public final class Reason {
       case NoSuchFileException _ -> "it does not exist";
       case AccessDeniedException _ -> "permission denied";
       case FileSystemLoopException _ -> "its symbolic links form a loop";
-      case NotDirectoryException _ -> "it is no directory";
+      case NotDirectoryException _ -> "it is not a directory";
       case FileAlreadyExistsException _ -> "it exists already";
       case DirectoryNotEmptyException _ -> "it is not empty";
       case FileSystemException fault when fault.getReason() != null -> fault.getReason();
@@ -40,7 +40,7 @@ public final class Reason {
       case StorageException fault -> String.valueOf(fault.getMessage());
       case IOException _ -> "input or output failed";
       case IllegalStateException told when told.getMessage() != null -> told.getMessage();
-      case InterruptedException _ -> "it was called off";
+      case InterruptedException _ -> "it was cancelled";
       case OutOfMemoryError _ -> "there is not enough memory";
       default -> "internal error at " + place(why);
     };
@@ -54,6 +54,6 @@ public final class Reason {
         .findFirst()
         .or(() -> Stream.of(trace).findFirst())
         .map(call -> call.getFileName() + ":" + call.getLineNumber())
-        .orElse("an unknown place");
+        .orElse("an unknown location");
   }
 }

@@ -27,7 +27,9 @@ public final class Doctor {
     LeaseholdConfig config = files.config();
     Findings found = new Findings();
     found.ok(Topic.CONFIGURATION, "the configuration can be read");
-    files.remarks().forEach(remark -> found.warning(Topic.CONFIGURATION, remark, "tidy it up"));
+    files
+        .remarks()
+        .forEach(remark -> found.warning(Topic.CONFIGURATION, remark, "correct that line"));
     if (!config.autoDiskLeases()) {
       found.unsafe(
           Topic.CONFIGURATION,

@@ -58,7 +58,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
       found.warning(
           Topic.LIBVIRT,
           name + " was changed after libvirt was started, and is not in force",
-          "restart libvirt (guests run on)");
+          "restart libvirt (guests keep running)");
     }
   }
 

@@ -93,7 +93,7 @@ public final class LockSocket {
                   Finding.Topic.LIBVIRT,
                   "SELinux keeps guests (%s) from %s, whose label is %s: they cannot be started"
                       .formatted(guest, socket, label),
-                  "run /usr/lib/leasehold/selinux (guests run on)"));
+                  "run /usr/lib/leasehold/selinux (guests keep running)"));
         }
       }
     } catch (ConfException | IOException e) {

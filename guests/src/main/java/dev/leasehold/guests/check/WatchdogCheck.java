@@ -29,7 +29,7 @@ final class WatchdogCheck {
       return Finding.unsafe(
           Topic.WATCHDOG,
           "watchdog = \"none\"" + WITHOUT,
-          "run wdmd and set watchdog = \"auto\"; if you know what you do, say --accept watchdog");
+          "run wdmd and set watchdog = \"auto\"; to accept the risk, add --accept watchdog");
     }
     boolean wdmd = choice != WatchdogChoice.DEVICE && host.listens(WDMD);
     String path = config.watchdogDevice();
@@ -59,17 +59,17 @@ final class WatchdogCheck {
     } catch (IOException | UnsupportedOperationException e) {
       return Finding.warning(
           Topic.WATCHDOG,
-          "the watchdog device " + path + " cannot be looked at: " + Reason.of(e),
+          "the watchdog device " + path + " cannot be inspected: " + Reason.of(e),
           "run this as root");
     }
     if ((mode & TYPE) != CHARACTER_DEVICE) {
       return Finding.unsafe(
           Topic.WATCHDOG,
-          "watchdog_device " + path + " is no device" + WITHOUT,
+          "watchdog_device " + path + " is not a device" + WITHOUT,
           "set watchdog_device to the watchdog's device, usually /dev/watchdog");
     }
     String found =
-        "wdmd does not run, and there is a device %s%s, which the daemon uses itself"
+        "wdmd does not run, and there is a device %s%s, which the daemon uses directly"
             .formatted(path, identity(host, path));
     return isStoppable(host, path)
         ? Finding.ok(Topic.WATCHDOG, found)
@@ -83,8 +83,8 @@ final class WatchdogCheck {
   private static Finding unstoppable(String which, LeaseholdConfig config, String program) {
     return Finding.warning(
         Topic.WATCHDOG,
-        ("%s cannot be stopped once it runs (nowayout): this host is reset %s s after %s ends, also"
-                + " if it ends in order, unless it is started again by then")
+        ("%s cannot be stopped once it runs (nowayout): this host is reset %s s after %s ends, even"
+                + " after a clean exit, unless it is started again by then")
             .formatted(which, config.watchdogFireTimeout(), program),
         "load the watchdog's driver with nowayout=0, or end "
             + program

@@ -60,7 +60,7 @@ public final class FailoverCheck {
           ? ok("no guest runs that would have to fail over")
           : warning(
               "no guest would fail over, because no running guest has HA on",
-              "switch it on for each guest that needs it: leasehold ha GUEST on");
+              "enable HA for each guest that needs it: leasehold ha GUEST on");
     }
     if (placed == all) {
       return ok(

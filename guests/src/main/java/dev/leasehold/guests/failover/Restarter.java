@@ -384,7 +384,7 @@ public final class Restarter {
         if (life.isOver() || record.run().end().isUnintended()) {
           lost.add(record.uuid());
           Down guest = down.computeIfAbsent(record.uuid(), _ -> new Down(record, now));
-          guest.why = Reason.of(e) + "; look at the storage";
+          guest.why = Reason.of(e) + "; check the storage";
           guest.notBefore = now + AGAIN.toNanos();
         }
       }
@@ -709,11 +709,11 @@ public final class Restarter {
                                   host,
                                   life == Life.REPLACED
                                       ? "or has booted since, start the guest by hand"
-                                      : "say so: leasehold fenced "
+                                      : "confirm that: leasehold fenced "
                                           + ShellWord.ofHost(host, record.run().member().hostId()));
                   case TOO_OFTEN ->
-                      ("it was started again %d times within an hour, and may be what takes hosts"
-                              + " down; look at it before %s, when it is tried again")
+                      ("it was restarted %d times within an hour, and may be what crashes its"
+                              + " hosts; check the guest before %s, when it is tried again")
                           .formatted(
                               recent.size(), site.shown(recent.getFirst().plusSeconds(3600)));
                 });

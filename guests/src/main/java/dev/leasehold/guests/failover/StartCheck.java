@@ -36,7 +36,8 @@ public final class StartCheck {
     this.record = record;
     this.needs =
         HostNeeds.parse(plan.xml())
-            .orElseThrow(() -> new IOException("its kept definition is damaged; start it by hand"));
+            .orElseThrow(
+                () -> new IOException("its saved definition is damaged; start it by hand"));
     this.refusal = plan.refusal().map(FailoverObstacle::of);
     this.missingFile = needs.needs().stream().flatMap(need -> missing(need).stream()).findFirst();
     this.definedDisks =

@@ -122,6 +122,6 @@ public record StartPlan(
   }
 
   private static IOException damaged() {
-    return new IOException("its kept definition is damaged; start it by hand");
+    return new IOException("its saved definition is damaged; start it by hand");
   }
 }

@@ -37,7 +37,7 @@ public final class Verdicts {
   private static final FailoverObstacle UNWORDED =
       new FailoverObstacle(
           "it has one of more than %d different obstacles".formatted(MOST_OBSTACLES),
-          "mend the obstacles of the other guests first");
+          "remove the obstacles of the other guests first");
 
   /**
    * The result of checking one guest.

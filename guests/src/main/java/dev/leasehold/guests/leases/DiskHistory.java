@@ -79,7 +79,7 @@ final class DiskHistory {
     if (!overlay.isEmpty() && services.files().get("disk " + overlay, () -> exists(overlay))) {
       throw LeaseFailure.unavailable(
           ("the definition of guest %1$s on this host is older than its disks: it names %2$s, but"
-                  + " the guest went on with %3$s, which is based on that image and would be"
+                  + " the guest has switched to %3$s, which is based on that image and would be"
                   + " destroyed. Put %3$s into the definition (virsh edit %4$s). If its data is not"
                   + " needed any more, remove or rename that file instead")
               .formatted(guest.name(), disk, overlay, ShellWord.of(guest.name())));
@@ -106,8 +106,9 @@ final class DiskHistory {
           .log()
           .warn(
               guest
-                  + " is restored from a file that is not known here: if somebody else has used"
-                  + " its disks since it was saved, end it and start it anew");
+                  + " is restored from a file that is not known here: if somebody else has used its"
+                  + " disks since it was saved, its memory state is stale, so stop it and boot it"
+                  + " again");
       return;
     }
     for (Wanted wanted : needs.exclusive()) {
@@ -127,8 +128,8 @@ final class DiskHistory {
     if (user.isPresent()) {
       throw new LeaseFailure(
           LeaseFailure.Kind.BUSY,
-          ("%s was in use by %s, after the memory of guest %s was saved (%s): that memory is older"
-                  + " than the disk, and would damage it; start the guest without it: virsh start"
+          ("%s was in use by %s, after the memory of guest %s was saved (%s): that memory state is"
+                  + " stale, and would damage the disk; start the guest without it: virsh start"
                   + " --force-boot %s. If you have put the disk back to what it was then, restore a"
                   + " copy of %s")
               .formatted(
@@ -170,9 +171,9 @@ final class DiskHistory {
     if (last.isPresent() && !isOwn(last.get()) && (wasOwn || last.get().since().isAfter(started))) {
       throw new LeaseFailure(
           LeaseFailure.Kind.BUSY,
-          ("%s was in use by %s, while guest %s was paused here without its lease: the memory of"
-               + " this copy is older than the disk, and would damage it. End it with kill -9 %s,"
-               + " and not with virsh destroy, which lets QEMU write to the disk")
+          ("%s was in use by %s, while guest %s was paused here without its lease: the memory state"
+                  + " of this copy is stale, and would damage the disk. End it with kill -9 %s, and"
+                  + " not with virsh destroy, which lets QEMU write to the disk")
               .formatted(lease.described(), inWords(last.get()), guest.name(), guest.pid()));
     }
   }

@@ -117,8 +117,8 @@ final class GuestHolders {
 
   private static LeaseFailure noProcess(Guest guest) {
     return LeaseFailure.unavailable(
-        ("guest %s is said to run as process %s, and there is no such process on this host; a lease"
-                + " needs a process whose end can be seen")
+        ("guest %s is reported to run as process %s, and there is no such process on this host; a"
+                + " lease needs a process whose end can be seen")
             .formatted(guest.name(), guest.pid()));
   }
 

@@ -46,8 +46,8 @@ final class WaitsInLog implements AcquireProgress {
     Duration left = Duration.ofNanos(wait.untilBootNanos() - clock.bootNanos());
     Instant end = clock.wallTime().plus(left);
     log.info(
-        ("%s waits for %s: host %s (host id %s), which has it, shows no sign of life; it counts as"
-                    + " dead at ")
+        ("%s waits for %s: host %s (host id %s), which has it, is unresponsive; it counts as dead"
+                    + " at ")
                 .formatted(guest, lease.described(), host, wait.leader().ownerId())
             + DateTimeFormatter.ofPattern("HH:mm:ss", Locale.ROOT)
                 .format(end.atZone(ZoneId.systemDefault()))

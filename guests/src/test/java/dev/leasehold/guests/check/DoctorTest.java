@@ -237,11 +237,11 @@ class DoctorTest {
     open.getLast().close();
     assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "wdmd does not run");
     write("dev/w", "");
-    assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "/dev/w is no device");
+    assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "/dev/w is not a device");
     Files.delete(root.resolve("dev/w"));
     Files.createSymbolicLink(root.resolve("dev/w"), Path.of("/dev/null"));
     write("sys/class/watchdog/w/identity", "Software Watchdog\n");
-    String used = "there is a device /dev/w (Software Watchdog), which the daemon uses itself";
+    String used = "there is a device /dev/w (Software Watchdog), which the daemon uses directly";
     assertFound(examine(device), Level.OK, Topic.WATCHDOG, used);
     assertFound(examine("watchdog = \"device\"\n" + device), Level.OK, Topic.WATCHDOG, used);
     write("sys/class/watchdog/w/nowayout", "1\n");

@@ -89,7 +89,7 @@ class RestarterTest implements Restarter.Site {
     pass(30, Life.OFF);
     assertThat(told)
         .containsExactly(
-            "app runs", "web runs", "broken: its lease is impossible; look at the storage");
+            "app runs", "web runs", "broken: its lease is impossible; check the storage");
   }
 
   @Test

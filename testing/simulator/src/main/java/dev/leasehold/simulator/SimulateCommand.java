@@ -41,7 +41,7 @@ public final class SimulateCommand implements Command {
                 + " told host by host, and the exit code is 70 (docs/internals/simulator.md).")
         .with(
             Option.value("seed", "N", "The first seed; a fresh one if not given. It is printed."),
-            Option.value("seeds", "N", "How many seeds, one after the other; 1 if not given."),
+            Option.value("seeds", "N", "How many seeds, one after the other. Default: 1."),
             Option.flag("forever", "Go on until there is a violation."),
             Option.value("hosts", "N", "Machines in the cluster, 1 to 20; 3 if not given."),
             Option.value("minutes", "N", "Simulated minutes of faults in each run; 20."),

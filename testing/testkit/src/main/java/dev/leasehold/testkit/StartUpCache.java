@@ -53,7 +53,7 @@ final class StartUpCache {
         String jar = directory.resolve(jars.size() + ".jar").toString();
         ToolProvider tool = ToolProvider.findFirst("jar").orElseThrow();
         if (tool.run(System.out, System.err, "cf0M", jar, "-C", entry, ".") != 0) {
-          throw new IOException(jar + " cannot be made of " + entry);
+          throw new IOException(jar + " cannot be created of " + entry);
         }
         jars.add(jar);
       }

@@ -53,7 +53,7 @@ public final class DemoCommand implements Command {
       return directory;
     } catch (IOException e) {
       throw new Failure(
-          ExitCode.CANNOT_CREATE, "no temporary directory can be made: " + Reason.of(e), e);
+          ExitCode.CANNOT_CREATE, "no temporary directory can be created: " + Reason.of(e), e);
     }
   }
 }

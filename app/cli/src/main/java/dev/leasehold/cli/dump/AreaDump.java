@@ -45,8 +45,8 @@ record AreaDump(AreaReader reader, long offset) {
                 place()
                     + " holds no lease area: it starts with "
                     + hex(leader.magic())
-                    + ", not with the mark of a lockspace, a lease or a resource index"
-                    + "\nCheck the path, and give --offset if the area does not start the file.");
+                    + ", not with the magic number of a lockspace, a lease or a resource index\n"
+                    + "Check the path, and give --offset if the area does not start the file.");
       }
     } catch (LeaseException e) {
       throw new Failure(ExitCode.BAD_DATA, place() + ": " + e.detail() + " (" + e.code() + ")", e);
@@ -81,7 +81,10 @@ record AreaDump(AreaReader reader, long offset) {
   private Failure truncated(String how) {
     return new Failure(
         ExitCode.BAD_DATA,
-        place() + " " + how + ": it is empty, was cut off, or is no lease file\nCheck the path.");
+        place()
+            + " "
+            + how
+            + ": it is empty, was cut off, or is not a lease file\nCheck the path.");
   }
 
   // ---- what all records share ----

@@ -26,10 +26,10 @@ public final class DumpCommand implements Command {
     return CommandSpec.of("dump", "show every record of a lease file or lockspace")
         .described(
             "Shows the records of the lockspace, lease or resource index in FILE (a file or a block"
-                + " device) as they are on disk, with what is wrong with those that fail a check."
-                + " Records that were never used are left out. Nothing is written.")
+                + " device) as they are on disk, and says what is wrong with each record that fails"
+                + " a check. Records that were never used are left out. Nothing is written.")
         .with(
-            Option.value("offset", "BYTES", "Where in FILE the area starts; 0 if not given."),
+            Option.value("offset", "BYTES", "The offset of the area in FILE. Default: 0."),
             Option.JSON)
         .taking("FILE")
         .example(

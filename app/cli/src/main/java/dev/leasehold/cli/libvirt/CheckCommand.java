@@ -56,30 +56,32 @@ public final class CheckCommand implements Command {
       Option.repeated(
           "accept",
           "TOPIC",
-          "Count what is unsafe about this topic as a warning, because it is meant: "
+          "Accept a known risk, so that it counts only as a warning. The topics are: "
               + topics()
               + ".");
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of("check", "say what is wrong with the set-up of this host")
+    return CommandSpec.of(
+            "check", "check the setup of this host, and whether its guests can fail over")
         .described(
-            "Looks at the configuration, the lease directory, the lockspace and this host's place"
-                + " in it, the watchdog, and whether libvirt asks and a daemon answers. Says in"
-                + " words what is wrong and what to do. Run it as root on every host.",
-            "Changes nothing; makes and removes one small file in the lease directory.",
-            "The exit code is 0 if two hosts cannot come to write to one disk as far as this can"
-                + " see, else 78. Warnings do not count.")
+            "Checks the configuration, the lease directory, the lockspace and this host's id in it,"
+                + " the watchdog, and whether libvirt asks for leases and a daemon answers. It"
+                + " prints each problem with what to do about it. Run it as root on every host.",
+            "The command changes nothing. It only creates and removes one small file in the lease"
+                + " directory.",
+            "The exit code is 0 if no risk of split brain (two hosts writing to one disk) was"
+                + " found, else 78. Warnings do not count.")
         .with(
             Configuration.LEASE_DIR,
             Configuration.CONFIG,
             ACCEPT,
-            Option.flag("quiet", "Only what is wrong."),
+            Option.flag("quiet", "Print only the problems."),
             Option.JSON)
-        .example("leasehold check", "Looks at this host.")
+        .example("leasehold check", "Checks this host.")
         .example(
             "leasehold check --quiet --accept watchdog",
-            "Says what is wrong, on hosts that are meant to have no watchdog.");
+            "Prints only the problems, on hosts that are meant to have no watchdog.");
   }
 
   private static String topics() {
@@ -94,7 +96,7 @@ public final class CheckCommand implements Command {
   public int run(Arguments arguments, Terminal terminal) throws Failure {
     Set<Topic> accepted = accepted(arguments);
     ConfigFiles files = Configuration.read(arguments);
-    terminal.progress("looking at this host");
+    terminal.progress("checking this host");
     String directory = Configuration.directory(arguments, files);
     LeaseDirectory leases = new LeaseDirectory(directory, LeaseDirectory.Origin.DAEMON);
     Surroundings host =
@@ -211,8 +213,8 @@ public final class CheckCommand implements Command {
         : Optional.of(
             Finding.unsafe(
                 Topic.WATCHDOG,
-                ("watchdog_fire_timeout = %s: watchdogs usually fire after %s s, and this host"
-                        + " takes the disks of other hosts before")
+                ("watchdog_fire_timeout = %s: watchdogs usually fire after %s s, so this host could"
+                        + " take the disks of another host before that host is reset")
                     .formatted(fireTimeout, DaemonWatchdog.USUAL),
                 "set it to %s, or for all hosts with \"leasehold settings\"; if it is the same on all hosts, say --accept watchdog"
                     .formatted(DaemonWatchdog.USUAL)));
@@ -244,7 +246,7 @@ public final class CheckCommand implements Command {
     long warnings = count(findings, Level.WARNING);
     if (!quiet || unsafe + warnings > 0) {
       terminal.print(
-          (unsafe == 0 ? "Nothing unsafe was found" : "UNSAFE: " + unsafe + " to put right")
+          (unsafe == 0 ? "Nothing unsafe was found" : "UNSAFE: " + unsafe + " to fix")
               + (warnings == 0 ? "" : ", " + warnings + (warnings == 1 ? " warning" : " warnings"))
               + ".\n");
     }

@@ -33,37 +33,42 @@ public final class CleanupCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of("cleanup", "give back the space of leases that no guest uses")
+    return CommandSpec.of("cleanup", "remove the leases that no guest uses")
         .described(
-            "Removes the files of leases that no guest on any host holds. Each is taken"
-                + " exclusively, marked as cleared on the disk, and removed; a guest that is being"
-                + " started at that moment, on whatever host, gets the lease or a new one. Nothing"
-                + " is lost with a lease: it is made again when its disk is used again.",
-            "Works through this host's daemon if that has joined the lease directory, else by"
-                + " itself, after joining for two io timeouts. Also removes what is left of files"
-                + " whose making was interrupted more than an hour ago.",
-            "The exit code is 0 if nothing went wrong; leases in use are nothing wrong.")
+            "Removes the files of leases that no guest on any host holds. Each lease is acquired"
+                + " exclusively, cleared on the disk, and removed. A guest that is being started at"
+                + " that moment, on any host, gets the lease or a new one. No data is lost: a lease"
+                + " is created again when its disk is used again.",
+            "The command works through this host's daemon if that has joined the lease directory."
+                + " Otherwise it joins by itself, which takes two io timeouts. It also removes"
+                + " incomplete lease files that are more than an hour old.",
+            "The exit code is 0 if no removal failed. A lease that is in use does not count as a"
+                + " failure.")
         .with(
             Configuration.LEASE_DIR,
             Configuration.CONFIG,
             Option.value(
                 "older-than",
                 "AGE",
-                "Only leases that were last taken, released or made so long ago: a number with s,"
-                    + " m, h or d. 10m if not given. A host that runs libvirt's C plugin and opens"
-                    + " a lease in the very moment of its removal is refused once, so leave some"
-                    + " minutes there."),
+                "Remove only leases that were last acquired, released or created at least this long"
+                    + " ago: a number with s, m, h or d. Default: 10m. Leave some minutes if a host"
+                    + " runs libvirt's sanlock plugin, because a start there fails if its lease is"
+                    + " removed at that very moment."),
             Option.flag(
                 "only-gone",
-                "Only leases of disks that are known and do not exist any more. The disk is known"
-                    + " if Leasehold held the lease last, or a guest defined on this host has it."),
-            Option.flag("dry-run", "Only say what would be removed, as far as the files tell."),
+                "Remove only leases of disks that are known and do not exist any more. The disk is"
+                    + " known if Leasehold held the lease last, or a guest defined on this host has"
+                    + " it."),
+            Option.flag(
+                "dry-run",
+                "Show what would be removed according to the lease files, and change nothing."),
             Option.value(
                 "io-timeout",
                 "SECONDS",
-                "For joining, in place of io_timeout of the configuration; 1 to 255."),
-            Option.flag("verbose", "One line for each lease."),
-            Option.flag("quiet", "Only what failed."),
+                "The io timeout for joining, 1 to 255. It overrides io_timeout of the"
+                    + " configuration."),
+            Option.flag("verbose", "Print one line for each lease."),
+            Option.flag("quiet", "Print only failures."),
             Option.JSON)
         .example("leasehold cleanup --dry-run --verbose", "Says what would be removed.")
         .example(

@@ -45,8 +45,8 @@ final class CleanupRun {
   private static final String NO_LOCKSPACE =
       "It has no lockspace, the file "
           + LeaseDirectory.LOCKSPACE
-          + ", which the daemon makes when it starts. If no host uses this directory any more, its"
-          + " leases may be removed like any other files.";
+          + ", which the daemon creates when it starts. If no host uses this directory any more,"
+          + " its leases may be removed like any other files.";
 
   private final ConfigFiles files;
   private final LeaseDirectory directory;

@@ -41,7 +41,7 @@ final class ClusterStores {
     } catch (IOException e) {
       throw new Failure(
           ExitCode.IO_ERROR,
-          "the list of stores in %s cannot be read: %s\nRun this as root, and look at that storage."
+          "the list of stores in %s cannot be read: %s\nRun this as root, and check that storage."
               .formatted(Printable.line(primary.path()), Reason.of(e)),
           e);
     }
@@ -51,7 +51,7 @@ final class ClusterStores {
       throw new Failure(
           ExitCode.NO_INPUT,
           Printable.line(wanted.orElseThrow())
-              + " is no store of this cluster\n\"leasehold stores\" lists them.");
+              + " is not a store of this cluster\n\"leasehold stores\" lists them.");
     }
     return stores;
   }

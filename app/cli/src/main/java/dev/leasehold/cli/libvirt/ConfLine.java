@@ -69,7 +69,7 @@ record ConfLine(Path file, String key) {
    */
   private void requireSet(List<String> lines, String value) throws Failure {
     byte[] content = String.join("\n", lines).getBytes(StandardCharsets.ISO_8859_1);
-    String why = "another line sets it, or it has a character that cannot stand there";
+    String why = "another line sets it, or the value has a character that is not allowed";
     try {
       if (ConfFile.parse(file.toString(), content).text(key).equals(Optional.of(value))) {
         return;

@@ -20,14 +20,14 @@ final class Configuration {
       Option.value(
           "config",
           "FILE",
-          "In place of /etc/leasehold/leasehold.conf; what it does not set is looked up in"
-              + " /etc/libvirt/qemu-sanlock.conf.");
+          "Read this file instead of /etc/leasehold/leasehold.conf. Settings that it lacks are"
+              + " taken from /etc/libvirt/qemu-sanlock.conf.");
 
   static final Option LEASE_DIR =
       Option.value(
           "lease-dir",
           "DIR",
-          "The lease directory, in place of disk_lease_dir of the configuration.");
+          "The lease directory. It overrides disk_lease_dir of the configuration.");
 
   private Configuration() {}
 

@@ -116,7 +116,7 @@ public final class DrainCommand implements Command {
     } catch (IOException e) {
       throw new Failure(
           ExitCode.IO_ERROR,
-          "the drain cannot go on: %s\nSee \"leasehold status\", and run this again."
+          "the drain cannot continue: %s\nSee \"leasehold status\", and run this again."
               .formatted(Reason.of(e)),
           e);
     }
@@ -173,7 +173,7 @@ public final class DrainCommand implements Command {
       String words =
           mark(false)
               ? "Host %s takes guests again."
-              : "Host %s has no HA, and so was not marked as drained.";
+              : "Host %s has no HA, so the drain is not recorded for the other hosts.";
       say(words.replace("%s", machine.name()));
       return ExitCode.OK.number();
     }

@@ -188,6 +188,8 @@ final class FailoverInquiry {
     return guest.disks().isEmpty()
         ? Finding.warning(Topic.RESTARTS, words + "it has no disk with an exclusive lease", "")
         : Finding.warning(
-            Topic.RESTARTS, words + "its definition is not kept", "\"leasehold status\" says why");
+            Topic.RESTARTS,
+            words + "its definition is not saved in the cluster",
+            "\"leasehold status\" says why");
   }
 }

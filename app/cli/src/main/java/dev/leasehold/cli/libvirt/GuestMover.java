@@ -232,7 +232,7 @@ final class GuestMover {
   private String takeBack(Path xml) throws IOException {
     return start(here, xml)
         .map(failure -> "it cannot be started here either, and may be DOWN: " + failure)
-        .orElse("it runs here again");
+        .orElse("it was restarted here");
   }
 
   /**
@@ -272,7 +272,7 @@ final class GuestMover {
             : VirshRun.failureOf(there, "autostart", "--disable", uuid.toString());
     if (failure.isPresent()) {
       terminal.say(
-          "the autostart mark of guest %s has not moved to %s: %s\nSet it there with \"virsh autostart\"."
+          "the autostart setting of guest %s has not moved to %s: %s\nSet it there with \"virsh autostart\"."
               .formatted(name, host, failure.get()));
     } else {
       disableAutostart();

@@ -49,7 +49,7 @@ import java.util.stream.Stream;
 
 /** {@code leasehold guests}. */
 public final class GuestsCommand implements Command {
-  private static final String MISSING = "GUEST is missing: which one is meant?";
+  private static final String MISSING = "GUEST is missing: give the name or the UUID of a guest";
   private static final long LONGEST_PAUSE = 366L * 86_400;
   private static final int MOST_INQUIRIES = 8;
   private static final long INQUIRY_PAUSE_MILLIS = 500;
@@ -66,12 +66,13 @@ public final class GuestsCommand implements Command {
             Option.value(
                 "pause",
                 "TIME",
-                "No restarts for so long, as in 30m or 2h; 0 ends a pause. Of GUEST; without it,"
-                    + " none of this host's guests elsewhere, and none on this host."),
+                "Pause failover for this time, such as 30m or 2h; 0 ends the pause. With GUEST,"
+                    + " that guest is not restarted. Without GUEST, this host's guests are not"
+                    + " restarted elsewhere, and no guest is restarted on this host."),
             Option.flag(
                 "forget",
-                "Remove what is kept of GUEST, until it runs again: it is not started by itself,"
-                    + " and no definition of it is refused as older."),
+                "Remove the cluster's record of GUEST. Until its next start by hand, the guest does"
+                    + " not fail over, and no definition of it is refused as outdated."),
             Option.flag("xml", "Print the newest definition of GUEST, for virsh define."),
             Option.flag(
                 "lease",
@@ -79,8 +80,10 @@ public final class GuestsCommand implements Command {
                     + " NBD): libvirt asks for no leases of those. Needs no restart_guests."),
             Option.JSON)
         .taking("[GUEST]")
-        .example("leasehold guests", "Shows where each guest lives.")
-        .example("leasehold guests --pause 2h", "Before work on this host: no restarts for now.")
+        .example("leasehold guests", "Shows the state and the host of each guest.")
+        .example(
+            "leasehold guests --pause 2h",
+            "Pauses failover for two hours, before work on this host.")
         .example(
             "leasehold guests web1 --xml | virsh define /dev/stdin",
             "Gives this host the newest definition of web1.")
@@ -154,7 +157,7 @@ public final class GuestsCommand implements Command {
     if (name.isPresent() && guests.isEmpty()) {
       throw new Failure(
           ExitCode.NO_INPUT,
-          "nothing is kept of a guest %s in %s%n\"leasehold guests\" shows those that are known."
+          "there is no record of a guest %s in %s%n\"leasehold guests\" shows those that are known."
               .formatted(Printable.line(name.get()), config.diskLeaseDir()));
     }
     if (arguments.flag("pause")) {
@@ -283,7 +286,7 @@ public final class GuestsCommand implements Command {
     if (json) {
       terminal.print(new Json().put("lease_dir", directory).put("guests", all));
     } else {
-      String advice = config.restarts().isOn() ? "" : "; switch HA on: leasehold ha on";
+      String advice = config.restarts().isOn() ? "" : "; enable HA: leasehold ha on";
       terminal.tell(
           GuestTable.of(rows, now).orElse("no guest is known in " + directory + advice + "\n"));
     }

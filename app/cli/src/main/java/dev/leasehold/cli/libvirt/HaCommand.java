@@ -34,7 +34,7 @@ public final class HaCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of("ha", "switch high availability on or off, for one guest or for all")
+    return CommandSpec.of("ha", "enable or disable high availability, for one guest or for all")
         .described(
             "A guest with high availability (HA) is restarted when its QEMU crashes, and fails"
                 + " over to another host when its host dies. With GUEST, which is a name or a UUID,"
@@ -42,8 +42,8 @@ public final class HaCommand implements Command {
                 + " leaves it to the cluster again.",
             "Without GUEST the command sets the cluster's default, which is the setting"
                 + " restart_guests: \"on\" for all guests, \"autostart\" for those that have"
-                + " autostart enabled, and \"off\" for none but those for which it was switched on."
-                + " Without operands it shows the default and the exceptions. Needs root.")
+                + " autostart enabled, and \"off\" for none but those for which HA was enabled by"
+                + " name. Without operands it shows the default and the exceptions. Needs root.")
         .with(
             Option.value(
                 "apart",

@@ -36,17 +36,17 @@ public final class KeyCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of("key", "show, copy or change the cluster key, for failover and outages")
+    return CommandSpec.of("key", "show, copy or change the cluster key")
         .described(
             "With restart_guests, the hosts keep the definitions of their guests on the shared"
                 + " storage, encrypted and authenticated with a key that only the hosts have."
                 + " \"leasehold setup\" creates it on the first host. Disk leases need no key."
                 + " Without an ACTION, the command shows the id of the key of each host. It needs"
                 + " root, and no action stops a guest or needs a restart of the daemon.",
-            "\"export\" prints the secret key, and \"import\" takes it from standard input."
-                + " \"new\" creates a key. If there is one already, the old key stays in use"
-                + " beside the new one. Bring both to the other hosts, and then run \"retire\" on"
-                + " each host: from then on nothing that is sealed with the old key is believed.")
+            "\"export\" prints the secret key, and \"import\" takes it from standard input. \"new\""
+                + " creates a key. If there is one already, the old key stays in use beside the new"
+                + " one. Bring both to the other hosts, and then run \"retire\" on each host: from"
+                + " then on no record that is sealed with the old key is accepted.")
         .with(
             Option.flag(
                 "stolen",
@@ -216,7 +216,7 @@ public final class KeyCommand implements Command {
     write(key);
     store.removeAll();
     terminal.print(
-        "This host has %s.\nBring it to each other host now, because they still believe the old key: %s\n"
+        "This host has %s.\nBring it to each other host now, because they still accept the old key: %s\n"
             .formatted(inWords(key.ids()), PUSH));
   }
 
@@ -315,7 +315,9 @@ public final class KeyCommand implements Command {
                   PUSH,
                   lacking.stream().allMatch(it -> it.isFresh(now))
                       ? ""
-                      : "\nTo go on without the hosts that are off: leasehold key retire --force"));
+                      : "\n"
+                          + "To continue without the hosts that are off: leasehold key retire"
+                          + " --force"));
     }
   }
 }

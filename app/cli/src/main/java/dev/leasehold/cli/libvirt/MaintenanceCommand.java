@@ -28,12 +28,11 @@ import java.util.List;
 public final class MaintenanceCommand implements Command {
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of(
-            "maintenance", "announce an outage of the storage, so that it stops no guest")
+    return CommandSpec.of("maintenance", "announce a storage outage, so that it stops no guest")
         .described(
             "Run \"leasehold maintenance storage TIME\" as root on one host, before you reboot the"
-                + " storage or the switch. TIME is at most 30m. For so long every host keeps its"
-                + " guests without the storage, and without any network between the hosts. The"
+                + " storage or the switch. TIME is at most 30m. During that time every host keeps"
+                + " its guests without the storage, and without any network between the hosts. The"
                 + " command returns when every live host has confirmed that.",
             "The price: if a host dies meanwhile, its guests fail over only after the whole"
                 + " tolerated outage, or after \"leasehold fenced\". The TIME 0 ends the"
@@ -134,7 +133,7 @@ public final class MaintenanceCommand implements Command {
     } catch (IOException e) {
       throw new Failure(
           ExitCode.IO_ERROR,
-          "the announcement in %s cannot be removed: %s\nRun this as root, and look at that storage."
+          "the announcement in %s cannot be removed: %s\nRun this as root, and check that storage."
               .formatted(path, Reason.of(e)),
           e);
     }

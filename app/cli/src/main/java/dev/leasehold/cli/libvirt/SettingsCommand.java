@@ -58,14 +58,14 @@ public final class SettingsCommand implements Command {
             "With KEY and VALUE it changes one; run that as root on one host. The value \"unset\""
                 + " leaves the key to each host's file. A host takes new settings when its daemon"
                 + " is restarted (systemctl restart leasehold), and its guests keep running"
-                + " meanwhile. Until all hosts have done so, each waits for another by that host's"
-                + " own times.")
+                + " meanwhile. Until all hosts have done so, each host is judged by the timeouts"
+                + " that it has in effect.")
         .with(Configuration.CONFIG, Option.flag("json", "Print the settings as JSON."))
         .taking("[KEY]", "[VALUE]")
         .example("leasehold settings", "Shows the settings of the cluster and of each host.")
         .example(
             "leasehold settings restart_guests all",
-            "Switches high availability on for every host, also for those that join later.");
+            "Enables high availability for every host, also for those that join later.");
   }
 
   @Override
@@ -138,7 +138,7 @@ public final class SettingsCommand implements Command {
     } catch (IOException e) {
       throw new Failure(
           ExitCode.IO_ERROR,
-          "the settings in %s: %s\nRun this as root, or as the user of uname if the server squashes root, and look at that storage."
+          "the settings in %s: %s\nRun this as root, or as the user of uname if the server squashes root, and check that storage."
               .formatted(Printable.line(primary.path()), Reason.of(e)),
           e);
     }

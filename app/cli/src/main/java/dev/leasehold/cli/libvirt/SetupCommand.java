@@ -92,27 +92,27 @@ public final class SetupCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of(
-            "setup", "set this host up, so that libvirt's guests have their disks for themselves")
+    return CommandSpec.of("setup", "set this host up, so that its guests get disk leases")
         .described(
-            "Run it as root on every host, with the directory that all of them share. It says what"
-                + " it will change, asks once, and does it: where the leases are, whom libvirt"
-                + " asks for them, who answers, and the start at boot. Guests run on.",
-            "In place of a directory it takes a block device that all hosts see. One that is all"
+            "Run it as root on every host, with the directory that all of them share. It lists its"
+                + " changes and asks once. Then it configures the lease directory, makes libvirt"
+                + " ask Leasehold for leases, and starts the daemon, now and at boot. Guests keep"
+                + " running.",
+            "Instead of a directory it takes a block device that all hosts see. One that is all"
                 + " zero is formatted; one that holds anything else than leases is refused.",
-            "What is right already stays, so a second time changes nothing. --remove puts back"
-                + " what was there before.",
+            "Settings that are correct already stay, so a second run changes nothing. --remove"
+                + " restores the previous configuration.",
             "The exit code is that of \"leasehold status\" at the end: 0 if guests are protected."
                 + " With --dry-run it is 0 if nothing is to be changed, else 1.")
         .with(
-            Option.flag("yes", "Do not ask."),
-            Option.flag("dry-run", "Only say what would be changed."),
+            Option.flag("yes", "Do not ask for confirmation."),
+            Option.flag("dry-run", "Show what would be changed, and change nothing."),
             Option.flag(
                 "survive-outages",
                 "Give the store Leasehold's format: guests outlive an outage of the storage, each"
                     + " host opens the UDP port 7655, and hosts with sanlock's daemon cannot"
                     + " join."),
-            Option.flag("remove", "Put back what was there before, without a directory."),
+            Option.flag("remove", "Undo the setup. Give no directory with this option."),
             CheckCommand.ACCEPT)
         .taking("[DIRECTORY]")
         .example("leasehold setup /mnt/share/leases", "Sets this host up.")
@@ -195,7 +195,8 @@ public final class SetupCommand implements Command {
   private static boolean isAgreed(Terminal terminal) throws Failure {
     Optional<String> answer = terminal.ask("Change that? [y/N] ");
     if (answer.isEmpty()) {
-      throw new UsageException("nobody can be asked here: say --yes, or --dry-run");
+      throw new UsageException(
+          "there is no terminal to ask for confirmation: add --yes, or --dry-run");
     }
     return List.of("y", "yes").contains(answer.get().strip().toLowerCase(Locale.ROOT));
   }
@@ -304,7 +305,8 @@ public final class SetupCommand implements Command {
    */
   private static void requireTogether(LeaseholdConfig config, Path directory, Terminal terminal)
       throws Failure {
-    terminal.progress("looking whether other hosts are left where this one had its leases");
+    terminal.progress(
+        "checking whether other hosts still use this host's previous lease directory");
     HostSystem host = HostPorts.system();
     KnownStore next = KnownStore.at(host, StoreAddress.primary(directory.toString()));
     try {
@@ -454,7 +456,8 @@ public final class SetupCommand implements Command {
           new Step("libvirt asks for leases (" + MANAGER.file() + ")", () -> MANAGER.set(LOCKD)));
     }
     if (!served || !asked || Doctor.isLibvirtOutdated(host)) {
-      steps.add(new Step("libvirt is restarted; guests run on", SetupCommand::restartLibvirt));
+      steps.add(
+          new Step("libvirt is restarted; guests keep running", SetupCommand::restartLibvirt));
     }
     return steps;
   }
@@ -621,7 +624,7 @@ public final class SetupCommand implements Command {
     if (said.code != 0) {
       throw wrong(
           String.join(" ", command)
-              + " failed, and what comes after it was not done; put that right and try again\n"
+              + " failed, and what comes after it was not done; fix that and try again\n"
               + said.text);
     }
   }

@@ -46,7 +46,7 @@ public final class StoresCommand implements Command {
             "add: DIRECTORY is empty, and has this path on all hosts. The lease of a disk moves"
                 + " there when its guest is next started. From then on sanlock, libvirt's sanlock"
                 + " plugin and \"leasehold run\" are refused that disk.",
-            "In place of a directory, a logical volume serves the disks in its volume group. It is"
+            "Instead of a directory, a logical volume serves the disks in its volume group. It is"
                 + " formatted if it is all zero, and refused if it holds anything else.",
             "remove: no guest may have a lease in the store. Its disks get new leases at their next"
                 + " start. If the command is interrupted, the hosts put the store back in use.",
@@ -116,7 +116,7 @@ public final class StoresCommand implements Command {
       } else {
         terminal.progress("waiting until no host uses " + Printable.line(path));
         change.remove(path, arguments.flag("gone"));
-        outcome = " is no store of the cluster any more.";
+        outcome = " is not a store of the cluster any more.";
       }
     } catch (LeaseFailure e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.words()), e);

@@ -80,7 +80,7 @@ final class MeetingDirectory {
     try {
       checked = OpenDirectory.open(path).asOwner();
     } catch (IOException e) {
-      throw new Failure(ExitCode.NO_INPUT, path + " is no directory", e);
+      throw new Failure(ExitCode.NO_INPUT, path + " is not a directory", e);
     }
     try {
       return new MeetingDirectory(checked, checked.createChild(NAME).asOwner());
@@ -88,9 +88,9 @@ final class MeetingDirectory {
       checked.close();
       String why =
           e instanceof NotDirectoryException
-              ? " is a link or a file, which no verification has made; nothing was written. Remove"
-                  + " it."
-              : " cannot be made: " + Reason.of(e);
+              ? " is a link or a file, which verify-storage has not created; nothing was written."
+                  + " Remove it."
+              : " cannot be created: " + Reason.of(e);
       throw new Failure(ExitCode.CANNOT_CREATE, path.resolve(NAME) + why, e);
     }
   }
@@ -146,7 +146,8 @@ final class MeetingDirectory {
                   && HostPorts.storage().leadsTo(handle, opened.store(), StampFile.TIMEOUT))) {
         return opened;
       }
-      throw new IOException("no verification has made it; nothing was written to it. Remove it");
+      throw new IOException(
+          "verify-storage has not created it; nothing was written to it. Remove it");
     } catch (IOException | StorageException e) {
       opened.close();
       throw new Unsound(Check.IO, path + ": " + Reason.of(e));

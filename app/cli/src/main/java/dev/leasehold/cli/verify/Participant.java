@@ -207,7 +207,7 @@ final class Participant implements AutoCloseable {
       while (!underLease(holder, _ -> all.readOn())) {
         if (System.nanoTime() > limit) {
           throw new Unsound(
-              Check.LEASES, "not had within " + LIMIT_OF_PROOF.toSeconds() + " s at the end");
+              Check.LEASES, "not acquired within " + LIMIT_OF_PROOF.toSeconds() + " s at the end");
         }
         Thread.sleep(random.nextInt(MOST_PAUSE_MILLIS));
       }

@@ -36,7 +36,7 @@ record Trial(
   void run() throws Failure {
     MeetingDirectory session = MeetingDirectory.in(directory);
     try {
-      terminal.progress("looking at names and files in " + directory);
+      terminal.progress("testing file operations in " + directory);
       session.basics(results).run();
       contend(session);
     } catch (Unsound e) {
@@ -44,7 +44,7 @@ record Trial(
     } catch (IOException | StorageException e) {
       results.failed(Check.WRITING, Reason.of(e));
     } catch (InterruptedException e) {
-      throw new Failure(ExitCode.IO_ERROR, "the verification was broken off", e);
+      throw new Failure(ExitCode.IO_ERROR, "the verification was interrupted", e);
     } finally {
       session.remove(terminal);
     }
@@ -113,7 +113,7 @@ record Trial(
         "%d sections, %d hand-overs between %d hosts"
             .formatted(proof.sections(), proof.handovers(), proof.owners()));
     if (proof.handovers() == 0) {
-      results.failed(Check.CONTENTION, "one host had it all");
+      results.failed(Check.CONTENTION, "only one host got the lease");
     }
   }
 
@@ -150,14 +150,14 @@ record Trial(
   private String words() {
     Optional<Results.Result> failure = results.firstFailure();
     if (failure.isPresent()) {
-      return "NOT SAFE for leases: " + failure.get().check().words() + ", that does not hold here.";
+      return "NOT SAFE for leases: " + failure.get().check().words() + ": this check failed.";
     }
     if (!isSafe()) {
       return "NOT SAFE for leases: it is too slow, no io timeout allows for it.";
     }
     return hosts == 1
-        ? "Nothing speaks against it, as far as one host can see. Run it on two hosts at the same"
-            + " time, with --hosts 2, before you rely on it."
+        ? "No problem was found, as far as one host can see. Run it on two hosts at the same time,"
+            + " with --hosts 2, before you rely on it."
         : "Safe for leases, as far as " + hosts + " hosts could see.";
   }
 

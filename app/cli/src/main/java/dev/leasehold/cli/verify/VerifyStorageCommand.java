@@ -17,28 +17,28 @@ public final class VerifyStorageCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of("verify-storage", "find out whether leases will be safe on this storage")
+    return CommandSpec.of("verify-storage", "test whether a storage is safe for leases")
         .described(
-            "Tries what the lease algorithms rely on, in a directory of its own below DIR, which it"
+            "Tests what the lease algorithms rely on, in a directory of its own below DIR, which it"
                 + " removes again: direct I/O, exclusive creation, links and renames, one host's"
                 + " write seen by the next read of another, whole sectors, clocks. Then it contends"
                 + " for a lease as hosts do, and proves from what is written on the storage that no"
                 + " two critical sections overlapped. It opens no other file in DIR.",
-            "Start it on several hosts at the same time, each with --hosts and their number: only"
-                + " so is seen what one host sees of another. One host alone plays two."
-                + " The exit code is 0 if nothing spoke against the storage, 80 if leases are not"
-                + " safe on it.")
+            "Start it on several hosts at the same time, each with --hosts and their number,"
+                + " because only that tests what one host sees of another host's writes. A single"
+                + " host simulates two. The exit code is 0 if no problem was found, and 80 if"
+                + " leases are not safe on it.")
         .with(
-            Option.value("hosts", "N", "How many hosts take part, 1 to 63; 1 if not given."),
-            Option.value("seconds", "N", "How long to contend, 1 to 86400; 20 if not given."),
+            Option.value("hosts", "N", "How many hosts take part, 1 to 63. Default: 1."),
+            Option.value("seconds", "N", "How long to contend, 1 to 86400. Default: 20."),
             Option.value(
                 "io-timeout",
                 "SECONDS",
-                "The io timeout of the trial, 1 to 255; 2 if not given. The one to use for real is"
-                    + " recommended at the end."),
+                "The io timeout of the test, 1 to 255. Default: 2. The result recommends an io"
+                    + " timeout for production."),
             Option.JSON)
         .taking("DIR")
-        .example("leasehold verify-storage /mnt/share", "What one host can find out alone.")
+        .example("leasehold verify-storage /mnt/share", "Tests the storage from this host alone.")
         .example(
             "leasehold verify-storage --hosts 2 --seconds 300 /mnt/share",
             "On two hosts at the same time, for five minutes.");

@@ -39,21 +39,21 @@ public final class EventsCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of("events", "show what has happened to this host's leases")
+    return CommandSpec.of("events", "show the event log of this host")
         .described(
-            "Shows what the daemon of this host has noted, the last event at the end: leases at"
-                + " risk or lost, guests that were stopped, hosts that died. It needs no daemon"
-                + " that runs, and what was before a restart of the host is there, too."
+            "Shows the events that the daemon of this host has recorded, oldest first: leases at"
+                + " risk or lost, guests that were stopped, hosts that died. It works without a"
+                + " running daemon, and includes the events from before a reboot."
                 + " docs/reference/runbook.md says what to do about each.")
         .with(
             Option.value(
                 SINCE,
                 "TIME",
-                "Only from then on: a time of day such as 02:50, a date, both (\"2026-12-20"
-                    + " 02:50\"), or how long ago: 30m, 2h, 7d."),
-            Option.flag("follow", "Go on, and show each event when it happens."),
+                "Show only events since this time: a time of day such as 02:50, a date, both"
+                    + " (\"2026-12-20 02:50\"), or how long ago: 30m, 2h, 7d."),
+            Option.flag("follow", "Keep running, and show each new event when it happens."),
             Option.flag("json", "Write JSON, one line for each event (docs/reference/cli.md)."))
-        .example("leasehold events --since 8h", "What happened tonight?");
+        .example("leasehold events --since 8h", "Shows the events of the last eight hours.");
   }
 
   @Override

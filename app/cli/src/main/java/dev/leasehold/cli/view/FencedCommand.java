@@ -52,26 +52,26 @@ public final class FencedCommand implements Command {
   @Override
   public CommandSpec spec() {
     return CommandSpec.of(
-            "fenced",
-            "say that a host is switched off, so that its guests can start elsewhere at once")
+            "fenced", "confirm that a host is powered off, so that its guests fail over")
         .described(
-            "Sets the leases of HOST free, which is a host's name or host id as \"leasehold hosts\""
-                + " shows it. Without this command other hosts wait for them until the watchdog of"
-                + " HOST must have reset it: 140 s with the usual io timeout. With it they wait for"
-                + " 32 s, in which it is seen that HOST does not renew.",
-            "Switch the power of HOST off before, and make sure that it is off. A host that has"
-                + " only lost its network or its storage may still write: then its guests and those"
-                + " that are started elsewhere damage the same disks. A host that renews its lease"
-                + " is left alone.",
+            "Confirms that HOST is fenced, and frees its leases. HOST is a host's name or host id"
+                + " as \"leasehold hosts\" shows it. Without this command other hosts wait for them"
+                + " until the watchdog of HOST must have reset it: 140 s with the usual io timeout."
+                + " With it they wait for 32 s, during which the command verifies that HOST writes"
+                + " no heartbeat.",
+            "Power HOST off first, and make sure that it is off. A host that has only lost its"
+                + " network or its storage may still write: then its guests and those that are"
+                + " started elsewhere damage the same disks. A host that renews its lease is left"
+                + " alone.",
             "A host that is itself a virtual machine may name the host id that it had before it was"
-                + " reset. That says that no other copy of this machine runs anywhere.")
+                + " reset. You then confirm that no other copy of this machine runs anywhere.")
         .with(
             LeaseDirectories.LOOK_OPTION,
-            Option.flag("yes", "The host is off: do not ask. For scripts."))
+            Option.flag("yes", "Do not ask whether the host is powered off. For scripts."))
         .taking("HOST")
         .example(
             "leasehold fenced kvm2",
-            "Shows what kvm2 holds, asks whether it is off, and sets its leases free.");
+            "Shows what kvm2 holds, asks whether it is off, and frees its leases.");
   }
 
   @Override
@@ -190,7 +190,8 @@ public final class FencedCommand implements Command {
     if (view.hosts().stream().anyMatch(host -> isNamed(host, wanted))) {
       return "host " + Printable.line(wanted) + " has left: it holds no lease";
     }
-    String others = view.hosts(false).isEmpty() ? "" : "\nThese do:" + list(view.hosts(false));
+    String others =
+        view.hosts(false).isEmpty() ? "" : "\nThese hosts use it:" + list(view.hosts(false));
     return "no host " + Printable.line(wanted) + " uses " + view.directory().shown() + others;
   }
 
@@ -220,8 +221,9 @@ public final class FencedCommand implements Command {
         throw new Failure(
             ExitCode.USAGE,
             which
-                + " has the name of this host, which is not off\nIf it is another one, say so on a"
-                + " host with another name.");
+                + " has the name of this host, which is not off\n"
+                + "If you mean another host of that name, run this on a host with a different"
+                + " name.");
       }
       switch (host.state()) {
         case SILENT, DEAD -> {}
@@ -233,8 +235,8 @@ public final class FencedCommand implements Command {
         default ->
             throw new Failure(
                 ExitCode.LEASE_BUSY,
-                ("%s lives: it renewed its lease %s%n"
-                        + "Nothing was changed. Switch it off first, or stop its guests there.")
+                ("%s is alive: last heartbeat %s%nNothing was changed. Power it off first, or stop"
+                        + " its guests there.")
                     .formatted(which, host.renewed("more than ")));
       }
     }
@@ -267,7 +269,7 @@ public final class FencedCommand implements Command {
           throw new Failure(
               ExitCode.LEASE_BUSY,
               ("%s has lost the storage, but was heard on the network, and may keep its guests"
-                   + " until %s by a promise of this host%nNothing was changed. Switch it off, and"
+                   + " until %s by a promise of this host%nNothing was changed. Power it off, and"
                    + " run this again after that time.")
                   .formatted(described(host), ClockTime.of(now.plus(promised), now)));
         }
@@ -281,8 +283,7 @@ public final class FencedCommand implements Command {
 
   private static void show(View view, String name, List<SeenHost> hosts, Terminal terminal) {
     for (SeenHost host : hosts) {
-      terminal.print(
-          described(host) + " last renewed its lease " + host.renewed("more than ") + "\n");
+      terminal.print(described(host) + ": last heartbeat " + host.renewed("more than ") + "\n");
     }
     Optional<String> leases = StatusText.leasesOf(view, hosts).map(table -> "\n" + table);
     terminal.print(leases.orElse(Printable.line(name) + " holds no lease") + "\n");
@@ -296,7 +297,7 @@ public final class FencedCommand implements Command {
     Optional<String> answer = terminal.ask(question);
     if (answer.isEmpty()) {
       throw new UsageException(
-          "nobody can be asked whether " + name + " is off; give --yes if that is certain");
+          "there is no terminal to ask whether " + name + " is off; give --yes if that is certain");
     }
     if (!answer.get().strip().equalsIgnoreCase(name)) {
       throw new Failure(ExitCode.USAGE, "not confirmed; nothing was changed");
@@ -351,16 +352,17 @@ public final class FencedCommand implements Command {
         || !now.resourceName().toString().equals(host.signed())) {
       throw new Failure(
           ExitCode.LEASE_BUSY,
-          described(host) + " lives: it has written to its record since\nNothing was changed.");
+          described(host)
+              + " is alive: it has written to its record meanwhile\nNothing was changed.");
     }
     return now;
   }
 
   private static String after(FencedHost.Step last) {
     return last == FencedHost.Step.MARKED
-        ? "None of its leases was given away. If it finds the mark on its record, it ends its"
-            + " guests."
-        : "ITS LEASES ARE FREE, and its guests may still write: switch it off now.";
+        ? "None of its leases was given away. If it reads in its record that it was fenced, it"
+            + " stops its guests."
+        : "ITS LEASES ARE FREE, and its guests may still write: power it off now.";
   }
 
   private static void tell(

@@ -153,7 +153,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
     return switch (seen.state()) {
       case ALIVE -> "the host is alive (last renewal " + seen.renewed("") + ")";
       case SILENT, DEAD -> StatusVerdict.warning(silence(seen, view), remedy(seen, view)).line();
-      case UNKNOWN -> "whether the host is alive was not looked at";
+      case UNKNOWN -> "the host's heartbeat was not checked";
       case DAMAGED ->
           "the host's record is damaged (%s): nobody can take the lease"
               .formatted(Printable.line(seen.fault().orElse("")));
@@ -184,7 +184,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
     if (host.isEmpty() || !host.get().isSilent()) {
       boolean isGuest = label().filter(HolderLabel::guest).isPresent();
       return StatusVerdict.critical(
-          use(disk), isGuest ? "shut that guest down first" : "end it first");
+          use(disk), isGuest ? "shut that guest down first" : "stop that process first");
     }
     String words = use(disk) + "; " + silence(host.get(), view);
     if (host.get().state() != State.DEAD) {

@@ -73,10 +73,10 @@ final class HostVerdict {
       case DaemonAnswer.Absent _ -> notSetUp(host).orElse(isDaemons ? NO_DAEMON : WITHOUT_DAEMON);
       case DaemonAnswer.Mute mute ->
           StatusVerdict.unknown(
-              "NOT KNOWN: the daemon of this host does not tell: " + mute.why(),
+              "NOT KNOWN: the daemon of this host cannot be queried: " + mute.why(),
               mute.isForbidden()
                   ? "run this as root"
-                  : "look at its log (journalctl -u leasehold); if it hangs: systemctl restart"
+                  : "check its log (journalctl -u leasehold); if it hangs: systemctl restart"
                       + " leasehold");
       case DaemonAnswer.Told told -> {
         DaemonStanding standing = host.standing(told.facts());
@@ -132,7 +132,7 @@ final class HostVerdict {
     List<StatusVerdict> matters = new ArrayList<>();
     for (StoreStatus place : places) {
       if (place.fault().isPresent()) {
-        matters.add(StatusVerdict.warning(place.fault().get(), "look at that storage"));
+        matters.add(StatusVerdict.warning(place.fault().get(), "check that storage"));
       }
     }
     places.forEach(place -> place.view().ifPresent(view -> matters.addAll(guestsDown(view))));
@@ -218,7 +218,7 @@ final class HostVerdict {
       String run =
           "\"leasehold run\" (pid %d) on this host"
               .formatted(view.run(silent.get()).orElseThrow().supervisor().pid());
-      String remedy = "look at the storage, and whether that process is stopped";
+      String remedy = "check the storage, and whether that process is stopped";
       return age.isLost()
           ? StatusVerdict.critical(
               "LOST: the leases of %s, not renewed for %d s".formatted(run, age.age()), remedy)
@@ -239,7 +239,7 @@ final class HostVerdict {
 
   /** The verdict when the directory cannot be read. */
   static StatusVerdict unreadable(StatusVerdict verdict, Failure why) {
-    String remedy = "look at the storage of the lease directory";
+    String remedy = "check the storage of the lease directory";
     return verdict.isAlarming()
         ? verdict
         : StatusVerdict.unknown("NOT KNOWN: " + why.firstLine(), remedy);

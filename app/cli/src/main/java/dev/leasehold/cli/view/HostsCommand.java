@@ -27,9 +27,10 @@ public final class HostsCommand implements Command {
   public CommandSpec spec() {
     return CommandSpec.of("hosts", "show which hosts are alive")
         .described(
-            "Shows the hosts of a lease directory: every run has a host id of its own, every"
-                + " sanlock daemon has one. A host is alive if it renews its lease, silent if it"
-                + " did not although it has had the time. Only looks, takes part in nothing.")
+            "Shows the hosts of a lease directory. Each daemon has a host id, and so has each"
+                + " \"leasehold run\" that joins by itself. A host is alive while it writes"
+                + " heartbeats, unresponsive when they are overdue, and dead when its leases have"
+                + " expired. The command changes nothing.")
         .with(LeaseDirectories.LOOK_OPTION, ViewOptions.ALL, ViewOptions.NO_WAIT, Option.JSON)
         .example(
             "leasehold hosts --lease-dir /mnt/share/leases",
@@ -60,7 +61,7 @@ public final class HostsCommand implements Command {
     for (SeenHost host : view.hosts(all)) {
       table.row(
           Long.toString(host.hostId()),
-          host.state().text(),
+          host.state().words(),
           host.renewed("> "),
           Long.toUnsignedString(host.generation()),
           host.ioTimeout() + " s",

@@ -274,7 +274,7 @@ public record LocalHost(
       return first
           + (now.isBefore(taken)
               ? ": their leases are lost, and other hosts can take the disks at " + then
-              : ": other hosts can take the disks since " + then + ", and two may write to one");
+              : ": other hosts can take the disks since " + then + ", which risks split brain");
     }
 
     /** Says what the administrator should do. */

@@ -65,10 +65,10 @@ final class NewerImage {
     String since = ClockTime.of(Instant.ofEpochSecond(newer.acquiredAt()), now);
     return StatusVerdict.critical(
         ("the definition of guest %s on this host is OLDER than its data: it has disk %s, and the"
-                + " guest went on with %s, which is based on that, on host %s since %s")
+                + " guest has switched to %s, which is based on that, on host %s since %s")
             .formatted(guest, Printable.line(older), image, host, since),
-        ("do not start it so, that would destroy the newer data: put %s into the definition first"
-                + " (virsh edit %s)")
+        ("do not start it with this definition, which would destroy the newer data: put %s into the"
+                + " definition first (virsh edit %s)")
             .formatted(image, ShellWord.of(guest)));
   }
 }

@@ -52,7 +52,7 @@ public final class RetireCommand implements Command {
             "Run this as root on another host, after HOST was drained and shut down. The cluster"
                 + " then no longer shows HOST, expects it, or waits for it. If HOST has died"
                 + " instead, the command first frees its leases, as \"leasehold fenced\" does.",
-            "The command refuses while HOST lives, and while there are guests that ran last on"
+            "The command refuses while HOST is alive, and while there are guests that ran last on"
                 + " HOST. If the daemon of a retired host is started again, that host joins as"
                 + " usual.")
         .with(
@@ -61,9 +61,10 @@ public final class RetireCommand implements Command {
                 "force",
                 "Retire HOST although guests ran last there. They stay down, and \"leasehold guests"
                     + " GUEST --xml\" still prints their definitions."),
-            Option.flag("yes", "If HOST has died, its power is off: do not ask. For scripts."))
+            Option.flag(
+                "yes", "If HOST has died, do not ask whether it is powered off. For scripts."))
         .taking("HOST")
-        .example("leasehold retire kvm2", "Removes kvm2, which is switched off.");
+        .example("leasehold retire kvm2", "Removes kvm2, which is powered off.");
   }
 
   @Override
@@ -191,8 +192,8 @@ public final class RetireCommand implements Command {
     if (seats.stream().anyMatch(Seat::lives) && retirement.machines().isEmpty()) {
       throw new Failure(
           ExitCode.LEASE_BUSY,
-          ("host %s lives, so nothing was changed%nOn that host, run \"leasehold drain\" and shut"
-                  + " it down. Then run this on another host.")
+          ("host %s is alive, so nothing was changed%nOn that host, run \"leasehold drain\" and"
+                  + " shut it down. Then run this on another host.")
               .formatted(host));
     }
     if (!retirement.guests().isEmpty() && !force) {

@@ -24,13 +24,11 @@ public final class StatusCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of(
-            "status",
-            "say whether guests are protected and, if not, what to do; show who holds what")
+    return CommandSpec.of("status", "show whether guests are protected, and who holds which lease")
         .described(
             "The first line says whether this host's guests are protected, and if not, what to do."
-                + " Below it are the leases and hosts of a lease directory. Only looks, takes part"
-                + " in nothing.",
+                + " Below it are the leases and hosts of a lease directory. The command changes"
+                + " nothing.",
             "The exit code is 0 if guests are protected, 1 if not or if some are down. With"
                 + " --monitor there is one line, and the codes are those of Nagios: 0 OK, 1"
                 + " WARNING, 2 CRITICAL, 3 UNKNOWN.")
@@ -38,9 +36,9 @@ public final class StatusCommand implements Command {
             LeaseDirectories.LOOK_OPTION,
             ViewOptions.ALL,
             ViewOptions.NO_WAIT,
-            Option.flag("monitor", "One line for a monitoring system, at once."),
+            Option.flag("monitor", "Print one line for a monitoring system, without waiting."),
             Option.JSON)
-        .example("leasehold status", "What this host's daemon or the runs of this machine hold.")
+        .example("leasehold status", "Shows the state of this host, and the leases that are held.")
         .example("leasehold status --monitor", "The same in one line, as a check of Nagios.")
         .example(
             "leasehold status --lease-dir /mnt/share/leases --json",

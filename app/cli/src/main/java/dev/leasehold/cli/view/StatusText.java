@@ -125,7 +125,9 @@ final class StatusText {
           facts.watchdog().words();
       case DaemonAnswer.Told _ -> "not armed, since the daemon has not joined this directory";
       case DaemonAnswer.Mute _ ->
-          isWatchdogKnown(directory, daemon) ? NOBODY : "not known, since the daemon was not heard";
+          isWatchdogKnown(directory, daemon)
+              ? NOBODY
+              : "not known, since the daemon did not answer";
       case DaemonAnswer.Absent _ ->
           directory.origin() == LeaseDirectory.Origin.DAEMON
               ? "none armed, since no daemon runs: nothing resets this host"
@@ -203,8 +205,8 @@ final class StatusText {
       return view.daemon().joined().isPresent()
           ? "NOT THERE ANY MORE"
           : view.directory().origin() == LeaseDirectory.Origin.DAEMON
-              ? "not made yet: the daemon makes it when it joins"
-              : "not made yet: the first \"leasehold run\" makes it";
+              ? "not created yet: the daemon creates it when it joins"
+              : "not created yet: the first \"leasehold run\" creates it";
     }
     Geometry geometry = view.lockspace().get().geometry();
     return "%s, %d-byte sectors, host ids 1 to %d"
@@ -306,6 +308,6 @@ final class StatusText {
         case JOINING, WELL, MISSING, FAILING, OUTAGE, LEAVING -> " here";
       };
     }
-    return host.isSilent() ? " " + host.state().text() : "";
+    return host.isSilent() ? " " + host.state().words() : "";
   }
 }

@@ -232,7 +232,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         .map(GuestRecord::run)
         .map(
             run ->
-                "; it lives on host %s since %s%s"
+                "; it has been on host %s since %s%s"
                     .formatted(
                         Printable.line(run.host()),
                         ClockTime.of(run.since(), now),

@@ -31,31 +31,31 @@ public final class TopCommand implements Command {
   public CommandSpec spec() {
     return CommandSpec.of("top", "show hosts and leases live")
         .described(
-            "Fills the terminal and shows, again and again: how long renewals take, the age of"
+            "Shows on the whole terminal, continuously updated, how long renewals take, the age of"
                 + " every host's last renewal against its deadline, and leases coming and going."
-                + " Only looks, takes part in nothing; q or Ctrl-C ends it.",
+                + " The command changes nothing. Press q or Ctrl-C to quit.",
             "Renewals are those of this host's daemon, if it has joined the lockspace of this"
                 + " directory; without one, the plot shows how long the lockspace took to read. Of"
                 + " other hosts the age is known once they were seen to renew; until then it is"
                 + " shown as \"at least\".",
             "If the output is no terminal, it is one screen of plain text, or with --json one line"
-                + " for each look.")
+                + " for each poll.")
         .with(
             LeaseDirectories.LOOK_OPTION,
             Option.value(
                 "interval",
                 "SECONDS",
-                "From one look to the next, 1 to 3600; 2. Each look reads the lockspace (1 MiB, or"
-                    + " 8 MiB with 4096-byte sectors) and at most 64 leases."),
-            Option.value("count", "NUMBER", "End after so many looks."),
+                "The time between two polls, 1 to 3600. Default: 2. Each poll reads the lockspace"
+                    + " (1 MiB, or 8 MiB with 4096-byte sectors) and at most 64 leases."),
+            Option.value("count", "NUMBER", "Exit after this number of polls."),
             Option.flag(
                 "json",
-                "Write one JSON object on one line for each look (its shape is in"
+                "Write one JSON object on one line for each poll (its shape is in"
                     + " docs/reference/cli.md)."))
         .example("leasehold top --lease-dir /mnt/share/leases", "Shows a shared directory live.")
         .example(
             "leasehold top --json --interval 60 >>log.jsonl",
-            "Notes down once a minute what is, until it is ended.");
+            "Appends a snapshot once a minute, until it is interrupted.");
   }
 
   @Override

@@ -122,7 +122,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
   }
 
   private static String words(State state) {
-    return state == State.UNKNOWN ? "not seen yet" : state.text();
+    return state == State.UNKNOWN ? "not seen yet" : state.words();
   }
 
   private static long count(TopLook look, State state) {
@@ -232,7 +232,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     boolean damaged = host.state() == State.DAMAGED;
     table.row(
         Long.toString(host.hostId()),
-        host.state() == State.SILENT && age.isLost() ? "lost" : host.state().text(),
+        host.state() == State.SILENT && age.isLost() ? "lost" : host.state().words(),
         damaged ? "-" : (age.known() == Known.AT_LEAST ? "≥ " : "") + age.age() + " s",
         damaged ? "cannot be taken" : bar(age, bar) + age.words(look.at()),
         host.name()

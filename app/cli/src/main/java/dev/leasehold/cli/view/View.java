@@ -123,8 +123,9 @@ final class View implements AutoCloseable {
           ExitCode.IO_ERROR,
           "the storage of "
               + directory.shown()
-              + " does not answer\nLook at that storage. What this host's daemon knows without it:"
-              + " leasehold status");
+              + " does not answer\n"
+              + "Check that storage. \"leasehold status\" shows what this host's daemon knows"
+              + " without it.");
     }
     loadMeanwhile();
     List<LeaseLine> locals =

@@ -9,13 +9,13 @@ final class ViewOptions {
   static final Option NO_WAIT =
       Option.flag(
           "no-wait",
-          "Look once and answer at once. Whether hosts are alive is known then only of runs of this"
-              + " machine, and of what its daemon has seen. Otherwise the hosts are watched until"
-              + " each has renewed its lease or has had the time for it: up to 46 s with the usual"
-              + " io timeout.");
+          "Answer at once, without watching heartbeats. The state of another host is then known"
+              + " only if this host's daemon has seen it. Without this option the hosts are watched"
+              + " until each has renewed its lease or has had the time for it: up to 46 s with the"
+              + " usual io timeout.");
 
   static final Option ALL =
-      Option.flag("all", "Also what is not in use: free leases, hosts that have left.");
+      Option.flag("all", "Also show what is not in use: free leases, and hosts that have left.");
 
   private ViewOptions() {}
 }

@@ -30,9 +30,8 @@ public final class WhoCommand implements Command {
     return CommandSpec.of("who", "show who holds a disk, or where a guest runs")
         .described(
             "Shows who holds the lease of DISK, which is the path of a disk or of a lease file; or"
-                + " where the guest of that name runs."
-                + " Exits with 0 if somebody holds it, with 1 if nobody does. Only looks, takes"
-                + " part in nothing.")
+                + " where the guest of that name runs. Exits with 0 if somebody holds it, with 1 if"
+                + " nobody does. The command changes nothing.")
         .with(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, Option.JSON)
         .taking(Subject.OPERAND)
         .example("leasehold who vm.qcow2", "Says which process on which host uses vm.qcow2.")

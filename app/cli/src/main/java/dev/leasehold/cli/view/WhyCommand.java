@@ -36,14 +36,15 @@ public final class WhyCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of("why", "say why a guest does not start, or was stopped, and what to do")
+    return CommandSpec.of("why", "explain why a guest does not start, or why it was stopped")
         .described(
-            "Says what keeps GUEST from starting on this host: this host itself, or who has its"
-                + " disks; and whether it was stopped here because leases were lost. Its disks are"
-                + " those of its definition on this host, else those that it ever had. DISK is a"
-                + " path, as for \"leasehold who\".",
-            "Exits with 0 if nothing stands in its way, with 1 if something does, or is to be made"
-                + " sure of first. Only looks, takes part in nothing.")
+            "Explains what keeps GUEST from starting on this host: a problem of this host, or"
+                + " another holder of its disks. It also says whether the guest was stopped here"
+                + " because its leases were lost. The disks are taken from the guest's definition"
+                + " on this host, or else from the leases that it has had. DISK is a path, as for"
+                + " \"leasehold who\".",
+            "The exit code is 0 if the guest can start, and 1 if it cannot, or if you must check"
+                + " something first. The command changes nothing.")
         .with(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, Option.JSON)
         .taking(Subject.OPERAND)
         .example("leasehold why web1", "Says why guest web1 does not run, and what to do.");
@@ -85,7 +86,7 @@ public final class WhyCommand implements Command {
       return runs.orElse(all.getFirst());
     }
     for (Failure why : unread) {
-      all.add(StatusVerdict.unknown("NOT KNOWN: " + why.firstLine(), "look at that storage"));
+      all.add(StatusVerdict.unknown("NOT KNOWN: " + why.firstLine(), "check that storage"));
     }
     List<StatusVerdict> reasons =
         all.stream()
@@ -173,7 +174,7 @@ public final class WhyCommand implements Command {
         String index = guard.use("the index of " + view.directory().shown(), view);
         reasons.add(
             StatusVerdict.critical(
-                "a start waits, and is refused in the end, since no lease can be made: " + index,
+                "a start would time out, because no lease can be created: " + index,
                 "see whether a \"leasehold cleanup\" is stopped there"));
       }
     }
@@ -189,8 +190,7 @@ public final class WhyCommand implements Command {
     }
     if (isGuest) {
       return StatusVerdict.ok(
-              subject.guest() + " can start: nobody keeps it from its disks" + subject.home(now),
-              start)
+              subject.guest() + " can start: its disks are free" + subject.home(now), start)
           .with(here.isOk() ? List.of() : List.of(here));
     }
     return StatusVerdict.ok(

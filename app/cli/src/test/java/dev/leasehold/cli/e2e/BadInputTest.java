@@ -44,7 +44,7 @@ class BadInputTest {
         "run", "--io-timeout", "3", "--create", "--disk", "new.img", "--", "touch", "new.img"
       };
       assertThat(box.start(make).expect(0).err())
-          .contains("new.img does not exist yet: the command is to make it");
+          .contains("new.img does not exist yet: the command is expected to create it");
       assertThat(box.directory().resolve("new.img")).exists();
     }
   }
@@ -55,7 +55,7 @@ class BadInputTest {
       Files.delete(box.locks());
       String[] line = {"run", "--disk", box.disk("a.img").toString(), "--", "true"};
       assertThat(box.start(line).expect(73).err())
-          .contains("no file can be made that keeps other starts off the disks: " + box.locks())
+          .contains("no file can be created that keeps other starts off the disks: " + box.locks())
           .doesNotContain("Exception");
     }
   }

@@ -45,7 +45,7 @@ class DeviceGuardTest {
           DeviceLayout.guardOffset(0),
           guard -> guard.paxosOwned(1, 7, 1, 100, 7, 1, 100, false, 0));
       assertThat(box.start(why).expect(1).out())
-          .startsWith("a start waits, and is refused in the end, since no lease can be made")
+          .startsWith("a start would time out, because no lease can be created")
           .contains("the index of " + device + " is in use on host kvm7 (host id 7)");
 
       change(device, HOST, host -> LeaseFormat.SANLOCK_5.of(host).deltaDeclaredDead(1, 2, 1));

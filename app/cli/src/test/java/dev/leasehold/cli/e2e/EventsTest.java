@@ -120,7 +120,7 @@ class EventsTest {
       Waiting.until("the command", Cli.PATIENCE, () -> Files.exists(asked));
       Process guest = host.process();
       assertThat(host.start("web1", guest, box.disk("a.img"))).isEmpty();
-      assertThat(box.start("events").expect(74).err()).contains(events + " is no file");
+      assertThat(box.start("events").expect(74).err()).contains(events + " is not a file");
       guest.destroyForcibly().waitFor();
       daemon.signal("TERM");
       daemon.expect(0);

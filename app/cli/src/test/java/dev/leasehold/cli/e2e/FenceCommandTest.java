@@ -91,7 +91,7 @@ class FenceCommandTest {
       assertThat(Files.readAllLines(asked)).containsExactly("kvm7", "kvm7");
       assertThat(second.err() + third.err())
           .contains("fence_command for host kvm7 (host id 7) failed: exit code 1")
-          .contains("host kvm7 (host id 7) was switched off by fence_command");
+          .contains("host kvm7 (host id 7) was fenced by fence_command");
       // Long before anybody may take it by time.
       Waiting.until(
           "one of them to have the disk",
@@ -138,7 +138,7 @@ class FenceCommandTest {
       Sandbox two = box.otherMachine("two");
       Cli second = daemon(two, 2, "touch " + asked);
       waiter(two, disk);
-      second.awaitErr("is not switched off: this host has never seen it renew");
+      second.awaitErr("is not fenced: this host has never seen its heartbeat");
       assertThat(asked).doesNotExist();
     }
   }

@@ -33,13 +33,13 @@ class FencedTest {
       other.lookUntil(text -> text.contains("exclusive"), "status", "--lease-dir", dir);
 
       Cli early = other.start("fenced", "kvm7", "--yes", "--lease-dir", dir).expect(75);
-      assertThat(early.err()).contains("host kvm7 (host id 7) lives", "Nothing was changed");
+      assertThat(early.err()).contains("host kvm7 (host id 7) is alive", "Nothing was changed");
       other.run("--disk", disk.toString(), "--", "true").expect(75);
 
       daemon.signal("STOP");
       Cli asked = other.start("fenced", "kvm7", "--lease-dir", dir).input("").expect(64);
-      assertThat(asked.out()).contains("(host id 7) last renewed its lease", "exclusive  7");
-      assertThat(asked.err()).contains("nobody can be asked", "--yes");
+      assertThat(asked.out()).contains("(host id 7): last heartbeat", "exclusive  7");
+      assertThat(asked.err()).contains("there is no terminal to ask", "--yes");
 
       Cli fenced = other.start("fenced", "kvm7", "--yes", "--lease-dir", dir);
       fenced.awaitOut("are free since");
@@ -51,7 +51,8 @@ class FencedTest {
       guest.code();
       // By what its record says, or by the time that has passed: what it finds first.
       String by = HostName.current();
-      daemon.awaitErr("fenced by " + by, "somebody on " + by + " has said that host id 7 is off");
+      daemon.awaitErr(
+          "fenced by " + by, "an administrator on " + by + " has confirmed host id 7 as fenced");
     }
   }
 

@@ -114,7 +114,7 @@ class OutletsTest {
           "(guest web1) was stopped, but what it wrote may still reach none (binfmt_misc)";
       assertThat(all.say(words, 2, false, "why web1", "who web1", "check", "events"))
           .startsWith("NOT PROTECTED: process " + guest.pid())
-          .endsWith("Switch it off before its guests are started elsewhere");
+          .endsWith("Power it off before its guests are started elsewhere");
     }
   }
 
@@ -139,8 +139,8 @@ class OutletsTest {
       guest.destroyForcibly();
       all.awaitPage(() -> !state(all.status()).equals("alive"));
       assertThat(all.ask("hosts --no-wait --json", "\"silent\"").out()).contains("kvm1");
-      assertThat(all.ask("why web1 --no-wait", "silent").expect(1).out())
-          .containsPattern("is silent since " + CLOCK + "; its disks are free at " + CLOCK)
+      assertThat(all.ask("why web1 --no-wait", "unresponsive").expect(1).out())
+          .containsPattern("is unresponsive since " + CLOCK + "; its disks are free at " + CLOCK)
           .endsWith("; if you know that it is off: leasehold fenced kvm1\n");
 
       String dead = "host kvm1 is dead; the disks of guest web1 are free since ";
@@ -156,10 +156,11 @@ class OutletsTest {
       GuestHost.of(box.otherMachine("three"), ALONE, "host_name = \"kvm1\"", "host_id = 3")
           .daemon()
           .awaitErr("event=lockspace_joined");
-      String back = "; one of that name has joined since, as host id 3";
+      String back = "; a host of that name has joined since, as host id 3";
       assertThat(all.say(back, 2, true, "why web1", "who web1"))
           .startsWith("GUESTS DOWN: ")
-          .contains(back + "; if that is the same one, start it; else make sure that host kvm1 is");
+          .contains(
+              back + "; if that is the same host, start it; else make sure that host kvm1 is");
       assertThat(all.served("metrics")).doesNotContain("leasehold_host_missing{");
 
       // So it is done.

@@ -140,7 +140,7 @@ class RestartedDaemonTest {
       try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
         String address = "127.0.0.1:" + taken.getLocalPort();
         Files.writeString(file, right + "metrics_listen = \"" + address + "\"\n");
-        daemon.awaitErr("the configuration is right again: restart the daemon");
+        daemon.awaitErr("the configuration is valid again: restart the daemon");
         daemon = killedAndStarted(host, daemon);
         assertThat(box.lookUntil(out -> out.contains("runs without http"), status))
             .contains(address);
@@ -187,7 +187,7 @@ class RestartedDaemonTest {
       for (String directory : new String[] {"SANLOCK_RUN_DIR", "LEASEHOLD_STATE_DIR"}) {
         remove(Path.of(box.environment().get(directory)));
       }
-      String refusal = "guests have leases of the daemon before";
+      String refusal = "guests have leases of the previous daemon";
       Cli next;
       do {
         next = box.start("daemon", "--leases", "" + one.configuration()).awaitErr(refusal, "ready");
@@ -267,7 +267,7 @@ class RestartedDaemonTest {
       String[] status = {"status", "--lease-dir", "" + box.leases()};
       assertThat(box.lookUntil(out -> out.startsWith("NOT PROTECTED"), status))
           .contains("NOT THERE ANY MORE")
-          .doesNotContain("makes it");
+          .doesNotContain("creates it");
       assertThat(box.run("--disk", "" + box.disk("b.img"), "--", "true").expect(78).err())
           .contains("is not the one that this host has used")
           .contains("there is none now");

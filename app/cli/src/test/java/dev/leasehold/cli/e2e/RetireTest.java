@@ -21,10 +21,10 @@ class RetireTest {
       String both = "(?s).*cluster of (one and two|two and one) since.*";
       box.lookUntil(out -> out.matches(both), status);
       assertThat(box.start("retire", "two", "--yes", "--lease-dir", dir).expect(75).err())
-          .contains("host two lives");
+          .contains("host two is alive");
 
       daemon.signal("KILL");
-      box.lookUntil(out -> out.matches("(?s).*(silent|dead).*"), "hosts", "--lease-dir", dir);
+      box.lookUntil(out -> out.matches("(?s).*(unresponsive|dead).*"), "hosts", "--lease-dir", dir);
       assertThat(box.start("retire", "two", "--yes", "--lease-dir", dir).expect(0).out())
           .contains("the leases of two are free", "Host two is retired");
       assertThat(box.lookUntil(out -> out.contains("cluster of one since"), status))

@@ -110,7 +110,7 @@ class RunWatchdogTest {
         FakeWdmd wdmd = new FakeWdmd(box.directory().resolve("wdmd"))) {
       Cli run = longRun(box, wdmd).awaitOut("started");
       Processes.signal(Processes.guardOf(run.pid()), "KILL");
-      run.awaitErr("another one took its place");
+      run.awaitErr("a new guard process has replaced it");
       run.signal("KILL");
       run.code();
       awaitHangUp(wdmd);

@@ -90,23 +90,22 @@ class StatusBesideDaemonTest {
       assertThat(host(seen, 5).get("renewed_seconds_ago")).isNotNull();
 
       // Between two looks of the daemon a host may have renewed twice: then it is watched.
-      assertThat(
-              box.lookUntil(
-                  out -> out.contains(" seen ") && ALIVE.matcher(out).find(),
-                  "status",
-                  "--lease-dir",
-                  dir))
+      assertThat(box.lookUntil(out -> ALIVE.matcher(out).find(), "status", "--lease-dir", dir))
           .containsPattern("this host        host id 5, renewed [0-9]+ s ago, its leases are good")
           .contains("watchdog         NONE (-w 0): nothing resets this host\n")
           .containsPattern("\n5 +alive +[0-9]+ s ago +1 +2 s +\\S+ \\(here\\)\n")
-          .containsPattern("\n9 +alive +seen [0-9]+ s ago +1 +2 s +\\S+\n");
+          .containsPattern("\n9 +alive +[0-9]+ s ago +1 +2 s +\\S+\n");
 
       there.signal("STOP");
       until(box, all -> "silent".equals(host(all, 9).get("state")), hosts);
       String[] who = {"who", "--no-wait", "--lease-dir", dir, "a.img"};
-      assertThat(box.lookUntil(out -> out.contains("silent"), who))
+      assertThat(box.lookUntil(out -> out.contains("unresponsive"), who))
           .containsPattern(
-              "the host is silent since " + CLOCK + "; its disks are free at " + CLOCK + "; ");
+              "the host is unresponsive since "
+                  + CLOCK
+                  + "; its disks are free at "
+                  + CLOCK
+                  + "; ");
       String[] top = {"top", "--json", "--count", "1", "--lease-dir", dir};
       Map<String, Object> heard = until(box, all -> all.get("daemon") != null, top);
       assertThat(host(heard, 9)).containsEntry("dead_after_seconds", 47L);
@@ -172,8 +171,8 @@ class StatusBesideDaemonTest {
       String socket = box.directory().resolve("sanlock-one/sanlock.sock").toString();
       assertThat(box.start("status", "--no-wait", "--lease-dir", dir).expect(1).out())
           .contains("daemon           no answer within 3 s at " + socket + "\n")
-          .contains("watchdog         not known, since the daemon was not heard\n")
-          .containsPattern("\n5 +(alive|silent) +[0-9]+ s ago ");
+          .contains("watchdog         not known, since the daemon did not answer\n")
+          .containsPattern("\n5 +(alive|unresponsive) +[0-9]+ s ago ");
       Cli mute = box.start("status", "--no-wait", "--json", "--lease-dir", dir).expect(1);
       assertThat(object(json(mute).get("daemon"))).containsEntry("state", "mute");
       assertThat(object(json(mute).get("watchdog"))).containsEntry("protects", null);

@@ -210,8 +210,9 @@ class StatusVerdictTest {
 
       Processes.killWithGuard(daemon.pid());
       guest.destroyForcibly();
-      assertThat(machine.lookUntil(out -> out.contains("is silent since"), why))
-          .containsPattern("the host is silent since " + CLOCK + "; its disks are free at " + CLOCK)
+      assertThat(machine.lookUntil(out -> out.contains("is unresponsive since"), why))
+          .containsPattern(
+              "the host is unresponsive since " + CLOCK + "; its disks are free at " + CLOCK)
           .endsWith("; if you know that it is off: leasehold fenced kvm1\n");
       assertThat(machine.lookUntil(out -> out.contains("dead"), why))
           .containsPattern("the host is dead; its disks are free since " + CLOCK)

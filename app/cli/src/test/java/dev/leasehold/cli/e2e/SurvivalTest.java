@@ -191,7 +191,7 @@ class SurvivalTest {
       Cli run = longRun(box, box.disk("a.img"));
       long command = commandOf(run);
       Processes.signal(guardOf(run), "KILL");
-      run.awaitErr("the guard was killed; another one took its place");
+      run.awaitErr("the guard was killed; a new guard process has replaced it");
       run.signal("KILL");
       awaitEnd(command);
     }
@@ -211,7 +211,7 @@ class SurvivalTest {
           .isBetween(Duration.ofSeconds(4), Duration.ofSeconds(60));
       run.signal("CONT");
       assertThat(run.expect(79).err())
-          .contains("the leases are lost: this run stood still from ")
+          .contains("the leases are lost: this run was paused from ")
           .contains(" and could not renew them; the command is ended")
           .contains("its leases were lost")
           .doesNotContain("the guard was killed");
@@ -227,7 +227,7 @@ class SurvivalTest {
       Thread.sleep(2000); // what is told is that time has passed
       run.signal("CONT");
       run.awaitErr("; its leases are still held");
-      assertThat(run.err()).containsPattern("this run stood still from [0-9:]+ to [0-9:]+ \\(");
+      assertThat(run.err()).containsPattern("this run was paused from [0-9:]+ to [0-9:]+ \\(");
       assertThat(run.isAlive()).isTrue();
     }
   }
@@ -376,7 +376,7 @@ class SurvivalTest {
       assertThat(box.locks()).isNotEmptyDirectory();
       // Another machine does not have the journal, so it must wait 8N + W = 76 s.
       Cli next = box.otherMachine("two").run("--disk", disk.toString(), "--", "echo", "mine");
-      next.awaitErr("shows no sign of life; it counts as dead at");
+      next.awaitErr("is unresponsive; it counts as dead at");
       assertThat(next.err()).contains("disk " + disk + " is held by host");
       assertThat(next.code()).isZero();
       assertThat(next.out()).isEqualTo("mine\n");

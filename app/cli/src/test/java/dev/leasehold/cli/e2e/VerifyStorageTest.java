@@ -38,7 +38,7 @@ class VerifyStorageTest {
 
       Cli cli = sandbox.start("verify-storage", "--io-timeout", "1", "" + sandbox.leases());
 
-      assertThat(cli.expect(80).out()).contains("no verification has made it");
+      assertThat(cli.expect(80).out()).contains("verify-storage has not created it");
       assertThat(victim).hasBinaryContent(disk);
       assertThat(images.toFile().list()).containsExactlyInAnyOrderElementsOf(names);
       names.forEach(name -> assertThat(images.resolve(name)).hasContent("root's own"));
@@ -80,7 +80,7 @@ class VerifyStorageTest {
   void aDirectoryThatIsMissingIsSaid() throws Exception {
     try (Sandbox sandbox = Sandbox.create()) {
       Cli cli = sandbox.start("verify-storage", sandbox.directory() + "/nowhere").expect(66);
-      assertThat(cli.err()).contains("nowhere is no directory");
+      assertThat(cli.err()).contains("nowhere is not a directory");
     }
   }
 }

@@ -212,7 +212,7 @@ class ViewTest {
           .containsPattern("1 +unknown +not known +1 ");
       assertThat(other.start("who", "--lease-dir", dir, a.toString()).expect(0).out())
           .containsPattern(
-              "the host has been silent for at least [0-9]+ s; its disks are free by "
+              "the host has been unresponsive for at least [0-9]+ s; its disks are free by "
                   + CLOCK
                   + "; if you know that it is off: leasehold fenced ");
       Map<String, Object> hosts = json(other.start("hosts", "--json", "--lease-dir", dir));
@@ -249,7 +249,7 @@ class ViewTest {
   void nothingThereYet() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       assertThat(box.start("status", "--lease-dir", "leases").expect(0).out())
-          .contains("not made yet: the first \"leasehold run\" makes it")
+          .contains("not created yet: the first \"leasehold run\" creates it")
           .contains("no hosts");
       assertThat(box.start("hosts", "--lease-dir", "leases").expect(0).out())
           .isEqualTo("no host uses " + box.leases() + "\n");

@@ -70,7 +70,7 @@ class CheckCommandTest {
                 + " guest's XML names",
             "          -> set auto_disk_leases = 1, unless every guest has <lease> elements");
     long unsafe = lines().stream().filter(line -> line.startsWith("UNSAFE   ")).count();
-    assertThat(lines().getLast()).startsWith("UNSAFE: " + unsafe + " to put right");
+    assertThat(lines().getLast()).startsWith("UNSAFE: " + unsafe + " to fix");
   }
 
   @Test

@@ -133,16 +133,13 @@ class CleanupCommandTest {
   }
 
   private String kept(String lease, String disk) {
-    return lease
-        + "  kept  disk "
-        + home.resolve(disk)
-        + ": nobody need use it, but its disk may exist";
+    return lease + "  kept  disk " + home.resolve(disk) + ": unused, but its disk may still exist";
   }
 
   @Test
   void whatIsNoLeaseExits74AndIsNamedInEveryForm() throws Exception {
     Path image = damaged();
-    String line = image.getFileName() + "  FAILED: not a lease; look at it with leasehold dump,";
+    String line = image.getFileName() + "  FAILED: not a lease; inspect it with leasehold dump,";
     assertThat(run("--quiet")).isEqualTo(74);
     assertThat(ground.out()).startsWith(line).hasLineCount(1);
     assertThat(run("--json")).isEqualTo(74);

@@ -180,7 +180,7 @@ class SanlockDaemonTest {
       assertThat(next.ours("client", "status")).startsWith("daemon first\n");
       // Asked to end, it goes on for the lease, until another one takes over.
       next.signal("TERM");
-      TestDaemon.until("its reason", () -> next.log().contains("and goes on for process "));
+      TestDaemon.until("its reason", () -> next.log().contains("and keeps running for process "));
       try (TestDaemon _ = next(holder)) {
         assertThat(next.code()).isZero();
       }
@@ -201,7 +201,7 @@ class SanlockDaemonTest {
       Process holder = holder(killed);
       killed.signal("KILL");
       killed.code();
-      TestDaemon.until("a substitute", () -> killed.log().contains("took its place"));
+      TestDaemon.until("a substitute", () -> killed.log().contains("replaced it"));
       assertThat(killed.log()).contains("event=lockspace_resumed").doesNotContain("lease_lost");
       assertThat(status(killed)).contains(" p " + holder.pid());
       holder.destroyForcibly().waitFor();

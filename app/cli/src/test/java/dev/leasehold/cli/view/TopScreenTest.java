@@ -66,9 +66,11 @@ class TopScreenTest {
     assertThat(lines).anyMatch(line -> line.matches("1 +alive +3 s +█[·|]+ lost in 77 s +kvm1"));
     assertThat(lines)
         .anyMatch(line -> line.matches("2 +lost +95 s +█+·+ dead at [0-9:]{8} \\(46 s\\) +kvm2"));
-    assertThat(lines).anyMatch(line -> line.matches("3 +dead +200 s +█+ dead, may be taken +kvm3"));
+    assertThat(lines)
+        .anyMatch(line -> line.matches("3 +dead +200 s +█+ its leases are free +kvm3"));
     assertThat(lines).anyMatch(line -> line.matches("4 +unknown +≥ 12 s .* lost in ≤ 68 s +kvm4"));
-    assertThat(lines).anyMatch(line -> line.matches("5 +silent +40 s +█+·*\\|·+ lost in 40 s .*"));
+    assertThat(lines)
+        .anyMatch(line -> line.matches("5 +unresponsive +40 s +█+·*\\|·+ lost in 40 s .*"));
     List<String> order =
         lines.stream()
             .filter(line -> line.matches("[1-5] .*"))
@@ -78,8 +80,8 @@ class TopScreenTest {
     assertThat(lines.get(0)).startsWith(" leasehold top  /mnt/leases").endsWith("q ends");
     assertThat(plain(look, List.of(), 30, 100).get(1))
         .isEqualTo(
-            "hosts 1 alive, 1 not seen yet, 2 silent, 1 dead   leases 9 held, 2 free, 1 damaged  "
-                + " no daemon");
+            "hosts 1 alive, 1 not seen yet, 2 unresponsive, 1 dead   leases 9 held, 2 free, 1"
+                + " damaged   no daemon");
   }
 
   private static TopLook.ShownLease held(int number) {

@@ -61,14 +61,14 @@ public record AreaReader(BlockStore store, Duration timeout) implements AutoClos
           name()
               + ": the storage did not answer within "
               + timeout.toSeconds()
-              + " s; look at the storage and the network path to it");
+              + " s; check the storage and the network path to it");
     }
   }
 
   private Failure failure(Outcome.Failed failed) {
     return new Failure(
         ExitCode.IO_ERROR,
-        "%s: %s failed: %s; look at the kernel log and at the storage"
+        "%s: %s failed: %s; check the kernel log and the storage"
             .formatted(name(), failed.operation(), Faults.errno(failed.errno())));
   }
 

@@ -57,8 +57,8 @@ public record LockspaceAreaReader(AreaReader reader, Geometry geometry, Name nam
     return new Failure(
         ExitCode.BAD_DATA,
         reader.name()
-            + " is empty or was cut off: it holds no whole lockspace"
-            + "\nIf no host uses this lease directory, remove the file; it is made anew then.");
+            + " is empty or was cut off: it holds no whole lockspace\n"
+            + "If no host uses this lease directory, remove the file; it is created again then.");
   }
 
   /** Reads the whole lockspace area. */

@@ -36,8 +36,9 @@ record DiskNames(Identity identity, boolean create) {
       List.of(Path.of("/dev/disk/by-path"), Path.of("/dev/disk/by-diskseq"));
 
   private static final String SHARED =
-      "\nIn a directory that hosts share, a lease goes by its disk's name: whoever uses another one"
-          + " could write to the disk, too.\n";
+      "\n"
+          + "In a directory that hosts share, a lease is named after the path of its disk, so a"
+          + " host that uses another path could write to the disk, too.\n";
 
   /**
    * The disk that a path leads to.
@@ -200,7 +201,8 @@ record DiskNames(Identity identity, boolean create) {
           + " its storage is mounted.";
     }
     return neighbour(path).map(name -> "; did you mean " + Printable.line(name) + "?").orElse("")
-        + "\nCheck its name, and that its storage is mounted. If the command makes the disk, add"
+        + "\n"
+        + "Check its name, and that its storage is mounted. If the command creates the disk, add"
         + " --create; its directory must exist.";
   }
 
@@ -225,7 +227,7 @@ record DiskNames(Identity identity, boolean create) {
         denied
             ? "Run the command as a user who may use the disk."
             : "Check the path and its storage.";
-    String words = Printable.line("disk " + path + " cannot be looked at: " + Reason.of(e));
+    String words = Printable.line("disk " + path + " cannot be inspected: " + Reason.of(e));
     return new Failure(
         denied ? ExitCode.NO_PERMISSION : ExitCode.NO_INPUT, words + "\n" + remedy, e);
   }

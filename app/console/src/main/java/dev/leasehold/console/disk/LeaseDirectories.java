@@ -31,19 +31,19 @@ public final class LeaseDirectories {
       Option.value(
           "lease-dir",
           "DIR",
-          "The directory with the leases, the same for everybody who is to be kept off the disks:"
-              + " on storage that is mounted at the same place on all of them, other hosts."
-              + " Without this option only other starts on this machine are kept off.");
+          "The lease directory. To lock the disks against other hosts, give a directory on shared"
+              + " storage that has the same path on all of them. Without this option the disks are"
+              + " locked only against other starts on this machine.");
 
   /** The option {@code --lease-dir} of read-only commands, which have another default. */
   public static final Option LOOK_OPTION =
       Option.value(
           OPTION.name(),
           "DIR",
-          "The directory with the leases. Without this option: for root, on a host whose daemon is"
-              + " configured, disk_lease_dir of /etc/leasehold/leasehold.conf or"
-              + " /etc/libvirt/qemu-sanlock.conf (/var/lib/libvirt/sanlock if neither sets it);"
-              + " else the runs of this machine that have none.");
+          "The lease directory. For root on a host whose daemon is configured, the default is"
+              + " disk_lease_dir of /etc/leasehold/leasehold.conf or /etc/libvirt/qemu-sanlock.conf"
+              + " (/var/lib/libvirt/sanlock if neither sets it). Otherwise the command shows each"
+              + " \"leasehold run\" of this machine that uses no lease directory.");
 
   /**
    * Directories in which all users may create files, which only root and their owners can remove.
@@ -171,7 +171,7 @@ public final class LeaseDirectories {
       }
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
-          e.words() + "\nMend that, or name the lease directory with --lease-dir.",
+          e.words() + "\nFix that, or name the lease directory with --lease-dir.",
           e);
     }
   }
@@ -195,7 +195,7 @@ public final class LeaseDirectories {
   private static String missing(LeaseDirectory directory, StorageException e) {
     LeaseStore store = directory.store();
     if (e.errno() == ENOTDIR) {
-      return "lease directory " + directory.shown() + " is no directory\nCheck the path.";
+      return "lease directory " + directory.shown() + " is not a directory\nCheck the path.";
     }
     if (!store.supports(LeaseStore.Use.WITHOUT_DAEMON)) {
       return Printable.line(store.absence().orElse(String.valueOf(e.getMessage())));

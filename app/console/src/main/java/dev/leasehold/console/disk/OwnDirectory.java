@@ -58,8 +58,9 @@ public final class OwnDirectory {
     } catch (IOException e) {
       throw new Failure(
           ExitCode.CANNOT_CREATE,
-          ("directory %s cannot be made: %s\nCheck who owns the directory above it, that $HOME is"
-                  + " this user's, and whether the disk is full.")
+          ("directory %s cannot be created: %s\n"
+               + "Check who owns the directory above it, that $HOME is this user's, and whether the"
+               + " disk is full.")
               .formatted(Printable.line(directory.toString()), Printable.line(Reason.of(e))),
           e);
     }
@@ -79,7 +80,9 @@ public final class OwnDirectory {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
           Printable.line(directory.toString())
-              + (own ? " is no directory, or others may write to it" : " belongs to another user")
+              + (own
+                  ? " is not a directory, or others may write to it"
+                  : " belongs to another user")
               + "\nRemove it, or correct its owner and mode (0700).");
     }
   }

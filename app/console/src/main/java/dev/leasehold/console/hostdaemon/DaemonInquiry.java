@@ -61,7 +61,7 @@ public final class DaemonInquiry {
     } catch (TimeoutException e) {
       return late(socket, LIMIT_OF_ALL);
     } catch (ExecutionException | InterruptedException e) {
-      return new DaemonAnswer.Mute(socket, false, "no answer that can be understood");
+      return new DaemonAnswer.Mute(socket, false, "its answer is invalid");
     }
   }
 

@@ -79,7 +79,7 @@ public final class DaemonWords {
     if (at == 0) {
       return "";
     }
-    return "restarted at %s, %s s after a renewal; all leases went on"
+    return "restarted at %s, %s s after a renewal; all leases were kept"
         .formatted(
             ClockTime.withDate(Instant.ofEpochSecond(at)), number(daemon, "resumed_after", 0));
   }

@@ -84,7 +84,7 @@ public final class ProblemText {
       case LATE_WRITES ->
           lateWrites(problem)
               + ", also when another host has the lease: there is no watchdog that resets this"
-              + " host. Switch it off before its guests are started elsewhere";
+              + " host. Power it off before its guests are started elsewhere";
       case GUEST_DOWN -> "guest %s, %s, is DOWN: %s".formatted(guest, howLost(problem), cause);
       case FAILOVER_COMING ->
           "host %s %s; the failover of %s begins at %s, unless that host is back by then"
@@ -103,7 +103,7 @@ public final class ProblemText {
                   stored(problem, Field.SINCE).map(ClockTime::withDate).orElse(UNKNOWN_TIME),
                   ShellWord.of(problem.get(Field.HOST)));
       case DEFINITION_NOT_KEPT ->
-          "guest %s would not run again if this host died: its definition cannot be kept in %s: %s"
+          "guest %s would not fail over if this host died: its definition cannot be saved in %s: %s"
               .formatted(guest, store, cause);
       case GUEST_RECORD_DAMAGED ->
           problem.get(Field.FILE)
@@ -151,21 +151,21 @@ public final class ProblemText {
       case CONFIGURATION_IGNORED ->
           "the configuration is ignored since "
               + since(problem)
-              + ", and the daemon goes on with the last one that was right: "
+              + ", and the daemon keeps using the last valid one: "
               + cause;
       case CONFIGURATION_PENDING ->
-          "the configuration is right again: restart the daemon, which uses the old one";
+          "the configuration is valid again: restart the daemon, which uses the old one";
       case JOURNAL_UNWRITABLE -> "no other guest can be started: " + cause;
       case DAEMON_ENDING ->
           "the daemon "
               + cause
               + " at "
               + since(problem)
-              + ", and goes on for "
+              + ", and keeps running for "
               + problem.get(Field.HOLDER);
       case REPORT_UNAVAILABLE ->
-          ("the daemon's report cannot be read at %s: %s; look at its log (journalctl -u"
-                  + " leasehold), or restart it: systemctl restart leasehold")
+          ("the daemon's report cannot be read at %s: %s; check its log (journalctl -u leasehold),"
+                  + " or restart it: systemctl restart leasehold")
               .formatted(problem.get(Field.FILE), cause);
       case RECORD_FAILS, FOREIGN_FILES, JOURNAL_LOST, OTHER -> cause;
     };
@@ -178,7 +178,7 @@ public final class ProblemText {
     return lateWrites(problem)
         + "; this host is reset at "
         + reset
-        + " unless it is proven before that nothing can";
+        + " unless those writes are ruled out before then";
   }
 
   private static String howLost(Problem problem) {
@@ -200,9 +200,9 @@ public final class ProblemText {
   private static String withoutLeases(List<Problem> problems) {
     HolderNames guests = new HolderNames();
     problems.forEach(problem -> guests.addGuest(problem.get(Field.GUEST)));
-    return ("%s %s here without leases, and can be started on other hosts at the same time; mend"
+    return ("%s %s here without leases, and can be started on other hosts at the same time; fix"
             + " what \"leasehold check\" finds. With lock_manager = \"lockd\" a guest then gets"
-            + " its leases by itself; with libvirt's sanlock plugin it has to be started anew")
+            + " its leases by itself; with libvirt's sanlock plugin it has to be restarted")
         .formatted(guests.words(), guests.isOne() ? "runs" : "run");
   }
 

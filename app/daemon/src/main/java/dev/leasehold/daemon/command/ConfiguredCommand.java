@@ -158,7 +158,7 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
       } catch (TimeoutException e) {
         if (calledOff.getAsBoolean()) {
           process.destroy();
-          return new Result(Optional.empty(), "it was called off", true);
+          return new Result(Optional.empty(), "it was cancelled", true);
         }
       } catch (ExecutionException | InterruptedException e) {
         throw new IOException("the command was not waited for", e);

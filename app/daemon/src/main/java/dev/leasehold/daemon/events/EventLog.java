@@ -216,7 +216,7 @@ public final class EventLog implements LeaseListener {
         EventName.LOCKSPACE_RESUMED,
         spec.name(),
         Facts.host(spec.hostId(), lockspace.generation(), ""),
-        "the daemon was restarted and goes on with the leases of this host, "
+        "the daemon was restarted and has recovered the leases of this host, "
             + away.toSeconds()
             + " s after the last renewal");
     // After a longer gap the lease is still at risk, and the engine reports when that is over.
@@ -242,7 +242,7 @@ public final class EventLog implements LeaseListener {
    */
   public void cannotJoin(Name lockspace, String why) {
     if (isKnownBad(lockspace.toString())) {
-      log.accept(System.Logger.Level.WARNING, why + "; it is tried again and again");
+      log.accept(System.Logger.Level.WARNING, why + "; retrying");
     } else {
       String which =
           StoreAddress.isAdditional(lockspace.toString()) ? " with a lease in that store" : "";
@@ -508,7 +508,7 @@ public final class EventLog implements LeaseListener {
       facts.put("by", fencer.get());
       String id = "id " + host.hostId();
       String words =
-          "somebody on %s has said that host %s is off: its guests can be started elsewhere"
+          "an administrator on %s has confirmed host %s as fenced: its guests can be started elsewhere"
               .formatted(fencer.get(), name.map(known -> known + " (host " + id + ")").orElse(id));
       addOfHost(EventName.HOST_FENCED, lockspace, facts, words);
     } else if (host.state() == HostState.DEAD) {

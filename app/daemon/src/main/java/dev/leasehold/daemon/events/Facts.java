@@ -136,8 +136,8 @@ public final class Facts {
     String end =
         switch (from.end()) {
           case DEAD -> "is dead";
-          case LEFT -> "has left without giving it back";
-          case JOINED_ANEW -> "has joined anew since";
+          case LEFT -> "has left without releasing it";
+          case JOINED_ANEW -> "has rejoined since";
         };
     String label = takeOver.label().inWords();
     String us = (label.isEmpty() ? "" : label + ", ") + "pid " + takeOver.pid();

@@ -23,8 +23,7 @@ import java.util.function.Supplier;
  */
 final class Examinations {
   private static final int MOST_HANGING = 8;
-  private static final String HANGS =
-      "the storage of its disks does not answer; look at the mounts";
+  private static final String HANGS = "the storage of its disks does not answer; check the mounts";
 
   /** The examinations that have not ended in time, by the mount points of their guests. */
   private final Map<Set<String>, FutureTask<?>> hanging = new HashMap<>();

@@ -152,7 +152,7 @@ public final class FailoverService implements Service {
     } catch (IOException e) {
       fault(
           "start",
-          "%s: %s; mend that and restart the daemon".formatted(e.getMessage(), Reason.of(e)));
+          "%s: %s; fix that and restart the daemon".formatted(e.getMessage(), Reason.of(e)));
     }
   }
 
@@ -564,17 +564,16 @@ public final class FailoverService implements Service {
     private String whereItIs(GuestRecord record) {
       GuestRecord.Run run = record.run();
       if (record.isForgotten()) {
-        return "it is forgotten, until somebody starts it";
+        return "its record was removed with --forget; start it by hand";
       }
       return run.machine().equals(machine.id())
           ? "another host has had one of its disks since; see \"leasehold why\""
-          : "it lives on host %s since %s".formatted(run.host(), shown(run.since()));
+          : "it has been on host %s since %s".formatted(run.host(), shown(run.since()));
     }
 
     private void notAutostarted(String name, UUID guest, String why) {
       Map<String, Object> facts = new TreeMap<>(Map.of("guest", name, "uuid", guest.toString()));
-      String words =
-          "guest " + name + " is marked to start at boot, and was not started here: " + why;
+      String words = "guest " + name + " has autostart enabled, but was not started here: " + why;
       context.events().add(EventName.AUTOSTART_SKIPPED, LOCKSPACE, facts, words);
     }
 
@@ -767,7 +766,7 @@ public final class FailoverService implements Service {
               : end.isMaintenance() ? "it was stopped for the maintenance of" : "it was lost with";
       Optional<Long> down = since.map(at -> Math.max(0, Duration.between(at, now()).toSeconds()));
       String words =
-          "guest %s runs again, on host %s; %s host %s"
+          "guest %s was restarted on host %s; %s host %s"
               .formatted(guest.guest().name(), machine.name(), loss, guest.run().host());
       if (down.isPresent()) {
         words +=

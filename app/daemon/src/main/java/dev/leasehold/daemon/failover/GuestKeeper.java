@@ -187,7 +187,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       return;
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
-          "what guest %s ran with last cannot be read in %s: %s; look at the storage"
+          "the last definition of guest %s cannot be read in %s: %s; check the storage"
               .formatted(guest.name(), config.diskLeaseDir(), Reason.of(e)));
     }
     Optional<String> older =
@@ -302,7 +302,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       // The start has warned that the record cannot be read.
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
-          "guest %s does not get the state from its last host: %s; mend that, or start it with the state that this host has: leasehold guests %s --forget"
+          "guest %s does not get the state from its last host: %s; fix that, or start it with the state that this host has: leasehold guests %s --forget"
               .formatted(guest.name(), Reason.of(e), ShellWord.of(guest.name())));
     }
   }
@@ -316,7 +316,7 @@ final class GuestKeeper implements DiskLeases.Witness {
         && !Restarter.follows(restart.get(), StoreLives.held(leases(), guest.pid()))) {
       begun.remove(guest.uuid());
       throw LeaseFailure.unavailable(
-          "somebody else has had disk %s since guest %s was lost; start it by hand if it is to run"
+          "somebody else has had disk %s since guest %s was lost; start it by hand if it should run"
               .formatted(disk, guest.name()));
     }
     boolean isUnrecorded = lives.isPrimaryAway() && mayRunUnrecorded(guest, disk);
@@ -325,7 +325,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       // A delta lease may have expired meanwhile, and another host may have read the old record.
       if (member().isEmpty() && !mayRunUnrecorded(guest, disk)) {
         throw LeaseFailure.unavailable(
-            "disk %s cannot be noted for the other hosts, because this host has lost the primary store %s; try again when it has joined there"
+            "disk %s cannot be recorded for the other hosts, because this host has lost the primary store %s; try again when it has joined there"
                 .formatted(disk, config.diskLeaseDir()));
       }
     }
@@ -363,7 +363,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       fault(guest, e);
       if (!withdraw(guest)) {
         throw LeaseFailure.unavailable(
-            "disk %s cannot be noted for the other hosts in %s: %s; look at the storage"
+            "disk %s cannot be recorded for the other hosts in %s: %s; check the storage"
                 .formatted(disk, config.diskLeaseDir(), Reason.of(e)));
       }
     }
@@ -844,7 +844,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     synchronized (lock(before.uuid())) {
       Optional<GuestStore.Kept> kept = store.kept(before.uuid());
       if (kept.isEmpty() && store.record(before.uuid()).isPresent()) {
-        throw new IOException("its kept definition is damaged; start it by hand");
+        throw new IOException("its saved definition is damaged; start it by hand");
       }
       if (kept.filter(it -> it.record().equals(before)).isEmpty()) {
         return false;

@@ -120,7 +120,7 @@ final class LocalGuests {
   /** Ends a guest for the loss of its leases. */
   synchronized void kill(GuestFiles guest) {
     if (killed.add(guest.pid())) {
-      String why = "it has no leases, and is to be started anew";
+      String why = "it has no leases, and must be restarted";
       context.log().warn("guest " + guest.name() + " is killed: " + why);
       ProcessHandle.of(guest.pid()).ifPresent(ProcessHandle::destroyForcibly);
     }
@@ -166,7 +166,7 @@ final class LocalGuests {
       } catch (IOException e) {
         context
             .log()
-            .warn(ended + ": the end of " + guest.name() + " is not noted: " + Reason.of(e));
+            .warn(ended + ": the end of " + guest.name() + " is not recorded: " + Reason.of(e));
       }
     }
   }

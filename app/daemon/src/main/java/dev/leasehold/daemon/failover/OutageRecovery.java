@@ -246,9 +246,7 @@ public final class OutageRecovery implements Service, LeaseListener {
   }
 
   private void warn(String guest, String cause) {
-    context
-        .log()
-        .warn("guest " + guest + " is not started again after the outage, because " + cause);
+    context.log().warn("guest " + guest + " is not restarted after the outage, because " + cause);
   }
 
   // ---- after the outage ----
@@ -260,7 +258,7 @@ public final class OutageRecovery implements Service, LeaseListener {
         hasTried = resumePaused();
         hasTried |= startStopped();
       } catch (IOException | RuntimeException e) {
-        context.log().warn("guests cannot be brought back after an outage: " + Reason.of(e));
+        context.log().warn("guests cannot be recovered after an outage: " + Reason.of(e));
         hasTried = true;
       }
       context.tasks().sleep(hasTried ? BETWEEN_TRIES : POLL);
@@ -349,7 +347,7 @@ public final class OutageRecovery implements Service, LeaseListener {
           EventName.GUEST_RESTARTED,
           guest,
           stopped.name(),
-          "was stopped when a storage outage had lasted too long, and runs again");
+          "was stopped when a storage outage had lasted too long, and was restarted");
       forget(guest);
     } else if (failures.merge(guest, 1, Integer::sum) >= MOST_STARTS) {
       tell(

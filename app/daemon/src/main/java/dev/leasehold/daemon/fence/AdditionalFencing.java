@@ -100,7 +100,7 @@ record AdditionalFencing(DaemonContext context) {
 
   private void tell(FencedHost.Step step, SilentRecord silent, String leases) {
     switch (step) {
-      case MARKED -> context.log().debug(leases + " are marked as fenced");
+      case MARKED -> context.log().debug(leases + " are recorded as fenced");
       case FREE -> context.log().warn(leases + " are free");
       case REVIVED ->
           context
@@ -110,7 +110,7 @@ record AdditionalFencing(DaemonContext context) {
                   silent.host(),
                   "A LATE WRITE HAS ARRIVED although fence_command says that its host is off; "
                       + leases
-                      + " were set free again");
+                      + " were freed again");
     }
   }
 }

@@ -31,31 +31,32 @@ final class FenceVeto {
       Name signed, HostView silent, List<HostView> hosts, String here, long now) {
     String name = HostNames.shown(signed);
     if (HostNames.isRun(signed.toString())) {
-      return Optional.of("the record is that of a run, and its host may be well");
+      return Optional.of(
+          "its host id belongs to a leasehold run, and the host itself may be healthy");
     }
     if (HostNames.fencer(signed).isPresent()) {
-      return Optional.of("somebody has said already that it is off");
+      return Optional.of("it is already confirmed as fenced");
     }
     if (silent.respite().isSpared()) {
       return Optional.of("it may be keeping its guests through an outage of the storage");
     }
     if (mayBeOf(signed, here)) {
-      return Optional.of("this host may be the one that is meant");
+      return Optional.of("its name may refer to this host");
     }
     if (silent.lastLive() <= silent.firstCheck()) {
       // Its record may be years old, and a machine of that name may do something else by now.
-      return Optional.of("this host has never seen it renew");
+      return Optional.of("this host has never seen its heartbeat");
     }
     for (HostView other : hosts) {
       boolean there = other.state() != HostState.FREE && other.hostId() != silent.hostId();
       boolean sameName = mayBeOf(other.ownerName(), name);
       boolean isSilent = isSilent(other, now);
       if (there && sameName && !(isSilent && HostNames.isRun(other.ownerName().toString()))) {
-        return Optional.of("host id " + other.hostId() + " has the same name, or with a domain");
+        return Optional.of("host id " + other.hostId() + " has the same name, apart from a domain");
       }
       if (there && !sameName && isSilent && other.state() != HostState.DEAD) {
         String also = HostNames.shown(other.ownerName());
-        return Optional.of("host " + also + " is silent too, so that it may be the storage");
+        return Optional.of("host " + also + " is unresponsive too, so the storage may be at fault");
       }
     }
     return Optional.empty();
@@ -76,7 +77,7 @@ final class FenceVeto {
         .map(
             _ ->
                 "it renews its lease in another store, or keeps its guests through an outage of"
-                    + " that");
+                    + " that store");
   }
 
   /**

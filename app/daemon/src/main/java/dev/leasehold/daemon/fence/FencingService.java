@@ -101,7 +101,7 @@ public final class FencingService implements Service, LeaseListener {
   @Override
   public void start() {
     manager.addListener(this);
-    context.tasks().start("signs of life", this::watch);
+    context.tasks().start("heartbeats", this::watch);
     manager.lockspaces().find(LOCKSPACE).ifPresent(this::joined);
   }
 
@@ -147,7 +147,7 @@ public final class FencingService implements Service, LeaseListener {
       } catch (RuntimeException e) {
         // Time without a poll must not count as another host's silence.
         lastTrouble = now();
-        warn("an internal fault in the look at other hosts, made again: " + e);
+        warn("internal error while polling other hosts; the poll is repeated: " + e);
       }
       context.tasks().sleep(pause);
     }
@@ -335,11 +335,11 @@ public final class FencingService implements Service, LeaseListener {
                 .or(() -> FenceVeto.elsewhere(name, hostsElsewhere(), now()));
         Optional<String> unfenced = config.unfenced(List.of(name), here);
         if (doubt.isPresent()) {
-          warn("host " + who + " is silent, but is not switched off: " + doubt.get());
+          warn("host " + who + " is unresponsive, but is not fenced: " + doubt.get());
           failures = 0; // the doubt may pass
         } else if (unfenced.isPresent()) {
           failures = TRIES;
-          failed(seen, "host " + who + " is silent, but is not switched off: " + unfenced.get());
+          failed(seen, "host " + who + " is unresponsive, but is not fenced: " + unfenced.get());
         } else if (isSettled(seen, until)) {
           failures = 0;
         }
@@ -396,7 +396,7 @@ public final class FencingService implements Service, LeaseListener {
           return true;
         }
         warn(
-            "host %s is silent, and its disks are wanted: fence_command is to switch it off"
+            "host %s is unresponsive, and its disks are needed: fencing it with fence_command"
                 .formatted(who));
         AdditionalFencing others = new AdditionalFencing(context);
         List<AdditionalFencing.SilentRecord> elsewhere = others.recordsOf(name);
@@ -405,7 +405,9 @@ public final class FencingService implements Service, LeaseListener {
                 Math.min(left, MOST_SECONDS),
                 () -> closed || lastTrouble >= begun || isSpared() || !isUnchanged(area, record));
         if (result.calledOff()) {
-          String why = "the host has renewed, or this one cannot look, or ends";
+          String why =
+              "its heartbeat is back, or this host cannot read the storage, or this daemon is"
+                  + " exiting";
           warn("fence_command for host " + who + " was ended: " + why);
           return true;
         }
@@ -448,15 +450,15 @@ public final class FencingService implements Service, LeaseListener {
 
     private void tell(FencedHost.Step step, HostView seen) {
       switch (step) {
-        case MARKED -> context.log().info("host " + who + " was switched off by fence_command");
+        case MARKED -> context.log().info("host " + who + " was fenced by fence_command");
         case FREE -> warn("the leases of host " + who + " are free");
         case REVIVED ->
             failed(
                 seen,
                 "A LATE WRITE OF HOST "
                     + who
-                    + " HAS ARRIVED although fence_command says that it is off; its leases were set"
-                    + " free again");
+                    + " HAS ARRIVED although fence_command says that it is off; its leases were"
+                    + " freed again");
       }
     }
 
@@ -478,7 +480,7 @@ public final class FencingService implements Service, LeaseListener {
       while (last < least || alsoSilent.isPresent()) {
         if (last > most) {
           String also = HostNames.shown(alsoSilent.orElseThrow().ownerName());
-          warn("host " + who + " is not switched off: host " + also + " is silent, too");
+          warn("host " + who + " is not fenced: host " + also + " is unresponsive, too");
           return false;
         }
         context.tasks().sleep(LOOK);

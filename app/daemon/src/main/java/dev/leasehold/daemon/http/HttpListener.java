@@ -126,7 +126,7 @@ final class HttpListener implements AutoCloseable {
   private static void removeIfNobodyListens(Path path, UnixDomainSocketAddress address)
       throws IOException {
     if (Files.isRegularFile(path) || Files.isDirectory(path)) {
-      throw new IOException(path + " is no socket");
+      throw new IOException(path + " is not a socket");
     }
     try (SocketChannel _ = SocketChannel.open(address)) {
       throw new IOException("somebody listens at " + path);

@@ -62,7 +62,7 @@ final class Metrics implements LeaseListener {
   private final Gauge guestsDown =
       gauge(
           "leasehold_guests_down",
-          "Guests that were lost with their host, and that this one does not start.");
+          "Guests that were lost with their host, and that this host does not restart.");
   private final Gauge guests =
       gauge("leasehold_guests", "Guests of the cluster by their state.", "state");
   private final Gauge guestsBlocked =
@@ -94,7 +94,7 @@ final class Metrics implements LeaseListener {
   private final Gauge missing =
       gauge(
           "leasehold_host_missing",
-          "1 for each host that shows no sign of life; dead: its leases may be taken.",
+          "1 for each host without a heartbeat. The leases of a dead host may be taken.",
           "lockspace",
           "host",
           "state");
@@ -144,13 +144,13 @@ final class Metrics implements LeaseListener {
     this.daemon = daemon;
     Info.builder()
         .name("leasehold_info")
-        .help("Always 1; says what runs.")
+        .help("Always 1; the labels describe the running daemon.")
         .labelNames("version", "host")
         .register(registry)
         .setLabelValues(daemon.version(), daemon.manager().config().shownHostName());
     CounterWithCallback.builder()
         .name("leasehold_io")
-        .help("Reads and writes of lease areas by what they were at their deadline.")
+        .help("Reads and writes of lease areas by their outcome at the deadline.")
         .labelNames("kind", "operation", "outcome")
         .callback(this::transfers)
         .register(registry);

@@ -102,7 +102,7 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
     } catch (IOException e) {
       throw new LeaseException(
           ErrorCode.EIO,
-          "it cannot be noted in " + file.path() + " who has leases: " + e.getMessage(),
+          "the holders of leases cannot be recorded in " + file.path() + ": " + e.getMessage(),
           e);
     }
   }

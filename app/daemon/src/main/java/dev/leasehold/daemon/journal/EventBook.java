@@ -107,7 +107,7 @@ public final class EventBook {
    */
   public static List<DaemonEvent> read(Path path) throws IOException {
     if (Files.exists(path) && !Files.isRegularFile(path)) {
-      throw new IOException(path + " is no file");
+      throw new IOException(path + " is not a file");
     }
     try (InputStream in = Files.newInputStream(path)) {
       in.skipNBytes(Math.max(0, Files.size(path) - 4L * MOST)); // only the end of an oversized file

@@ -87,7 +87,7 @@ final class JournalFile {
   /** Reads a whole regular file. A pipe, which may never end, and a symbolic link are refused. */
   static String text(Path path) throws IOException {
     if (!Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS) && Files.exists(path)) {
-      throw new IOException(path + " is no file");
+      throw new IOException(path + " is not a file");
     }
     return new String(Files.readAllBytes(path), StandardCharsets.UTF_8);
   }

@@ -288,7 +288,7 @@ final class JournalText {
         reader.read(new Words(line));
       } catch (RuntimeException e) {
         throw new IllegalArgumentException(
-            "a line makes no sense: " + line.substring(0, Math.min(line.length(), MOST_SHOWN)), e);
+            "a line is invalid: " + line.substring(0, Math.min(line.length(), MOST_SHOWN)), e);
       }
     }
     return reader.content();

@@ -113,9 +113,9 @@ public final class LostJournal {
     if (lines.isEmpty() && guarded.getAsBoolean()) {
       throw new IOException(
           why
-              + ", and guests have leases of the daemon before this one. They are ended when these"
-              + " are lost, some minutes after its end: start the daemon again then, or end them"
-              + " yourself");
+              + ", and guests have leases of the previous daemon. The guests are stopped when those"
+              + " leases expire, some minutes after that daemon has exited. Start the daemon again"
+              + " then, or stop the guests yourself");
     }
     if (fault.isPresent()) {
       Path aside = journal.resolveSibling(journal.getFileName() + ".unreadable");
@@ -128,7 +128,7 @@ public final class LostJournal {
           why + ". Who has leases was read from " + leases.get().directory.path() + " instead");
     }
     return fault.isPresent()
-        ? Optional.of(why + ". No guest has leases of the daemon before this one")
+        ? Optional.of(why + ". No guest has leases of the previous daemon")
         : Optional.empty();
   }
 

@@ -123,10 +123,10 @@ public record HostAge(Heartbeat heartbeat, Known known) {
    */
   public String words(Instant now) {
     if (isDead()) {
-      return "dead, may be taken";
+      return "its leases are free";
     }
     if (isLost() && deadAfter() == NEVER) {
-      return "lost, kept until it is declared dead";
+      return "needs manual fencing";
     }
     String most = known == Known.AT_LEAST ? "\u2264 " : "";
     return isLost()
@@ -141,14 +141,14 @@ public record HostAge(Heartbeat heartbeat, Known known) {
    */
   public String silence(String free, Instant now) {
     if (isFenced()) {
-      return "was declared dead; " + free;
+      return "is confirmed as fenced; " + free;
     }
     if (isDead()) {
       return "is dead; " + free(free, now);
     }
     return (known == Known.AT_LEAST
-            ? "has been silent for at least " + age() + " s"
-            : "is silent since " + ClockTime.of(now.minusSeconds(age()), now))
+            ? "has been unresponsive for at least " + age() + " s"
+            : "is unresponsive since " + ClockTime.of(now.minusSeconds(age()), now))
         + "; "
         + free(free, now);
   }
@@ -157,7 +157,7 @@ public record HostAge(Heartbeat heartbeat, Known known) {
   String free(String free, Instant now) {
     return free
         + (deadAfter() == NEVER
-            ? " when somebody says that it is off"
+            ? " once it is confirmed as fenced"
             : (isDead() ? " since " : known == Known.AT_LEAST ? " by " : " at ")
                 + ClockTime.of(deadAt(now), now));
   }

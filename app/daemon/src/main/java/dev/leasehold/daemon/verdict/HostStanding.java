@@ -91,7 +91,7 @@ public record HostStanding(
           StatusVerdict.critical(
               "LOST: the leases of this host"
                   + (holders.isEmpty() ? "" : "; " + holders.words() + " must end"),
-              "look at the storage now");
+              "check the storage now");
       case FAILING, AT_RISK -> atRisk(here.get(), now);
       case MISSING -> missing(here.get(), noStart);
       case OUTAGE -> // the daemon's report has a problem that says more
@@ -113,8 +113,8 @@ public record HostStanding(
     if (slow) {
       return StatusVerdict.warning(
           StatusVerdict.PROTECTED
-              + ", but the storage is slow: a read takes longer than some seconds",
-          "look at the storage");
+              + ", but the storage is slow: a read takes more than a few seconds",
+          "check the storage");
     }
     return StatusVerdict.ok(
         StatusVerdict.PROTECTED + (holders.isEmpty() ? "" : ": " + holders.words()), "");
@@ -135,11 +135,11 @@ public record HostStanding(
     String name = here.map(DaemonSpace::name).or(() -> loss.map(LossReport::lockspace)).orElse("");
     boolean isOver = loss.filter(lost -> !outcomes.stillRuns(lost)).isPresent();
     String where = " (lockspace " + Printable.line(name) + ")";
-    String again = "whoever has joined it must do so again";
+    String again = "the program that joined this lockspace must join it again";
     if (StoreAddress.isAdditional(name) || (besideFurther && StoreAddress.isStore(name))) {
       String path = here.map(DaemonSpace::path).or(() -> loss.map(LossReport::path)).orElse("");
       where = " (in " + Printable.line(StoreAddress.of(path, name).path()) + " only)";
-      again = "look at that storage: this host joins again by itself";
+      again = "check that storage: this host joins again by itself";
     }
     return new StatusVerdict(
         verdict.level(),
@@ -174,11 +174,11 @@ public record HostStanding(
       return "this host is joining again, by " + ClockTime.of(joinedBy.get(), now);
     }
     if (obstacle.isEmpty()) {
-      return "whoever joined it must do so again: libvirt's sanlock plugin does when libvirt is"
-          + " restarted";
+      return "the program that joined the lockspace must join it again: libvirt's sanlock plugin"
+          + " does that when libvirt is restarted";
     }
     return obstacle.get().hangs()
-        ? "look at the storage: this host joins again by itself when that answers"
+        ? "check the storage: this host joins again by itself when the storage answers"
         : obstacle.get().words();
   }
 
@@ -199,7 +199,7 @@ public record HostStanding(
   }
 
   private StatusVerdict missing(DaemonSpace space, String noStart) {
-    String others = holders.isEmpty() ? "" : "; " + holders.words("runs on", "run on");
+    String others = holders.isEmpty() ? "" : "; " + holders.words("keeps running", "keep running");
     return StatusVerdict.critical(
         ProblemText.NOT_PROTECTED
             + noStart
@@ -220,7 +220,7 @@ public record HostStanding(
                 ? "AT RISK: the storage has not answered for %d s; %s at %s unless it does"
                 : "AT RISK: no renewal has succeeded for %d s; %s at %s unless one does")
             .formatted(space.unrenewed().toSeconds(), then, space.lostAt(now));
-    String remedy = "look at the storage now";
+    String remedy = "check the storage now";
     return space.health() == Health.AT_RISK
         ? StatusVerdict.critical(words, remedy)
         : StatusVerdict.warning(words, remedy);

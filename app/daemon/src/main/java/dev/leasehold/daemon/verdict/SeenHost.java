@@ -64,7 +64,12 @@ public record SeenHost(
     /** The host's record fails its checks. */
     DAMAGED;
 
-    /** Returns the state as one word. */
+    /** Returns the state as a table shows it. */
+    public String words() {
+      return this == SILENT ? "unresponsive" : text();
+    }
+
+    /** Returns the state as JSON and metrics have it. */
     public String text() {
       return name().toLowerCase(Locale.ROOT);
     }
@@ -173,12 +178,7 @@ public record SeenHost(
     return switch (state) {
       case LEFT, DAMAGED -> "-";
       case UNKNOWN -> "not known";
-      case ALIVE, SILENT, DEAD ->
-          switch (age.known()) {
-            case EXACTLY -> ago;
-            case SEEN -> "seen " + ago;
-            case AT_LEAST -> moreThan + ago;
-          };
+      case ALIVE, SILENT, DEAD -> age.known() == Known.AT_LEAST ? moreThan + ago : ago;
     };
   }
 
@@ -195,7 +195,7 @@ public record SeenHost(
 
   /** Returns the words that mention a {@link #successor} with this host id. */
   public static String joinedSince(long hostId) {
-    return "one of that name has joined since, as host id " + hostId;
+    return "a host of that name has joined since, as host id " + hostId;
   }
 
   /** Returns a live host with the same name, which is usually this host after a new join. */
@@ -240,7 +240,7 @@ public record SeenHost(
             + (start.isEmpty() ? "" : ", then " + start);
     return successor(hosts).isEmpty()
         ? off
-        : "if that is the same one, "
+        : "if that is the same host, "
             + (start.isEmpty() ? "nothing is to be done" : start)
             + "; else "
             + off;

@@ -163,7 +163,7 @@ class EventLogTest {
     assertThat(lines())
         .containsExactly(
             "ERROR event=lease_lost lockspace=\"LS\"" + lost + "no renewal for 80 s\"",
-            "WARNING the storage does not answer; it is tried again and again",
+            "WARNING the storage does not answer; retrying",
             again.formatted(2),
             "ERROR event=host_id_conflict lockspace=\"LS\"" + lost + "overwritten\"",
             again.formatted(1),
@@ -332,8 +332,8 @@ class EventLogTest {
         .last()
         .isEqualTo(
             "WARNING event=host_fenced lockspace=\"LS\" host_id=2 generation=7 host=\"kvm2\""
-                + " by=\"kvm1\" msg=\"somebody on kvm1 has said that host kvm2 (host id 2) is off:"
-                + " its guests can be started elsewhere\"");
+                + " by=\"kvm1\" msg=\"an administrator on kvm1 has confirmed host kvm2 (host id 2)"
+                + " as fenced: its guests can be started elsewhere\"");
     events.hostChanged(LS, host(HostState.FREE));
     // In the old format its record is free, in the new one it is declared dead.
     for (HostState state : List.of(HostState.FREE, HostState.FAIL, HostState.DEAD)) {
@@ -341,8 +341,8 @@ class EventLogTest {
     }
     assertThat(lines())
         .containsExactly(
-            "WARNING event=host_fenced lockspace=\"LS\" host_id=2 generation=7 by=\"kvm1\""
-                + " msg=\"somebody on kvm1 has said that host id 2 is off: its guests can be"
+            "WARNING event=host_fenced lockspace=\"LS\" host_id=2 generation=7 by=\"kvm1\" msg=\"an"
+                + " administrator on kvm1 has confirmed host id 2 as fenced: its guests can be"
                 + " started elsewhere\"");
   }
 
@@ -357,7 +357,7 @@ class EventLogTest {
         .containsPattern("reset at [0-9]{2}:[0-9]{2}:[0-9]{2} unless");
     assertThat(lines.getLast())
         .startsWith(event + "3 msg=\"process 4243 was stopped")
-        .contains("there is no watchdog", "Switch it off");
+        .contains("there is no watchdog", "Power it off");
   }
 
   @Test
@@ -387,8 +387,8 @@ class EventLogTest {
             "INFO event=lease_taken_over"
                 + lease
                 + disk
-                + " pid=4242 msg=\"disk /srv/\\\"a\\\".qcow2 taken from host (host id 2),"
-                + " which has joined anew since, for pid 4242\"");
+                + " pid=4242 msg=\"disk /srv/\\\"a\\\".qcow2 taken from host (host id 2), which has"
+                + " rejoined since, for pid 4242\"");
   }
 
   @Test

@@ -61,9 +61,9 @@ class FenceVetoTest {
   @Test
   void notOneThatShowsLifeElsewhere() {
     assertThat(doubt("0123456789abcdef.kvm2", host(6, "fedcba9876543210.kvm2", 3, HostState.LIVE)))
-        .contains("host id 6 has the same name, or with a domain");
+        .contains("host id 6 has the same name, apart from a domain");
     assertThat(doubt("0123456789abcdef.kvm2", host(7, "kvm2.0123456789ab", 3, HostState.LIVE)))
-        .contains("host id 7 has the same name, or with a domain");
+        .contains("host id 7 has the same name, apart from a domain");
   }
 
   /** A host was installed anew with its long name, or somebody signs with that of another one. */
@@ -94,8 +94,8 @@ class FenceVetoTest {
 
   @Test
   void notThisHost() {
-    assertThat(doubt("0123456789abcdef.kvm1")).contains("this host may be the one that is meant");
-    assertThat(doubt("kvm1.lan")).contains("this host may be the one that is meant");
+    assertThat(doubt("0123456789abcdef.kvm1")).contains("its name may refer to this host");
+    assertThat(doubt("kvm1.lan")).contains("its name may refer to this host");
   }
 
   /** It may have left the cluster long ago without a word, and work elsewhere. */
@@ -120,7 +120,7 @@ class FenceVetoTest {
             60,
             Respite.NONE);
     assertThat(FenceVeto.about(Name.of("kvm7"), old, List.of(), "kvm1", 0))
-        .contains("this host has never seen it renew");
+        .contains("this host has never seen its heartbeat");
   }
 
   /** What it was called before is not known any more. */
@@ -138,7 +138,7 @@ class FenceVetoTest {
   @Test
   void nobodyWhenSeveralFallSilentAtOnce() {
     assertThat(doubt("0123456789abcdef.kvm2", host(3, "fedcba9876543210.kvm3", 50, HostState.LIVE)))
-        .contains("host kvm3 is silent too, so that it may be the storage");
+        .contains("host kvm3 is unresponsive too, so the storage may be at fault");
   }
 
   /** In a lockspace that was made anew a host id and a generation may be those of another host. */

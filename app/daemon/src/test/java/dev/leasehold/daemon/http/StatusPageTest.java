@@ -119,9 +119,9 @@ class StatusPageTest {
 
     // One host has lost its storage.
     host(3).freeze(true);
-    browser.until(FIRST, "host kvm3.example is silent");
+    browser.until(FIRST, "host kvm3.example is unresponsive");
     assertThat(browser.value(FIRST))
-        .containsPattern("^Protected, but host kvm3.example is silent since " + CLOCK)
+        .containsPattern("^Protected, but host kvm3.example is unresponsive since " + CLOCK)
         .containsPattern("the disks of guest app are free at " + CLOCK);
     browser.until(FIRST, "host kvm3.example is dead");
     assertThat(browser.value(FIRST)).endsWith("start it on another host");
@@ -143,7 +143,7 @@ class StatusPageTest {
         .containsPattern(
             "(the storage has not answered|no renewal has succeeded) for [0-9]+ s; guests db2 and"
                 + " web1 are")
-        .contains("look at the storage now");
+        .contains("check the storage now");
     browser.until("document.getElementById('verdict').style.color", "bad"); // half of the time
     shoot("status-light.png", 1100, false);
     browser.until(FIRST, "LOST since");

@@ -136,6 +136,6 @@ class EventBookTest {
     EventBook book = book(path);
     book.keep(event(1), 0);
     assertThat(warnings).hasSize(1);
-    assertThatThrownBy(() -> EventBook.read(path)).hasMessage(path + " is no file");
+    assertThatThrownBy(() -> EventBook.read(path)).hasMessage(path + " is not a file");
   }
 }

@@ -87,7 +87,7 @@ class DaemonStandingTest {
     assertThat(gone.level()).isEqualTo(Level.CRITICAL);
     assertThat(gone.line())
         .startsWith("NOT PROTECTED: no guest can be started: /disks is not there any more")
-        .contains("; guest web1 runs on; mount the directory again");
+        .contains("; guest web1 keeps running; mount the directory again");
   }
 
   /** Who copies an advised command runs nothing that another host has written. */
@@ -114,7 +114,9 @@ class DaemonStandingTest {
     StatusVerdict lost = verdict(none, standing(space("vdsm", Health.LEAVING, 90), loss));
     assertThat(lost.level()).isEqualTo(Level.CRITICAL);
     assertThat(lost.line())
-        .endsWith(": no power (lockspace vdsm); whoever has joined it must do so again");
+        .endsWith(
+            ": no power (lockspace vdsm); the program that joined this lockspace must join it"
+                + " again");
   }
 
   @Test

@@ -99,7 +99,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, lockspace: LS, host: kvm3}
             exp_annotations:
-              summary: host kvm3 shows no sign of life in LS
+              summary: host kvm3 is unresponsive in LS
               runbook: docs/reference/runbook.md, host_silent
       - {alertname: LeaseholdHostDead, eval_time: 100s, exp_alerts: []}
       - {alertname: LeaseholdHostSilent, eval_time: 140s, exp_alerts: []}

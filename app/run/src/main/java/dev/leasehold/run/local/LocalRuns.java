@@ -65,7 +65,7 @@ public final class LocalRuns {
     }
     throw new Failure(
         ExitCode.CANNOT_CREATE,
-        "no file can be made that keeps other starts off the disks: "
+        "no file can be created that keeps other starts off the disks: "
             + String.join("; ", faults)
             + "\nMake room there, or name another directory in LEASEHOLD_LOCK_DIR.");
   }

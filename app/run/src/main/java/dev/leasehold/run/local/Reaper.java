@@ -92,7 +92,7 @@ public final class Reaper {
     try (RunProcesses.Found last = found) {
       last.doubt()
           .filter(_ -> last.alive().isEmpty())
-          .map(why -> "it cannot be told whether its command still lives (" + why + ")")
+          .map(why -> "it is not known whether its command still lives (" + why + ")")
           .ifPresent(why -> remarks.add(remark(run, why)));
       return !last.nobody();
     }
@@ -135,7 +135,7 @@ public final class Reaper {
   }
 
   private static String remark(RunRecord run, String why) {
-    return "the leases of an earlier run that died (\"%s\") could not be given back: %s"
+    return "the leases of an earlier run that died (\"%s\") could not be released: %s"
         .formatted(run.commandLine(), why);
   }
 }

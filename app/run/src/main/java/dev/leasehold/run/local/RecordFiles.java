@@ -139,7 +139,7 @@ final class RecordFiles {
         // Nobody can have made a file there.
       } catch (IOException | DirectoryIteratorException e) {
         throw new Failure(
-            ExitCode.IO_ERROR, "runs of this machine cannot be looked at: " + Reason.of(e), e);
+            ExitCode.IO_ERROR, "runs of this machine cannot be inspected: " + Reason.of(e), e);
       }
     }
     List<Candidate> all = new ArrayList<>(trusted);
@@ -195,8 +195,8 @@ final class RecordFiles {
     String where = String.join(" and ", directories.stream().map(Path::toString).toList());
     return new Failure(
         ExitCode.IO_ERROR,
-        ("runs of this machine cannot be looked at: %s in %s\nFind out with \"ls -l\" whose files"
-                + " fill the directory, and remove them.")
+        ("runs of this machine cannot be inspected: %s in %s\n"
+                + "Find out with \"ls -l\" whose files fill the directory, and remove them.")
             .formatted(what, where));
   }
 }

@@ -60,7 +60,7 @@ public final class RunEntry implements AutoCloseable {
     } catch (IOException e) {
       throw new Failure(
           ExitCode.CANNOT_CREATE,
-          "what this run does cannot be noted down: "
+          "the record of this run cannot be written: "
               + Printable.line(Reason.of(e))
               + "\nCheck that there is room.",
           e);

@@ -113,7 +113,7 @@ class ReaperTest {
   /** It looks at all processes of this machine; one that starts or ends leaves it in doubt. */
   private List<String> reap() throws Exception {
     List<String> remarks = reaper.reap();
-    while (remarks.stream().anyMatch(remark -> remark.contains("cannot be told whether"))) {
+    while (remarks.stream().anyMatch(remark -> remark.contains("is not known whether"))) {
       remarks = reaper.reap();
     }
     return remarks;

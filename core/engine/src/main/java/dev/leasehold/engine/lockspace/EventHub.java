@@ -43,7 +43,7 @@ final class EventHub {
       }
       subscriptions.removeIf(Subscription::ended);
       if (subscriptions.size() == PLACES) {
-        throw ErrorCode.ENOCSI.fault("all " + PLACES + " places for event subscribers are taken");
+        throw ErrorCode.ENOCSI.fault("all " + PLACES + " slots for event subscribers are taken");
       }
       subscriptions.add(subscription);
     }

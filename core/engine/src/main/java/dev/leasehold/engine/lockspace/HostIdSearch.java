@@ -82,7 +82,7 @@ final class HostIdSearch {
 
   private void checkCalledOff() throws LeaseException {
     if (stop.calledOff()) {
-      throw ErrorCode.ERROR.fault("the join of lockspace " + place.name() + " was called off");
+      throw ErrorCode.ERROR.fault("the join of lockspace " + place.name() + " was cancelled");
     }
   }
 
@@ -117,7 +117,7 @@ final class HostIdSearch {
     services.note(
         "no free host id in "
             + place.name()
-            + " for which every lease has room: looking for one that is left over");
+            + " for which every lease has room: searching for an abandoned host id");
     stop.sleep(Duration.ofSeconds(2L * longest + 2));
     checkCalledOff();
     List<Slot> after = read(area);

@@ -100,8 +100,8 @@ final class HostLease {
         ? ""
         : "; for about "
             + HostStatusTable.seconds(missedNanos)
-            + " s of that this machine stood still, and its clocks with it, as when a hypervisor"
-            + " pauses it: other hosts have renewed meanwhile";
+            + " s of that this machine and its clocks were stopped, as when a hypervisor pauses it:"
+            + " other hosts have renewed meanwhile";
   }
 
   /** The loss that was already detected, if any. Does not check the clocks. */

@@ -173,7 +173,7 @@ final class LockspaceLife {
   }
 
   private static LeaseException internalFault(RuntimeException e) {
-    return ErrorCode.EPERM.fault("internal fault: " + e, e);
+    return ErrorCode.EPERM.fault("internal error: " + e, e);
   }
 
   private Optional<LeaseException> tryToLive(BlockStore store) {
@@ -299,7 +299,7 @@ final class LockspaceLife {
       }
     }
     if (!joined) {
-      throw ErrorCode.EPERM.fault("the join of " + spec + " was called off");
+      throw ErrorCode.EPERM.fault("the join of " + spec + " was cancelled");
     }
     LockspaceMonitor check = new LockspaceMonitor(lockspace, membership, table, watchdog);
     services.tasks().start("check " + spec.name(), check::run);
@@ -347,8 +347,8 @@ final class LockspaceLife {
       throw ErrorCode.ERROR.fault(
           "the leases in "
               + spec
-              + " could not be gone on with in time: what the program before this one wrote may"
-              + " still arrive there");
+              + " could not be recovered in time: what the previous daemon wrote may still arrive"
+              + " there");
     }
     return patiently(timeout -> delta.resume(before.noted().renewed(), timeout));
   }
@@ -428,7 +428,7 @@ final class LockspaceLife {
       }
     } else {
       services.note(
-          "the host id in " + spec + " is not given back: a write to a lease may still land");
+          "the host id in " + spec + " is not released: a write to a lease may still land");
     }
     lockspace.outages().sayFarewell(isReleased);
     membership.events().close();
@@ -454,9 +454,9 @@ final class LockspaceLife {
       services.note(
           "the host id in "
               + spec
-              + " is not given back: its last renewal did not succeed, or another host has it");
+              + " is not released: its last renewal did not succeed, or another host has it");
     } catch (LeaseException e) {
-      services.note("the host id in " + spec + " may not be given back: " + e.getMessage());
+      services.note("the host id in " + spec + " may not have been released: " + e.getMessage());
     }
     return false;
   }

@@ -308,7 +308,7 @@ public final class LockspaceManager implements Lockspaces {
     Membership member = joined(lockspace);
     HostStatusTable hosts = member.table();
     if (!hosts.looked()) {
-      throw ErrorCode.EAGAIN.fault("the hosts of " + lockspace + " have not been looked at yet");
+      throw ErrorCode.EAGAIN.fault("the hosts of " + lockspace + " have not been scanned yet");
     }
     long now = services.clock().bootNanos();
     if (hostId.isEmpty()) {

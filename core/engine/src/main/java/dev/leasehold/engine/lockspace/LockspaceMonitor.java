@@ -59,7 +59,7 @@ final class LockspaceMonitor {
         next = loss.isPresent() ? KILLING_TICK : watch();
       } catch (RuntimeException e) {
         // Supervision must outlive any fault of ours.
-        services.note("internal fault in the check of " + membership.name() + ": " + e);
+        services.note("internal error in the check of " + membership.name() + ": " + e);
       }
       if (!over) {
         lockspace.changed().await(seen, next);

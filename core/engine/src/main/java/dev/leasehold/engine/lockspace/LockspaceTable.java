@@ -147,7 +147,7 @@ public final class LockspaceTable implements LockspaceDirectory {
       boolean awaited = expected.stream().anyMatch(spec.name()::sameName);
       if (awaited && options.former().isEmpty()) {
         throw ErrorCode.EINPROGRESS.fault(
-            spec + " is being gone on with, since the daemon was restarted");
+            spec + " is being recovered after a restart of the daemon");
       }
       checkIdentical(spec);
       checkNameAndPlace(spec);
@@ -185,7 +185,7 @@ public final class LockspaceTable implements LockspaceDirectory {
       if (taken.name().sameName(spec.name()) || samePlace) {
         throw ErrorCode.EINVAL.fault(
             "%s cannot be joined: %s is taken by %s"
-                .formatted(spec, samePlace ? "its place" : "its name", taken));
+                .formatted(spec, samePlace ? "its location" : "its name", taken));
       }
     }
   }

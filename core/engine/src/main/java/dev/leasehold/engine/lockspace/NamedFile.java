@@ -170,8 +170,7 @@ final class NamedFile {
     ensureThere();
     if (place == PathTarget.UNKNOWN) {
       throw ErrorCode.AIO_TIMEOUT.fault(
-          spec.path()
-              + ": the storage does not say whether it is still there; look at the storage");
+          spec.path() + ": the storage does not say whether it is still there; check the storage");
     }
   }
 

@@ -285,7 +285,7 @@ final class OutageKeeper {
     try {
       round.run();
     } catch (RuntimeException e) {
-      services.note("internal fault in the promises of " + lockspace.spec().name() + ": " + e);
+      services.note("internal error in the promises of " + lockspace.spec().name() + ": " + e);
     }
   }
 

@@ -58,7 +58,7 @@ record RenewalLoop(
       take(delta.renew(notices.event(), notices.bitmap(now), this::observe, lockspace.term()));
     } catch (RuntimeException e) {
       // A fault of ours must not end the renewals: while it lasts it counts as a failed attempt.
-      failed(ErrorCode.EPERM.fault("internal fault: " + e, e));
+      failed(ErrorCode.EPERM.fault("internal error: " + e, e));
     }
   }
 

@@ -117,7 +117,7 @@ record AcquireCommand(
     boolean ownFile = where.disks().size() == 1 && where.disks().getFirst().offset() == 0;
     if (lease.create().isPresent() && !ownFile) {
       throw ErrorCode.EINVAL.fault(
-          "resource " + where.id() + ": only a lease that is a file of its own can be made");
+          "resource " + where.id() + ": only a lease that is a file of its own can be created");
     }
   }
 
@@ -309,7 +309,7 @@ record AcquireCommand(
       ErrorCode code = failed.why().code();
       String addition =
           code == ErrorCode.ACQUIRE_OWNED_RETRY
-              ? "; that host shows no sign of life, but is not yet known to be dead"
+              ? "; that host is unresponsive, but is not yet known to be dead"
               : "";
       String outlook = failed.freeAt().map(this::outlook).orElse("");
       String words =

@@ -176,7 +176,7 @@ record LeaseAcquirer(
     }
     resource.closeDisks();
     throw new FileChanging(
-        ErrorCode.EAGAIN.fault(path + " is removed and made anew again and again"));
+        ErrorCode.EAGAIN.fault(path + " is removed and created again again and again"));
   }
 
   /**
@@ -223,7 +223,7 @@ record LeaseAcquirer(
     try {
       return explained(e, !options.has(Choice.UNEXPLAINED));
     } catch (RuntimeException | Error fault) {
-      context.note("who holds resource " + resource.id() + " cannot be told: " + fault);
+      context.note("who holds resource " + resource.id() + " cannot be determined: " + fault);
       return new Failed(e);
     } finally {
       giveUp(e.retract().orElse(null));

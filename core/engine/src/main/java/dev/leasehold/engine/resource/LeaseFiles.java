@@ -258,7 +258,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
       }
       case Publication.NameTaken _ ->
           throw new FileChanging(
-              ErrorCode.EAGAIN.fault(path + " is made and removed again and again by others"));
+              ErrorCode.EAGAIN.fault(path + " keeps being created and removed by other hosts"));
       case Publication.Failed failed when failed.error().errno() == -ErrorCode.ENOTDIR.number() ->
           makeOnDevice(resource, wait);
       case Publication.Failed failed -> throw failed.error().toLeaseException();
@@ -428,7 +428,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     String path = resource.firstDisk().path();
     String remedy =
         managed && open.origin() == 0
-            ? "; if no host uses the lease, remove the file, and it is made anew"
+            ? "; if no host uses the lease, remove the file, and it is created again"
             : "; initialise the lease if no host uses it";
     Unusable asItIs = new Unusable(e, false);
     if (e.code() == ErrorCode.LEADER_RESOURCE && open.origin() != 0) {
@@ -463,7 +463,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     if (leader.magic() == LeaderRecord.PAXOS_MAGIC) {
       // The file's creator has finished between our two reads.
       return Unusable.changing(
-          ErrorCode.LEADER_MAGIC, path + " was being made a moment ago; try again");
+          ErrorCode.LEADER_MAGIC, path + " was being created a moment ago; try again");
     }
     return leader.magic() == 0
         ? Unusable.changing(ErrorCode.LEADER_MAGIC, path + " is empty: all zero" + remedy)
@@ -473,10 +473,10 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   private static Unusable tooFewHosts(String path, long numHosts, long hostId) {
     return Unusable.lasting(
         ErrorCode.LEADER_NUMHOSTS,
-        ("the lease in %s has room for host ids 1 to %s, and this host has id %s; give this"
-                + " host a lower id, or, when no host uses the lease, remove the file so that it is"
-                + " made anew. Where more hosts are to come, set min_hosts in leasehold.conf on all"
-                + " hosts before: new leases have room for so many")
+        ("the lease in %s has room for host ids 1 to %s, and this host has id %s; give this host a"
+             + " lower id, or, when no host uses the lease, remove the file so that it is created"
+             + " again. Where more hosts are to come, set min_hosts in leasehold.conf on all hosts"
+             + " before: new leases have room for so many")
             .formatted(path, numHosts, hostId));
   }
 

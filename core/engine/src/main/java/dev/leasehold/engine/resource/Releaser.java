@@ -54,7 +54,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
       }
       case Attempt.StillPending still -> {
         context.note(
-            "resource %s: its release goes on in the background: %s"
+            "resource %s: its release continues in the background: %s"
                 .formatted(resource.id(), still.cause().getMessage()));
         context.start("release", resource, () -> finish(resource, pending.get()));
         yield Optional.of(still.cause());
@@ -207,7 +207,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
       try {
         return open.lease().takeBack();
       } catch (LeaseException e) {
-        context.note("resource " + resource.id() + " is not given back yet: " + e.getMessage());
+        context.note("resource " + resource.id() + " is not released yet: " + e.getMessage());
       }
     } while (sleep(resource, resource.member().timing().io()));
     return Optional.empty();

@@ -114,7 +114,8 @@ final class ResourceTable {
       return new Refused(ErrorCode.EBUSY, "its lease is being initialised");
     }
     if (reserved.contains(request.where().id())) {
-      return new Refused(ErrorCode.EBUSY, "the daemon was restarted and finds out who has it");
+      return new Refused(
+          ErrorCode.EBUSY, "the daemon was restarted and is still recovering its holders");
     }
     Resource known = resources.get(request.where().id());
     if (known == null) {

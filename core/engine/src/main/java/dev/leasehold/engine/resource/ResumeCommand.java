@@ -230,7 +230,7 @@ record ResumeCommand(
       } catch (LeaseException e) {
         misses = isElsewhere(e) && isNamed(member) ? misses + 1 : 0;
       } catch (RuntimeException e) {
-        context.note("resource " + resource.id() + ": internal fault, tried again: " + e);
+        context.note("resource " + resource.id() + ": internal error, tried again: " + e);
       }
       resource.open().ifPresent(OpenLease::close);
       resource.opened(null);

@@ -119,8 +119,9 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
         if (ports.clock().bootNanos() >= end || !wait.sleep(pause(most))) {
           // Do not keep the guard's error code, which would say that the disk is in use.
           throw ErrorCode.AIO_TIMEOUT.fault(
-              ("no lease can be made on %s, since somebody has not finished making or removing one"
-                      + " (%s); see whether a host is silent, or a \"leasehold cleanup\" stopped")
+              ("no lease can be created on %s, because the creation or removal of another lease has"
+                      + " not finished (%s); see whether a host is unresponsive, or a \"leasehold"
+                      + " cleanup\" stopped")
                   .formatted(device, e.detail()),
               e);
         }

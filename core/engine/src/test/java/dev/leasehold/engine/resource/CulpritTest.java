@@ -227,7 +227,7 @@ class CulpritTest {
                   ErrorCode.ACQUIRE_OWNED_RETRY,
                   exclusive("a"));
           assertThat(refusal.message())
-              .contains("guest web4242 (pid 4242) on host kvm3", "no sign of life");
+              .contains("guest web4242 (pid 4242) on host kvm3", "unresponsive");
           assertThat(refusal.culprit().orElseThrow().alive()).isEmpty();
         });
   }

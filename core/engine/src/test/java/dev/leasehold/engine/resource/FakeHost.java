@@ -102,7 +102,7 @@ final class FakeHost {
             call -> call.accept(new Ears()),
             notes,
             (device, _, _, _) -> {
-              throw new AssertionError(device + " is no lease device");
+              throw new AssertionError(device + " is not a lease device");
             });
   }
 

@@ -54,7 +54,7 @@ public final class LeaseFile {
                           path,
                           GIVE
                               + ": it is no lockspace or lease, or has a second name (hard link),"
-                              + " or can be executed; look at it, and put that right"));
+                              + " or can be executed; inspect the file, and fix that"));
       check(path, FileSystemCalls.fchown(fd, uid, gid));
       check(path, FileSystemCalls.fchmod(fd, file.permissions() | permissions));
     } finally {

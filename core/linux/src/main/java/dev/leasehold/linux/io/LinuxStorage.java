@@ -30,7 +30,7 @@ public final class LinuxStorage implements Storage {
   /** Memory kept for reuse while there is work. */
   private static final long MAX_IDLE_BYTES = 16L << 20;
 
-  private static final String LOOKING = "cannot be looked at";
+  private static final String LOOKING = "cannot be inspected";
   private static final String REMOVING = "cannot be removed";
   private static final String LISTING = "cannot be listed";
 

@@ -144,7 +144,7 @@ final class Opener {
   }
 
   private FileStatus status(String path, int fd) throws StorageException {
-    return Words.told(io.calls().status(fd, Freshness.CACHED), path, "cannot be looked at");
+    return Words.told(io.calls().status(fd, Freshness.CACHED), path, "cannot be inspected");
   }
 
   /**

@@ -83,7 +83,7 @@ final class Words {
       case Errno.ENOSPC, Errno.EDQUOT -> ": free some space on its file system";
       case Errno.EFBIG -> ": raise the limit of file size (ulimit -f)";
       case Errno.ESTALE -> ": it was removed on the server; open it anew, or mount it again";
-      case Errno.EIO -> ": look at the storage and at the kernel log";
+      case Errno.EIO -> ": check the storage and the kernel log";
       case Errno.ENOMEM -> ": free some memory";
       default -> "";
     };

@@ -158,7 +158,7 @@ public record Subreaper(
 
   private static int[] socketPair() throws IOException {
     int[] ends = new int[2];
-    Errno.check(SocketCalls.socketPair(ends), "a socket cannot be made");
+    Errno.check(SocketCalls.socketPair(ends), "a socket cannot be created");
     return ends;
   }
 }

@@ -42,7 +42,7 @@ public record HandedOver(List<Descriptor> left) {
     try {
       count = Integer.parseInt(variables.getOrDefault("LISTEN_FDS", "0"));
     } catch (NumberFormatException e) {
-      throw new IOException("LISTEN_FDS is no number", e);
+      throw new IOException("LISTEN_FDS is not a number", e);
     }
     List<String> names = List.of(variables.getOrDefault("LISTEN_FDNAMES", "").split(":", -1));
     List<Descriptor> all = new ArrayList<>();

@@ -59,11 +59,11 @@ public final class UnixSockets implements AutoCloseable {
   public StreamListener listen(SocketFile file) throws IOException {
     String path = checked(file.path());
     removeOld(file.path());
-    int fd = Errno.check(SocketCalls.socket(), "a socket cannot be made");
+    int fd = Errno.check(SocketCalls.socket(), "a socket cannot be created");
     try {
       // The file appears with these permissions less the umask, so it is never open to more.
       Errno.check(FileSystemCalls.fchmod(fd, file.mode()), path + " cannot be protected");
-      Errno.check(SocketCalls.bind(fd, path), "a socket cannot be made at " + path);
+      Errno.check(SocketCalls.bind(fd, path), "a socket cannot be created at " + path);
       own(file);
       Errno.check(SocketCalls.listen(fd, file.backlog()), path + " cannot be listened at");
     } catch (IOException | RuntimeException e) {
@@ -140,7 +140,7 @@ public final class UnixSockets implements AutoCloseable {
     try {
       int mode = (int) Files.getAttribute(path, "unix:mode", LinkOption.NOFOLLOW_LINKS);
       if ((mode & FILE_TYPE) != SOCKET_FILE) {
-        throw new IOException(path + " is in the way: it is no socket");
+        throw new IOException(path + " is in the way: it is not a socket");
       }
       checkNobodyListens(path.toString());
       Files.delete(path);
@@ -150,7 +150,7 @@ public final class UnixSockets implements AutoCloseable {
   }
 
   private static void checkNobodyListens(String path) throws IOException {
-    int fd = Errno.check(SocketCalls.socket(), "a socket cannot be made");
+    int fd = Errno.check(SocketCalls.socket(), "a socket cannot be created");
     int result = SocketCalls.connect(fd, path);
     FileSystemCalls.close(fd);
     if (result >= 0 || result == -Errno.EAGAIN) {
@@ -158,8 +158,8 @@ public final class UnixSockets implements AutoCloseable {
     }
     if (result != -Errno.ECONNREFUSED) {
       throw new IOException(
-          ("it cannot be told whether another process listens at %s (%s): make sure that none"
-                  + " does, then remove it")
+          ("it is not known whether another process listens at %s (%s): make sure that none does,"
+                  + " then remove it")
               .formatted(path, Errno.describe(-result)));
     }
   }
@@ -176,7 +176,7 @@ public final class UnixSockets implements AutoCloseable {
     try {
       Path opened = Path.of("/proc/self/fd", "" + fd);
       if (((int) Files.getAttribute(opened, "unix:mode") & FILE_TYPE) != SOCKET_FILE) {
-        throw new IOException(file.path() + " is no socket");
+        throw new IOException(file.path() + " is not a socket");
       }
       if (file.uid().isPresent()) {
         Files.setAttribute(opened, "unix:uid", file.uid().getAsInt());
@@ -234,7 +234,7 @@ public final class UnixSockets implements AutoCloseable {
    */
   public StreamConnection connect(Path path, Duration limit) throws IOException {
     String text = checked(path);
-    int fd = Errno.check(SocketCalls.socket(), "a socket cannot be made");
+    int fd = Errno.check(SocketCalls.socket(), "a socket cannot be created");
     try {
       connect(fd, text, System.nanoTime() + limit.toNanos());
     } catch (IOException | RuntimeException e) {

@@ -148,10 +148,10 @@ public final class DirectWatchdog implements Watchdog {
     idle = Optional.of(unused);
     keepLooking();
     alarm.accept(
-        "the watchdog cannot be stopped (nowayout): it is pinged on for as long as this program"
+        "the watchdog cannot be stopped (nowayout): it is still pinged for as long as this program"
             + " runs, and "
             + fireTimeout
-            + " s after its end this host is reset unless it runs again by then");
+            + " s after its end this host is reset unless the program is restarted by then");
   }
 
   /** The seconds between two checks of the tests, derived from W as wdmd does. */
@@ -254,7 +254,7 @@ public final class DirectWatchdog implements Watchdog {
         device = Optional.of(opened());
       }
       if (failing) {
-        alarm.accept("all lockspaces are well again: the watchdog is pinged, no reset");
+        alarm.accept("all lockspaces are healthy again: the watchdog is pinged, no reset");
       }
       if (expiring().isEmpty()) { // Check again, because this process may have been paused since.
         device.get().ping();

@@ -186,7 +186,7 @@ public final class Wdmd implements Watchdog {
     private void requireOurs(WdmdMessage answer) throws WatchdogException {
       if (answer.fireTimeout() != fireTimeout) {
         throw new WatchdogException(
-            "wdmd fires after %d s, this daemon and all hosts of the cluster reckon with %d s"
+            "wdmd fires after %d s, this daemon and all hosts of the cluster expect %d s"
                     .formatted(answer.fireTimeout(), fireTimeout)
                 + " (watchdog_fire_timeout)");
       }

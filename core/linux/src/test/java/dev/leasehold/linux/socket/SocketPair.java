@@ -12,7 +12,7 @@ public final class SocketPair {
 
   public static List<StreamConnection> of(UnixSockets sockets) throws IOException {
     int[] ends = new int[2];
-    Errno.check(SocketCalls.socketPair(ends), "a pair of sockets cannot be made");
+    Errno.check(SocketCalls.socketPair(ends), "a pair of sockets cannot be created");
     return List.of(sockets.inheritedConnection(ends[0]), sockets.inheritedConnection(ends[1]));
   }
 }

@@ -208,7 +208,7 @@ class UnixSocketsTest {
     Object mode = Files.getAttribute(file, "unix:mode");
     Path link = Files.createSymbolicLink(dir.resolve("s"), file);
     SocketFile open = new SocketFile(link, 0777, OptionalInt.empty(), OptionalInt.empty(), 8);
-    assertThatThrownBy(() -> UnixSockets.own(open)).hasMessageContaining("is no socket");
+    assertThatThrownBy(() -> UnixSockets.own(open)).hasMessageContaining("is not a socket");
     assertThat(Files.getAttribute(file, "unix:mode")).isEqualTo(mode);
   }
 
@@ -246,7 +246,7 @@ class UnixSocketsTest {
     Path path = Files.writeString(dir.resolve("s"), "precious");
     assertThatThrownBy(() -> sockets.listen(SocketFile.ownedByUs(path)))
         .isInstanceOf(IOException.class)
-        .hasMessageContaining("is no socket");
+        .hasMessageContaining("is not a socket");
     assertThat(path).hasContent("precious");
     assertThatThrownBy(() -> sockets.connect(dir.resolve("none"), SHORT))
         .isInstanceOf(NoSuchFileException.class);

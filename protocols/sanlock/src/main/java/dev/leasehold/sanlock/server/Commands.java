@@ -172,8 +172,8 @@ final class Commands {
     if (!LOOKS.contains(command) && !context.daemon().isOperator(client.peer())) {
       String user = Account.name(client.peer().uid());
       throw ErrorCode.EPERM.fault(
-          ("user %s may only look; to let that user change everything and hold leases, add the line"
-                  + " \"operator = %s\" to /etc/sanlock/sanlock.conf and restart the daemon")
+          ("user %s has read-only access; to let that user change everything and hold leases, add"
+               + " the line \"operator = %s\" to /etc/sanlock/sanlock.conf and restart the daemon")
               .formatted(user, user));
     }
   }

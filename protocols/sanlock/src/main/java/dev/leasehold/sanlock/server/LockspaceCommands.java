@@ -167,7 +167,7 @@ record LockspaceCommands(ServerContext context) {
     Name name = view.spec().name();
     if (context.lockspaces().hosts(name, OptionalLong.of(view.spec().hostId())).stream()
         .noneMatch(host -> host.generation() == view.generation() && host.timestamp() != 0)) {
-      throw ErrorCode.EAGAIN.fault("the hosts of " + name + " have not been looked at yet");
+      throw ErrorCode.EAGAIN.fault("the hosts of " + name + " have not been scanned yet");
     }
   }
 

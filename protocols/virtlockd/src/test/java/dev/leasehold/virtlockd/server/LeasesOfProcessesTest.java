@@ -411,7 +411,7 @@ class LeasesOfProcessesTest {
     destination.end();
     assertThat(source.process().isAlive()).isTrue();
     assertThat(source.is(SUSPENDED, disk).acquire(disk))
-        .contains("is older than the disk", "kill -9 " + source.process().pid());
+        .contains("is stale, and would damage the disk", "kill -9 " + source.process().pid());
   }
 
   /** A host with libvirt's sanlock plugin takes no migration lease, and needs the lease free. */

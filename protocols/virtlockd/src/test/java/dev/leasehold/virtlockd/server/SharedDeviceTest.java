@@ -80,7 +80,7 @@ class SharedDeviceTest {
     Files.write(device, unfinished);
 
     try (TestHost host = host("kvm1", 1, device)) {
-      assertThat(start(host)).contains("is no lease device", "leasehold setup " + device);
+      assertThat(start(host)).contains("is not a lease device", "leasehold setup " + device);
     }
     assertThat(Arrays.mismatch(Files.readAllBytes(device), unfinished)).isNegative();
     try (TestHost host = host("kvm2", 2, Path.of("/dev/no-such-group/leases"))) {

@@ -101,7 +101,7 @@ class FailoverOnEveryStoreRuns {
     }
 
     lab.run("cut", "a").succeeded();
-    awaitLog(lab, "b", "guest web runs again");
+    awaitLog(lab, "b", "guest web was restarted");
     awaitLog(lab, "b", "it has the local disk /var/lib/libvirt/local.raw");
     assertThat(running(lab, "b")).containsExactly("web");
   }
@@ -124,8 +124,8 @@ class FailoverOnEveryStoreRuns {
 
     writes(lab, "a", far, "eio");
     lab.destroy("a", "stopped"); // Only its lease in the primary store is released.
-    awaitLog(lab, "b", "guest far runs again");
-    awaitLog(lab, "b", "guest both runs again");
+    awaitLog(lab, "b", "guest far was restarted");
+    awaitLog(lab, "b", "guest both was restarted");
     assertThat(running(lab, "a")).containsExactly("near");
     assertThat(running(lab, "b")).containsExactly("both", "far");
 
@@ -136,8 +136,8 @@ class FailoverOnEveryStoreRuns {
             lab.virsh("b", "attach-disk", "far", far + "/stopped.raw", "vdb", "--live")
                 .failed()
                 .output())
-        .contains("cannot be noted for the other hosts");
-    awaitLog(lab, "a", "guest both runs again");
+        .contains("cannot be recorded for the other hosts");
+    awaitLog(lab, "a", "guest both was restarted");
     assertThat(running(lab, "a")).containsExactly("both", "near");
     assertThat(running(lab, "b")).containsExactly("far");
 
@@ -167,7 +167,7 @@ class FailoverOnEveryStoreRuns {
     lab.run("cut", "a").succeeded();
     awaitLog(lab, "b", "the leases of host laba in " + far + "/leases are free");
     for (String guest : List.of("early", "far", "both")) {
-      awaitLog(lab, "b", "guest " + guest + " runs again");
+      awaitLog(lab, "b", "guest " + guest + " was restarted");
     }
     assertThat(running(lab, "b")).containsExactly("both", "early", "far");
   }

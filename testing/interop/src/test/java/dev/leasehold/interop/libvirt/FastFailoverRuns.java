@@ -40,7 +40,8 @@ class FastFailoverRuns {
             prepare(lab);
             long cut = System.nanoTime();
             lab.run("cut", "a").succeeded();
-            eventually("web runs on b", LONG, () -> lab.log("b").contains("guest web runs again"));
+            eventually(
+                "web runs on b", LONG, () -> lab.log("b").contains("guest web was restarted"));
             Duration down = Duration.ofNanos(System.nanoTime() - cut);
             assertThat(lab.state("b", "web")).isEqualTo("running");
             System.out.println(

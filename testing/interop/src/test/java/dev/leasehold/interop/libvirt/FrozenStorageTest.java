@@ -98,7 +98,7 @@ class FrozenStorageTest {
         .containsPattern(
             "AT RISK: the storage has not answered for [0-9]+ s; guest web1 is stopped at "
                 + TIME
-                + " unless it does; look at the storage now\n");
+                + " unless it does; check the storage now\n");
     assertThat(awaitStatus("guest web1 was stopped"))
         .containsPattern(
             "LOST since " + TIME + ": the storage has not answered for [4-9][0-9] s; ");

@@ -71,7 +71,7 @@ class GuestStatesRuns {
     virsh(lab, "a", "destroy chosen");
     shell(lab, "a", "cd /run/libvirt/qemu; kill -9 $(cat web.pid) $(cat plain.pid)");
     awaitLog(lab, "a", "the QEMU of guest web has crashed or was killed");
-    awaitLog(lab, "a", "guest web runs again");
+    awaitLog(lab, "a", "guest web was restarted");
     awaitRow(lab, "b", "plain +failed +laba +protected +off +its QEMU has crashed");
     awaitRow(lab, "b", "chosen +stopped +laba");
     assertThat(lab.state("a", "web")).isEqualTo("running");

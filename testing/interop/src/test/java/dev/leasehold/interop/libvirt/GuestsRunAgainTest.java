@@ -179,10 +179,11 @@ class GuestsRunAgainTest {
         () -> lab.leasehold("b", "guests", "linked", "--xml").output().contains("recorded-again"));
 
     lab.run("cut", "a").succeeded();
-    awaitLog(lab, "b", "guest snap runs again, on host labb; it was lost with host laba, and down");
-    awaitLog(lab, "b", "guest saved runs again");
-    awaitLog(lab, "b", "guest net runs again");
-    awaitLog(lab, "b", "guest stalled runs again");
+    awaitLog(
+        lab, "b", "guest snap was restarted on host labb; it was lost with host laba, and down");
+    awaitLog(lab, "b", "guest saved was restarted");
+    awaitLog(lab, "b", "guest net was restarted");
+    awaitLog(lab, "b", "guest stalled was restarted");
     await(() -> running(lab, "b").contains("stalled"));
     lab.destroy("b", "stalled");
     assertThat(running(lab, "b")).containsExactly("net", "saved", "snap");
@@ -207,7 +208,7 @@ class GuestsRunAgainTest {
         () ->
             lab.leasehold("b", "why", "held").output().contains("cannot be started on this host"));
     lab.destroy("b", "blocks");
-    awaitLog(lab, "b", "guest held runs again");
+    awaitLog(lab, "b", "guest held was restarted");
     await(() -> lab.leasehold("b", "status").output().contains(linked + " -> /no/such/file"));
     // The suspended guest was not restarted, and counts as down until a person starts it.
     assertThat(running(lab, "b")).doesNotContain("asleep");
@@ -226,10 +227,11 @@ class GuestsRunAgainTest {
     awaitLog(
         lab,
         "a",
-        "guest snap is marked to start at boot, and was not started here: it lives on host labb");
+        "guest snap has autostart enabled, but was not started here: it has been on host labb");
     assertThat(running(lab, "a")).isEmpty();
     assertThat(running(lab, "b")).containsExactly("held", "net", "saved");
-    assertThat(lab.leasehold("a", "who", "snap").output()).contains("it lives on host labb since");
+    assertThat(lab.leasehold("a", "who", "snap").output())
+        .contains("it has been on host labb since");
 
     // A snapshot at its new home: the definition here has the image below.
     String newest = older.replace(".raw", ".2");
@@ -269,8 +271,8 @@ class GuestsRunAgainTest {
     lab.run("cut", "a", "b").succeeded();
     lab.run("boot", "a").succeeded();
     lab.run("boot", "b").succeeded();
-    awaitLog(lab, "a", "guest ofa runs again");
-    awaitLog(lab, "b", "guest ofb runs again");
+    awaitLog(lab, "a", "guest ofa was restarted");
+    awaitLog(lab, "b", "guest ofb was restarted");
     await(() -> running(lab, "b").equals(List.of("marked", "ofb")));
     assertThat(running(lab, "a")).containsExactly("ofa");
 
@@ -300,10 +302,10 @@ class GuestsRunAgainTest {
   private static void hostileVariables(LibvirtLab lab) {
     lab.on("a", "truncate", "-s", "200M", VARIABLES).succeeded();
     awaitLog(lab, "a", "ofa_VARS.fd: it has more than 128 MiB");
-    await(() -> lab.leasehold("a", "status").output().contains("guest ofa would not run again"));
+    await(() -> lab.leasehold("a", "status").output().contains("guest ofa would not fail over"));
     String mend = "echo boot order >%1$s; truncate -s 128K %1$s".formatted(VARIABLES);
     lab.on("a", "sh", "-ec", mend).succeeded();
-    await(() -> !lab.leasehold("a", "status").output().contains("would not run again"));
+    await(() -> !lab.leasehold("a", "status").output().contains("would not fail over"));
   }
 
   /** The guests run on without a key, and fail over later with one that they did not start with. */
@@ -358,16 +360,16 @@ class GuestsRunAgainTest {
     // Host b would start its guests by then (docs/guide/high-availability.md), so it gets the
     // storage back later.
     storage(lab, "a", "ok");
-    awaitLog(lab, "a", "guest stopped runs again");
-    awaitLog(lab, "a", "guest paused runs again");
+    awaitLog(lab, "a", "guest stopped was restarted");
+    awaitLog(lab, "a", "guest paused was restarted");
     storage(lab, "b", "ok");
     awaitLog(lab, "b", "event=lockspace_joined_again");
     assertThat(running(lab, "a")).containsExactly("paused", "stopped");
 
     // Now one host alone, for good.
     storage(lab, "a", "hang");
-    awaitLog(lab, "b", "guest stopped runs again");
-    awaitLog(lab, "b", "guest paused runs again");
+    awaitLog(lab, "b", "guest stopped was restarted");
+    awaitLog(lab, "b", "guest paused was restarted");
     assertThat(running(lab, "b")).containsExactly("paused", "stopped");
     assertThat(virsh(lab, "a", "list --name").strip()).isEmpty();
     storage(lab, "a", "ok");

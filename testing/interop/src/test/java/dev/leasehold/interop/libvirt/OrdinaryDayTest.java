@@ -44,7 +44,7 @@ class OrdinaryDayTest {
       day.lab().run("stop-svc", "a", "virtlockd", "HUP").succeeded(); // as TERM, but not waited for
       day.isRefusedForLong("b", "web");
       day.awaitWrites("a", "web");
-      assertThat(day.lab().log("a")).contains("and goes on for guest web, whose leases");
+      assertThat(day.lab().log("a")).contains("and keeps running for guest web, whose leases");
       day.killDaemon("a");
       day.isRefusedForLong("b", "web");
       day.awaitWrites("a", "web");

@@ -325,7 +325,7 @@ class RealGuestsRuns {
       eventually(
           guest + " is restarted",
           LONG,
-          () -> lab.log("b").contains("guest " + guest + " runs again"));
+          () -> lab.log("b").contains("guest " + guest + " was restarted"));
     }
 
     private static void await(String what, BooleanSupplier condition) {

@@ -36,7 +36,7 @@ class SameDataLabTest {
           () -> lab.leasehold("b", "why", "snap").output().contains("the host is dead"));
       assertThat(lab.leasehold("b", "why", "snap").failed().output())
           .startsWith("the definition of guest snap on this host is OLDER than its data")
-          .contains("went on with " + newer)
+          .contains("has switched to " + newer)
           .doesNotContain("virsh start");
     }
   }
@@ -83,7 +83,7 @@ class SameDataLabTest {
       day.awaitWrites("b", "saved");
       lab.destroy("b", "saved");
       assertThat(lab.start("a", "saved").failed().output())
-          .contains(saved + "was in use by guest saved ", "that memory is older than the disk");
+          .contains(saved + "was in use by guest saved ", "that memory state is stale");
       lab.virsh("a", "start", "--force-boot", "saved").succeeded();
       day.awaitWrites("a", "saved");
     }

@@ -95,7 +95,7 @@ class WordsOfRefusalsTest {
     configure("a", "disk_lease_dir = '/nowhere/leases'");
     refused(
         "guest",
-        "the lease directory /nowhere/leases does not exist or is no directory; mount the shared"
+        "the lease directory /nowhere/leases does not exist or is not a directory; mount the shared"
             + " storage there, or set disk_lease_dir");
   }
 
@@ -127,7 +127,7 @@ class WordsOfRefusalsTest {
     configure("a", "disk_lease_dir = '/run/full'");
     refused(
         "guest",
-        "the lockspace cannot be made: /run/full/__LIBVIRT__DISKS__: no space left on its file"
+        "the lockspace cannot be created: /run/full/__LIBVIRT__DISKS__: no space left on its file"
             + " system",
         "; free some space");
   }

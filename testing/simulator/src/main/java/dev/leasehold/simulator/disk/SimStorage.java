@@ -168,7 +168,7 @@ public final class SimStorage implements Storage {
     return publish.linked
         ? Publication.Unknown.ended()
         : new Publication.Failed(
-            new StorageException(failed.errno(), path, path + ": cannot be made"));
+            new StorageException(failed.errno(), path, path + ": cannot be created"));
   }
 
   /** Waits for something that takes effect on the name space. */
