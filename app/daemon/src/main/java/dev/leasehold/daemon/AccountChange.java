@@ -23,8 +23,8 @@ final class AccountChange {
   private static final int SECONDS = 5;
 
   /**
-   * A shell script that prints the first file that the account cannot access. A lease on a device
-   * is named below that device.
+   * A shell script that prints the first file that the account cannot read and write. The path of a
+   * lease on a block device is DEVICE/NAME, so the script checks the device in that case.
    */
   private static final String SCRIPT =
       """
@@ -43,7 +43,7 @@ final class AccountChange {
    */
   static void requireAccess(Account account, Environment environment) throws BadOption {
     if (!environment.privileged() || Account.current().uid() != Account.ROOT.uid()) {
-      return; // such a daemon does not change its account
+      return; // only a privileged daemon that starts as root changes its account
     }
     List<String> line = new ArrayList<>();
     line.addAll(List.of("setpriv", "--reuid=" + account.uid(), "--regid=" + account.gid()));

@@ -95,7 +95,10 @@ final class AutoWatchdog implements Watchdog {
     return now.equals(none) ? new LateTest(() -> openIfAny(name)) : now.open(name);
   }
 
-  /** Opens the test of a lockspace that was joined without a watchdog, if there is one now. */
+  /**
+   * Opens the watchdog test of a lockspace that was joined without a watchdog. Returns empty if
+   * there is still no watchdog.
+   */
   private Optional<Test> openIfAny(String name) throws WatchdogException {
     Watchdog now = choose();
     return now.equals(none) ? Optional.empty() : Optional.of(now.open(name));

@@ -13,11 +13,12 @@ import java.util.List;
 
 /**
  * Puts the daemon into the background. A JVM cannot fork, so the same command is started again as
- * the daemon. The starter waits until the daemon serves, so that a script may use it in its next
- * line.
+ * the daemon. The original process, called the starter, waits until the daemon serves, so that a
+ * script may use the daemon in its next line.
  *
  * <p>As with sanlock's daemon (docs/spec/wire.md 7.6), the starter's exit code is 0 even if the
- * daemon then fails, e.g. because another daemon runs. Here the reason is shown, however.
+ * daemon then fails, e.g. because another daemon runs. Unlike sanlock's daemon, the starter prints
+ * the reason.
  */
 public final class Background {
   private static final String MARK = "LEASEHOLD_IN_BACKGROUND";
@@ -54,7 +55,7 @@ public final class Background {
   /** Returns the command line with which this process was started. */
   public static List<String> commandLine() {
     try {
-      // ProcessHandle returns at most one page of it, and a class path may be longer.
+      // ProcessHandle returns at most one page of the command line, and a class path may be longer.
       String all = Files.readString(Path.of("/proc/self/cmdline"), StandardCharsets.UTF_8);
       List<String> words = new ArrayList<>(List.of(all.split("\0", -1)));
       words.removeLast();

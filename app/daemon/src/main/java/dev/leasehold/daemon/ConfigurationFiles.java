@@ -105,7 +105,7 @@ final class ConfigurationFiles {
 
   private static Optional<Settings> copied(Settings.Source source) {
     try {
-      // Otherwise any user could have written the copies.
+      // Unless this user alone can write the directory, anybody could have written the copies.
       OwnDirectory.check(LastStart.directory());
       return Optional.of(checked(source.read(LastStart::copyOf)));
     } catch (IOException | Failure | BadOption e) {
@@ -126,7 +126,7 @@ final class ConfigurationFiles {
     return settings;
   }
 
-  /** The mistake for which the files are ignored, with file and line. */
+  /** The mistake because of which the files are ignored, with its file and line number. */
   Optional<String> mistake() {
     return mistake;
   }
@@ -144,7 +144,8 @@ final class ConfigurationFiles {
         } catch (Failure e) {
           throw new IOException(e.getMessage(), e);
         }
-        // The copy is a plain file and not a record, because the same parsers read it.
+        // The copy is a plain file and not a state record, because the parsers of the original
+        // files read it.
         AtomicFile.replaceWithoutFlush(copy, Files.readAllBytes(file), 0600).close();
       } else {
         Files.deleteIfExists(copy);

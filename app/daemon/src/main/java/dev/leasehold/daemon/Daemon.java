@@ -161,7 +161,9 @@ final class Daemon {
     return account.uid() == Account.ROOT.uid();
   }
 
-  /** Creates the directory of the events file. Returns a warning for the log, or an empty text. */
+  /**
+   * Creates the directory of the events file. Returns a warning for the log, or an empty string.
+   */
   private String provideForEvents() {
     Path directory = environment.events().getParent();
     if (directory != null && !directory.equals(environment.runDirectory())) {
@@ -274,7 +276,10 @@ final class Daemon {
     log.info("ended");
   }
 
-  /** Returns the keys for which this daemon has kept the values of the daemon before it. */
+  /**
+   * Returns a problem for each setting whose new value is not in effect, because this daemon has
+   * kept the value of the previous daemon.
+   */
   private List<Problem> notApplied(int configuredFireTimeout, Name signature) {
     List<Problem> kept = new ArrayList<>();
     if (configuredFireTimeout != options.watchdogFireTimeout()) {
@@ -336,8 +341,8 @@ final class Daemon {
   }
 
   /**
-   * @param former the name of the previous daemon, if there are leases to resume; their records are
-   *     signed with it
+   * @param former the owner name of the previous daemon, if there are leases to resume, because its
+   *     delta leases carry that name
    */
   private EngineConfig engineConfig(Optional<Name> former) {
     return EngineConfig.of(

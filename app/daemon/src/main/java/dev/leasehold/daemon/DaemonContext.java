@@ -28,7 +28,7 @@ import java.util.function.Supplier;
  * @param manager the engine
  * @param ports the engine's ports on Linux
  * @param watchdog the watchdog that resets this host
- * @param kept its sockets, those that systemd has handed over, and those that outlive it
+ * @param kept the sockets that systemd has handed over, or keeps for the next daemon
  * @param restart what the previous daemon has left
  * @param log the daemon's log
  * @param events the daemon's events
@@ -50,12 +50,12 @@ public record DaemonContext(
     Supplier<Report> report,
     Runnable end) {
 
-  /** Returns the clock of the ports. */
+  /** Returns the daemon's clock. */
   public Clock clock() {
     return ports.clock();
   }
 
-  /** Returns the tasks of the ports. */
+  /** Returns the means to start and await the daemon's tasks. */
   public Tasks tasks() {
     return ports.tasks();
   }

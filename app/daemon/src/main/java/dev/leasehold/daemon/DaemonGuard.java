@@ -34,22 +34,27 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A shell beside the daemon that waits for the daemon's death. If guests then have leases, half of
- * the time for their renewal has passed, and no other daemon runs, the shell starts a substitute.
- * That is the same daemon once more, which ends when nobody has leases or another daemon starts. If
- * not even the substitute starts in time, the shell ends the guests when their leases are lost.
- * Thread-safe.
+ * The guard: a shell process that waits for the daemon's death. If guests then have leases, half of
+ * the time until those expire has passed, and no other daemon runs, the guard starts a substitute.
+ * A substitute is a daemon with the same command line, which exits when nobody has leases or
+ * another daemon starts. If not even the substitute starts in time, the guard stops the guests when
+ * their leases are lost. Thread-safe.
  */
 final class DaemonGuard implements LeaseListener {
   /** The environment variable that marks a substitute. */
   static final String SUBSTITUTE = "LEASEHOLD_SUBSTITUTE";
 
   /**
-   * The guard's script. Its arguments are the run directory and the command of the substitute. It
-   * reads lines that say who has leases: "leases", the seconds for which they are valid, the
-   * seconds that a guest has to stop when they are lost, and PID:START of each holder. START is
-   * field 22 of /proc/PID/stat, which tells a process from a later one with its pid. "also" is such
-   * a line with further holders. "alone" says that the previous daemon's guard is no longer needed.
+   * The guard's script. Its arguments are the run directory and the command line of the substitute.
+   * It reads three kinds of line from the daemon:
+   *
+   * <ul>
+   *   <li>{@code leases VALID GRACE PID:START...} lists all holders. VALID is the number of seconds
+   *       until their leases expire, and GRACE the number of seconds that a guest then has to stop.
+   *       START is field 22 of /proc/PID/stat, which tells a process from a later one with its pid.
+   *   <li>{@code also VALID GRACE PID:START...} adds further holders.
+   *   <li>{@code alone} says that the previous daemon's guard is no longer needed.
+   * </ul>
    */
   static final String SCRIPT =
       """
@@ -149,8 +154,8 @@ final class DaemonGuard implements LeaseListener {
   private static final String NAME = "leasehold-daemon-guard";
 
   /**
-   * The pause after a full report, for each holder in it. It merges the reports that hundreds of
-   * renewing lockspaces would cause.
+   * The pause after the guard was sent the whole list of holders, for each holder in that list. The
+   * pause merges the updates that hundreds of renewing lockspaces would cause.
    */
   private static final Duration PAUSE = Duration.ofMillis(1);
 
@@ -202,8 +207,8 @@ final class DaemonGuard implements LeaseListener {
   }
 
   /**
-   * Finds a running daemon of this directory through its guard. The lock does not tell, because the
-   * files there may be gone.
+   * Finds a running daemon of this run directory through its guard. The lock file cannot be used
+   * for that, because the files of the directory may have been removed.
    */
   static Optional<ProcessHandle> daemon(Path runDirectory) {
     return guards(runDirectory)
@@ -343,8 +348,8 @@ final class DaemonGuard implements LeaseListener {
     now.holders().forEach(holder -> processes.put(holder.id(), holder.process()));
     told.clear();
     tell("leases", users(now));
-    // Relieve the former guard early: reading thousands of leases takes long, and its deadline
-    // ages.
+    // Relieve the previous daemon's guard early, because it takes long to read thousands of leases,
+    // and that guard's deadline is no longer updated.
     if (!alone
         && (decided
             || restart.left().stream()

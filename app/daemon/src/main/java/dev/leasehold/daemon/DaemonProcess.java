@@ -90,7 +90,7 @@ public final class DaemonProcess {
     return HandedOver.of(System.getenv(), ProcessHandle.current().pid());
   }
 
-  /** Refuses clients for a while. The caller prints the mistake when this process ends. */
+  /** Refuses clients for a while. The caller prints the mistake when this process exits. */
   private static void refuse(BadOption mistake, BooleanSupplier changed) {
     DaemonLog log = new DaemonLog(new LinuxClock(), ZoneId.systemDefault(), List.of());
     try {
@@ -110,7 +110,7 @@ public final class DaemonProcess {
     if (!background) {
       PrintStream stream = System.err;
       int least = Math.min(settings.leastUrgent(), EVERYTHING);
-      // The journal of systemd has the time already (sd-daemon(3)).
+      // The journal of systemd adds the time by itself (sd-daemon(3)).
       Function<LogLine, String> text =
           line -> journal ? "<" + line.priority() + ">" + line.words() : line.text(zone);
       sinks.add(upTo(least, line -> stream.println(text.apply(line))));
@@ -118,7 +118,8 @@ public final class DaemonProcess {
     int toFile = options.number(DaemonOption.LOGFILE_PRIORITY);
     if (toFile >= 0) {
       try {
-        // PrintStream ignores a full disk; the line is in memory, too.
+        // PrintStream ignores a full disk. That is acceptable, because the line is also kept in
+        // memory.
         PrintStream file = new PrintStream(new FileOutputStream(LOG_FILE, true), true, UTF_8);
         sinks.add(upTo(toFile, line -> file.println(line.text(zone))));
       } catch (IOException e) {

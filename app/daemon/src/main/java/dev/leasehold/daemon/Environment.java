@@ -46,8 +46,9 @@ public record Environment(Path runDirectory, boolean privileged, Map<String, Str
   }
 
   /**
-   * Returns the events file. The host's daemon keeps it across reboots. A daemon with another run
-   * directory keeps it there, so that the two do not mix.
+   * Returns the path of the events file. The host's daemon keeps that file in the state directory,
+   * across reboots. A daemon with another run directory keeps it in that run directory, so that the
+   * events of the two do not mix.
    */
   public Path events() {
     return runDirectory.equals(Path.of(DEFAULT_RUN_DIRECTORY))

@@ -7,7 +7,7 @@ import java.time.Duration;
 /**
  * Keeps the heap near what the daemon needs. The serial collector lets garbage fill the heap up to
  * its ceiling before it collects the old generation. That ceiling has room for the largest cluster
- * that can be forged, and the daemon's memory is locked.
+ * that forged records on the storage can describe, and the daemon's memory is locked.
  */
 final class HeapTrimmer {
   /** A heap of this size is not worth a full collection. */

@@ -50,10 +50,10 @@ final class HostShutdown {
   }
 
   /**
-   * Advances by one poll.
+   * Checks the progress of the shutdown once, and signals the holders if it is time for that.
    *
-   * @param now in nanoseconds
-   * @return whether the daemon is to end, although it has not left all lockspaces
+   * @param now the boot-time clock, in nanoseconds
+   * @return whether the daemon is to exit, although it has not left all lockspaces
    */
   boolean poll(ServiceJob job, ResourceSnapshot resources, long now) {
     // Between two jobs of systemd there is a moment in which none runs, so one poll proves nothing.

@@ -29,16 +29,17 @@ public record KeptSockets(
   private static final String CLIENT = "client-";
 
   /**
-   * The prefix of a test's name in systemd. The test's name is hex-encoded, because a lockspace's
-   * name may have any characters, and systemd's names may not.
+   * Returns the prefix of the name under which systemd keeps the connection of a watchdog test. The
+   * test's name is hex-encoded, because a lockspace's name may have any characters, and systemd's
+   * names may not.
    */
   private static String nameOf(String test) {
     return TEST + HexFormat.of().formatHex(test.getBytes(StandardCharsets.UTF_8)) + "-";
   }
 
   /**
-   * Keeps the connection of a test under a unique name, because the same test may be reopened while
-   * the old one is being closed.
+   * Keeps the connection of a watchdog test under a unique name, because the test may be reopened
+   * while its old connection is being closed.
    */
   @Override
   public String keep(String test, int descriptor) {
@@ -56,8 +57,8 @@ public record KeptSockets(
   record Kept(String name, StreamConnection connection) {}
 
   /**
-   * Takes the former daemon's connection to wdmd for a test. Of several it takes the newest, in
-   * whatever order systemd hands them over.
+   * Takes the previous daemon's connection to wdmd for a watchdog test. If there are several, it
+   * takes the newest and closes the others.
    */
   Optional<Kept> takeTest(String test) {
     String name = nameOf(test);
@@ -73,7 +74,7 @@ public record KeptSockets(
             });
   }
 
-  /** Closes the descriptors that nobody has taken, and has systemd drop those of tests. */
+  /** Closes the descriptors that nobody has taken, and has systemd drop those of watchdog tests. */
   void closeRest() {
     handedOver.closeRest().stream()
         .map(HandedOver.Descriptor::name)

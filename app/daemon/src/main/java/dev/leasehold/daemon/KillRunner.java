@@ -27,7 +27,7 @@ record KillRunner(List<String> rootPrograms) {
   private static final List<String> ORDINARY =
       List.of("/usr/bin/choom", "-n", "0", "--", "/usr/bin/chrt", "--other", "0");
 
-  /** Clears the environment, because root's is not for other users. */
+  /** Clears the environment, because other users must not see root's variables. */
   private static final List<String> OWN_ENVIRONMENT =
       List.of("/usr/bin/env", "-i", "PATH=/usr/local/bin:/usr/bin:/bin");
 

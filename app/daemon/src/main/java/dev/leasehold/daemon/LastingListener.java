@@ -20,8 +20,8 @@ import java.util.function.Consumer;
 
 /**
  * Listens at a path for as long as the daemon runs. If the socket's file is removed, as a restart
- * of its systemd unit does, it is created again, because otherwise nobody could connect. That also
- * covers a socket that systemd hands over although its file is gone. Thread-safe.
+ * of its systemd socket unit does, it is created again, because otherwise nobody could connect.
+ * That also covers a socket that systemd hands over although its file is gone. Thread-safe.
  */
 final class LastingListener implements StreamListener {
   private static final Duration LOOK = Duration.ofSeconds(2);
@@ -82,7 +82,7 @@ final class LastingListener implements StreamListener {
       long listens = trial.peer().pid();
       return listens == self.pid()
           || self.parent().filter(parent -> parent.pid() == listens).isPresent()
-          // systemd 252 has a child open the socket, and that child has ended since.
+          // In systemd 252 a child process opens the socket, and that child has exited since.
           || ProcessHandle.of(listens).isEmpty();
     } catch (SocketTimeoutException e) {
       return true; // the backlog is full
@@ -130,7 +130,7 @@ final class LastingListener implements StreamListener {
     return file.path();
   }
 
-  /** Why no client can connect; empty if they can. */
+  /** Why clients cannot connect; empty if they can. */
   synchronized Optional<String> fault() {
     return fault;
   }

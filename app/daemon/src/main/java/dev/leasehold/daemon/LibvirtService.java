@@ -53,10 +53,11 @@ import java.util.stream.Collectors;
 
 /**
  * The virtlockd socket of a daemon, and the leases of guests' disks behind it
- * (docs/spec/libvirt-lockd.md 1). Where systemd listens, its descriptor is taken.
+ * (docs/spec/libvirt-lockd.md 1). If systemd listens at that socket, the service uses systemd's
+ * descriptor.
  */
 public final class LibvirtService implements Service {
-  /** Where libvirt's system daemon connects. */
+  /** The socket to which libvirt's system daemon connects. */
   public static final String SYSTEM_SOCKET = "/run/libvirt/virtlockd-sock";
 
   static final String SYSTEMD_NAME = "virtlockd.socket";
@@ -117,7 +118,7 @@ public final class LibvirtService implements Service {
     return cluster.hosts();
   }
 
-  /** What the leases of guests need of this daemon and of its host. */
+  /** Collects the ports and the directory that {@link DiskLeases} needs. */
   static DiskLeases.World world(DaemonContext context) {
     LinuxPorts ports = context.ports();
     return new DiskLeases.World(
@@ -163,7 +164,10 @@ public final class LibvirtService implements Service {
     return "libvirt";
   }
 
-  /** The lockspace is joined in the background: a guest that is started meanwhile waits for it. */
+  /**
+   * Starts to serve. The lockspace is joined in the background, and a guest that is started
+   * meanwhile waits for the join.
+   */
   @Override
   public void start() throws IOException {
     int uid = Account.current().uid();
@@ -178,7 +182,8 @@ public final class LibvirtService implements Service {
         new VirtlockdServer(listener, leases, uid, MAX_CONNECTIONS, context.log()::say);
     server = Optional.of(started);
     started.start();
-    // The JDK's file calls hold the carrier of a virtual thread, and renewals need those.
+    // This is a platform thread, because the JDK's file calls block the carrier of a virtual
+    // thread, and renewals need the carriers.
     Threads.start("leasehold-directory", this::watch);
     if (context.environment().ownsState()) {
       Threads.start("leasehold-unknown-guests", this::adoptGuests);
@@ -186,8 +191,8 @@ public final class LibvirtService implements Service {
   }
 
   /**
-   * Adopts unknown guests, but only once libvirt uses lockd. Before the set-up the lease directory
-   * may not be the right one.
+   * Acquires leases for running guests that have never asked for them, but only once libvirt uses
+   * lockd. Before the setup the lease directory may not be the right one.
    */
   private void adoptGuests() {
     while (!closed) {
@@ -199,7 +204,8 @@ public final class LibvirtService implements Service {
   }
 
   /**
-   * Polls the primary store's storage. While that hangs, this blocks and the last findings stay.
+   * Polls the primary store's storage for problems. While that storage hangs, this method blocks,
+   * and the last findings stay in the report.
    */
   private void watch() {
     while (!closed) {
@@ -222,7 +228,7 @@ public final class LibvirtService implements Service {
 
   /**
    * Whether no other host was ever seen in the lease directory. False if this host has not joined,
-   * because the reason for that is more important.
+   * because the report of the failed join is more important.
    */
   private boolean isAlone() {
     String own = config.hostName().orElseGet(HostName::current);
@@ -262,7 +268,10 @@ public final class LibvirtService implements Service {
     }
   }
 
-  /** A lockspace that was resumed keeps the values with which it was joined. */
+  /**
+   * Reports changed settings that are not in effect, because a resumed lockspace keeps the values
+   * with which it was joined.
+   */
   private void reportNotApplied(LockspaceView joined, Report.Builder report) {
     if (joined.ioTimeout() != config.ioTimeout()) {
       report.addProblem(Troubles.notApplied(Key.IO_TIMEOUT, joined.ioTimeout()));
@@ -273,8 +282,9 @@ public final class LibvirtService implements Service {
   }
 
   /**
-   * Whether the administrator may have chosen a store that only this host sees. That is not assumed
-   * of the default directory of a lone host, nor where guests have disks on shared storage.
+   * Whether the administrator may have intended a store that only this host sees. That is not
+   * assumed if the store is the default directory and no other host has ever joined it, nor if
+   * guests have disks on shared storage.
    */
   private boolean isLocalStoreIntended() {
     return !hidesLeases
@@ -366,7 +376,10 @@ public final class LibvirtService implements Service {
     }
   }
 
-  /** The socket's path, which differs for a libvirt that is not root's (libvirt-lockd.md 1). */
+  /**
+   * The socket's path, which differs for a libvirt that does not run as root
+   * (docs/spec/libvirt-lockd.md 1).
+   */
   private Path socketPath(int uid) {
     String configured = config.virtlockdSocket().orElse(SYSTEM_SOCKET);
     String runtime = context.environment().variables().getOrDefault("XDG_RUNTIME_DIR", "");
@@ -374,7 +387,10 @@ public final class LibvirtService implements Service {
     return session ? Path.of(runtime, "libvirt", "virtlockd-sock") : Path.of(configured);
   }
 
-  /** Creates the socket's directory. Others have sockets there too, so the umask must not apply. */
+  /**
+   * Creates the socket's directory. Other programs have sockets there too, so the umask must not
+   * apply.
+   */
   private static void makeDirectory(Path socket) throws IOException {
     Path directory = socket.getParent();
     if (directory != null && !Files.isDirectory(directory)) {
@@ -404,7 +420,7 @@ public final class LibvirtService implements Service {
     try {
       Files.deleteIfExists(path);
     } catch (IOException e) {
-      // The next daemon replaces it.
+      // The next daemon replaces the file.
     }
   }
 }

@@ -86,7 +86,10 @@ final class OrderlyEnd {
     context.tasks().start("end", () -> finish(why));
   }
 
-  /** Whether the daemon was told to end, in which case systemd does not start another by itself. */
+  /**
+   * Whether the daemon was told to end, in which case systemd does not start a new daemon by
+   * itself.
+   */
   synchronized boolean hasBegun() {
     return begun;
   }
@@ -159,9 +162,10 @@ final class OrderlyEnd {
   }
 
   /**
-   * Whether a restart has to wait for the end of an outage. While a transfer hangs on a SAN or a
-   * cluster file system, this process could not exit, and no other daemon could start. Its promises
-   * would end meanwhile, and with them the guests of all hosts.
+   * Whether a restart has to wait for the end of an outage. While a read or write hangs on a SAN or
+   * a cluster file system, this process could not exit, and no other daemon could start. This
+   * host's promises to the other hosts would expire meanwhile, and the guests of all hosts would be
+   * stopped.
    */
   private boolean mustOutlastOutage() {
     long now = context.clock().monotonicSeconds();
@@ -178,7 +182,10 @@ final class OrderlyEnd {
                         .isPresent());
   }
 
-  /** Whether the leases are being kept by a farewell, of which the next daemon would not know. */
+  /**
+   * Whether the leases are being kept by a farewell, the last promise of a host that has shut down
+   * (docs/internals/outage-design.md). The next daemon would not know of that promise.
+   */
   static boolean reliesOnFarewell(OutageView view) {
     return view.isOverdue()
         && view.witnesses().stream()
@@ -186,8 +193,8 @@ final class OrderlyEnd {
   }
 
   /**
-   * Whether a renewal hangs. It need not have missed its deadline yet, which is minutes for a
-   * write. EAGAIN means that so many transfers hang that no further one is begun.
+   * Whether a renewal hangs. The renewal need not have missed its deadline yet, which is minutes
+   * for a write. EAGAIN means that so many reads and writes hang that no further one is begun.
    *
    * @param now in seconds of CLOCK_MONOTONIC, like the other times
    */
@@ -199,8 +206,8 @@ final class OrderlyEnd {
   }
 
   /**
-   * Whether a lockspace's file is missing. The next daemon could not open it, and would end its
-   * guests.
+   * Whether a lockspace's file is missing. The next daemon could not open it, and would stop the
+   * guests that have leases in it.
    */
   boolean isMissing() {
     return context.manager().lockspaces().all().stream().anyMatch(LockspaceView::missing);

@@ -13,17 +13,18 @@ import java.util.function.Consumer;
 /**
  * Lets the daemon's guard keep the daemon's NFS files open during an outage. Otherwise a daemon
  * that is killed could not exit before the server is back, so no other daemon could start, and the
- * guests of all hosts would be stopped for lack of its promises. Thread-safe.
+ * guests of all hosts would be stopped because this host would no longer promise to wait for them
+ * (docs/internals/outage-design.md). Thread-safe.
  */
 final class OutageFiles implements LeaseListener {
   private final KeptFiles files;
   private final Consumer<String> warning;
 
-  /** The lockspaces that were prolonged since their last renewal. */
+  /** The lockspaces whose leases were prolonged by promises since their last renewal. */
   private final Set<Name> away = ConcurrentHashMap.newKeySet();
 
   /**
-   * @param files whose socket the guard has inherited
+   * @param files the means to keep files open, whose socket the guard has inherited
    */
   OutageFiles(KeptFiles files, Consumer<String> warning) {
     this.files = files;

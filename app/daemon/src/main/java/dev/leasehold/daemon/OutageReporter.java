@@ -63,8 +63,8 @@ record OutageReporter(
   }
 
   /**
-   * Whether missing protection is a problem. It is not on a host that has just joined, which states
-   * its terms with its next renewal.
+   * Whether it is a problem that the guests would not survive an outage. It is no problem on a host
+   * that has just joined, because that host publishes its waiting times with its next renewal.
    */
   private boolean isFault(OutageStanding standing) {
     OutageView view = standing.view();

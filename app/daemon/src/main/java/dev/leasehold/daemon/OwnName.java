@@ -12,9 +12,9 @@ import java.util.HexFormat;
 import java.util.Optional;
 
 /**
- * The names with which this host signs its host leases. Part of each is random, so that no record
- * of an earlier start is mistaken for the present one (docs/spec/algorithms.md 8, item 0). Names
- * are only ever compared.
+ * The owner names that this host writes into its delta leases. Part of each name is random, so that
+ * no record of an earlier start is mistaken for the present one (docs/spec/algorithms.md 8, item
+ * 0). Names are only ever compared.
  */
 public final class OwnName {
   private static final int DAEMON_BYTES = 8;
@@ -33,14 +33,18 @@ public final class OwnName {
         configured.orElseGet(() -> random(DAEMON_BYTES) + "." + HostName.current()));
   }
 
-  /** Returns the name of a run: the host's name, a dot, and 12 random digits, at most 47 bytes. */
+  /**
+   * Returns the name of a {@code leasehold run}: the host's name, a dot, and 12 random digits, at
+   * most 47 bytes.
+   */
   public static String ofRun() {
     return SafeText.start(HostName.current(), LONGEST_HOST_OF_RUN) + "." + random(RUN_BYTES);
   }
 
   /** Returns {@code bytes} unguessable random bytes as hexadecimal digits. */
   public static String random(int bytes) {
-    // As good as SecureRandom, which would take longer to load than the rest of the start.
+    // /dev/urandom is as good as SecureRandom, which would take longer to load than the rest of the
+    // start.
     try (InputStream source = Files.newInputStream(Path.of("/dev/urandom"))) {
       return HexFormat.of().formatHex(source.readNBytes(bytes));
     } catch (IOException e) {

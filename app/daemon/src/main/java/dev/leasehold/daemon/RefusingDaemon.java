@@ -30,11 +30,12 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Stands in for a daemon that cannot start. systemd keeps the sockets open, so a client would
- * otherwise wait for ever. Here it is refused, and told why.
+ * otherwise wait for ever. This class refuses each client, and tells it why.
  */
 record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
   /**
-   * How long clients are refused before the next attempt to start, when the obstacle may be gone.
+   * How long clients are refused before the next attempt to start. The obstacle may be gone by
+   * then.
    */
   private static final Duration STAYS = Duration.ofSeconds(30);
 
@@ -106,7 +107,7 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
     return LastingListener.inherited(descriptor, file, sockets, ports.tasks(), log::warn);
   }
 
-  /** The server's view of a daemon that has nothing but the reason why it cannot start. */
+  /** What the sanlock server needs from the daemon, implemented without a working daemon. */
   private final class Side implements DaemonSide {
     @Override
     public Map<String, String> options() {

@@ -101,7 +101,7 @@ final class RunDirectory implements AutoCloseable {
                 StandardOpenOption.CREATE,
                 StandardOpenOption.WRITE,
                 StandardOpenOption.READ,
-                LinkOption.NOFOLLOW_LINKS), // the directory may still be somebody else's
+                LinkOption.NOFOLLOW_LINKS), // the directory may still belong to another user
             PosixFilePermissions.asFileAttribute(LOCK_FILE_MODE));
     try {
       if (!isLocked(channel, path.resolve(OFFER))) {
@@ -112,7 +112,8 @@ final class RunDirectory implements AutoCloseable {
         }
         throw new IOException("another daemon runs on " + path + ": it has the lock of " + file);
       }
-      // Only after the lock: a running daemon of a former version writes there as another user.
+      // This comes only after the lock, because a running daemon of a former version writes to the
+      // directory as another user.
       Optional<String> strange = provide(path);
       if (Files.notExists(file)) {
         throw new IOException(path + " belonged to another user until now: start the daemon again");
@@ -177,13 +178,11 @@ final class RunDirectory implements AutoCloseable {
     try {
       return Files.size(path.resolve(OFFER)) > 0;
     } catch (IOException e) {
-      return false; // the file was removed, which is no reason to end
+      return false; // the offer's file was removed, which is no reason to exit
     }
   }
 
-  /**
-   * A warning about files of other users that were set aside, so that the daemon cannot trust them.
-   */
+  /** A warning about files that were set aside because other users may have written them. */
   Optional<String> strange() {
     return strange;
   }

@@ -29,8 +29,8 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * The sanlock socket of a daemon (docs/spec/wire.md 1.1), and the report socket beside it. Where
- * systemd listens at the sanlock socket, its descriptor is taken.
+ * The sanlock socket of a daemon (docs/spec/wire.md 1.1), and the report socket beside it. If
+ * systemd listens at the sanlock socket, the service uses systemd's descriptor.
  */
 public final class SanlockService implements Service {
   private static final String SOCKET = "sanlock.sock";

@@ -46,7 +46,7 @@ public interface Service extends AutoCloseable {
   @Override
   void close();
 
-  /** Makes a service of a daemon that is being started. */
+  /** Creates a service for a daemon that is starting. */
   @FunctionalInterface
   interface Maker {
 

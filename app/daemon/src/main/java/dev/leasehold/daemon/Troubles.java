@@ -41,12 +41,15 @@ final class Troubles implements LeaseListener {
     events.configuration(about, true, ProblemText.sentence(problem));
   }
 
-  /** Reports these problems in the place of the previous ones of the key, without an event. */
+  /**
+   * Reports these problems instead of the previous problems with the key {@code about}, without an
+   * event.
+   */
   void note(String about, List<Problem> problems) {
     open.put(about, List.copyOf(problems));
   }
 
-  /** Returns the problem that a key of the configuration still has its former value. */
+  /** Returns a problem which says that a setting still has its former value. */
   static Problem notApplied(Key key, Object inEffect) {
     return ProblemKind.SETTING_NOT_APPLIED
         .problem()
@@ -54,7 +57,10 @@ final class Troubles implements LeaseListener {
         .with(Field.VALUE, inEffect);
   }
 
-  /** Ends the problem of a key, and records an event with these words. */
+  /**
+   * Ends the problem with the key {@code about}, and records an event with the message {@code
+   * words}.
+   */
   void over(String about, String words) {
     open.remove(about);
     events.configuration(about, false, words);

@@ -22,7 +22,8 @@ import java.util.function.Supplier;
  * Guests of libvirt that run on this host and write to disks without a lease, because they were
  * started before libvirt asked for leases, or while it did not. Every other host can start them,
  * too. With {@code lock_manager = "lockd"} such a guest gets its leases by itself, so this class
- * finds those for which that is not set up or has failed. Not thread-safe.
+ * finds the guests for which that setting is missing, or for which the acquisition has failed. Not
+ * thread-safe.
  */
 final class UnprotectedGuests {
   private static final String ABOUT = "guests";
@@ -46,7 +47,8 @@ final class UnprotectedGuests {
   }
 
   /**
-   * Polls and reports changes. A guest must be seen twice, as it may just be stopping or starting.
+   * Polls the guests and reports changes. A guest is reported only if two polls in a row find it
+   * without leases, because it may just be stopping or starting.
    */
   void look() {
     Map<Integer, String> now = withoutLeases();

@@ -23,7 +23,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 
-/** The configured watchdog of this host, and the tests that the previous daemon had in it. */
+/**
+ * The configured watchdog of this host, and the watchdog tests that the previous daemon has left in
+ * it. A test, in wdmd's terms, is one deadline after which the watchdog resets the host.
+ */
 final class Watchdogs implements Restart.FormerTests {
   private static final Duration PATIENCE = Duration.ofSeconds(5);
 
@@ -113,10 +116,10 @@ final class Watchdogs implements Restart.FormerTests {
   }
 
   /**
-   * Takes over a running device that cannot be stopped. It has been running since the previous
-   * daemon ended, so this cannot wait for the first lockspace.
+   * Takes over a running watchdog device that cannot be stopped. Nobody has fed the device since
+   * the previous daemon exited, so this cannot wait until the first lockspace is joined.
    *
-   * @param watchdog the watchdog with that daemon's tests, which continue
+   * @param watchdog the watchdog with the previous daemon's tests, which keep running
    */
   void takeOver(Watchdog watchdog, Tasks tasks) {
     if (guard() != ResetKind.DEVICE) {

@@ -29,16 +29,18 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 
 /**
- * The process that runs a command of the configuration. It is started early and waits for {@link
- * #run}, so that it can hold a lease which says that this host runs the command, until it is
- * closed. Not thread-safe.
+ * The process that runs a command from the configuration, such as {@code fence_command}. The
+ * process is started early and waits for {@link #run}, so that it can first acquire a lease that
+ * keeps other hosts from running the command. It holds that lease until it is closed. Not
+ * thread-safe.
  */
 public record ConfiguredCommand(Process process) implements AutoCloseable {
   /**
    * The wrapper script. It reads how many seconds the command may take, and prints the command's
-   * exit code and its last line of output. A stopped service ends with success, so only the exit
-   * code that the command's own shell prints counts. Under systemd the command runs in a unit of
-   * its own, since the daemon's unit has few rights. It ends after its time, or with the daemon.
+   * exit code and its last line of output. systemd reports success for a unit that was stopped, so
+   * only the exit code that the command's own shell prints counts. Under systemd the command runs
+   * in a unit of its own, since the daemon's unit has few rights. The command is stopped when its
+   * time is up, or when the daemon exits.
    *
    * <p>The command is passed in the environment, never in an argument: systemd would replace
    * variables in it by their values, which a shell would then execute.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * Commands that the configuration names, run outside of the daemon. This package knows nothing of
- * leases, and decides nothing.
+ * Runs the commands that the configuration names, outside of the daemon's process. This package
+ * does not decide when a command runs.
  */
 @NullMarked
 package dev.leasehold.daemon.command;

@@ -46,7 +46,7 @@ public enum DaemonOption {
   AUTO_WATCHDOG(' ', "", false),
   /** The setting that disables the watchdog, as the user has written it; empty if it is enabled. */
   WATCHDOG_OFF(' ', "", ""),
-  /** Users who may do everything at the sanlock socket: by default VDSM's. */
+  /** The users who may do everything at the sanlock socket; by default VDSM's user. */
   OPERATOR(' ', "operator", "vdsm"),
   /** The kill programs that run as root for operators. Directories end in a slash. */
   ROOT_KILLPATH(
@@ -56,7 +56,10 @@ public enum DaemonOption {
           + " /usr/lib/libvirt/libvirt_sanlock_helper /usr/sbin/lvmlockctl /sbin/lvmlockctl"),
   /** How long guests have to stop, if leasehold.conf sets that; else -1. */
   GRACE_PERIOD(' ', "", -1, 0, Integer.MAX_VALUE),
-  /** The least fire timeout of other hosts that publish none; 0 for this host's. */
+  /**
+   * The least watchdog timeout that is assumed for other hosts that publish none; 0 stands for this
+   * host's own timeout.
+   */
   UNPUBLISHED_FIRE_TIMEOUT(' ', "", 0, 0, 3600),
   /** The command that notifies the administrator of events. */
   NOTIFY_COMMAND(' ', "", ""),

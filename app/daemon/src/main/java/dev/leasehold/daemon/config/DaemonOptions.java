@@ -33,7 +33,8 @@ public final class DaemonOptions {
   /**
    * Checks a value and sets the option.
    *
-   * @param said the option as the user wrote it: a key, or an option of the command line
+   * @param said the option as the user wrote it, for messages: a key, or an option of the command
+   *     line
    * @throws BadOption if the option cannot have this value
    */
   public void set(DaemonOption option, String said, String value) throws BadOption {
@@ -123,8 +124,8 @@ public final class DaemonOptions {
   }
 
   /**
-   * Returns the options as STATUS reports them, with sanlock's keys in their order
-   * (docs/spec/wire.md 4.21).
+   * Returns the options as the sanlock command STATUS reports them, with sanlock's keys in their
+   * order (docs/spec/wire.md 4.21).
    */
   public Map<String, String> shown(int uid, int gid) {
     Map<String, String> words = new LinkedHashMap<>();

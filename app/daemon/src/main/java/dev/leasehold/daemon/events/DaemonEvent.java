@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
  *
  * @param lockspace the name of the lockspace; {@code -} if the event is not about one
  * @param facts the event's fields, texts and numbers, in the order in which they are written
- * @param words for people, a sentence that needs nothing else to be understood
+ * @param words a sentence for people, which needs nothing else to be understood
  */
 public record DaemonEvent(
     Instant at, EventName name, String lockspace, Map<String, Object> facts, String words) {
@@ -28,7 +28,7 @@ public record DaemonEvent(
   private static final String LOCKSPACE = "lockspace";
   private static final String WORDS = "msg";
 
-  /** A key, and a text in quotes or a bare word. */
+  /** Matches one field: a key, an equals sign, and either a quoted text or a bare word. */
   private static final Pattern FACT =
       Pattern.compile("(?s)([^=]*)=(?:\"((?:[^\"\\\\]|\\\\.)*+)\"|([^\" ]+)) ?");
 
@@ -46,7 +46,7 @@ public record DaemonEvent(
       case HOST_SILENT, HOST_OFFLINE, HOST_DEAD, HOST_FENCED, HOST_BACK, FENCE_FAILED ->
           host(lockspace, String.valueOf(facts.get("host_id")));
       case HOLDER_KILLED, HOLDER_STUCK -> process(lockspace, String.valueOf(facts.get("pid")));
-      // A key of its own, so that repeated kills of the process do not replace this event.
+      // This event has a key of its own, so that repeated kills of the process do not replace it.
       case WRITES_MAY_LAND -> process(lockspace, facts.get("pid") + " writes");
       case LEASE_TAKEN_OVER, UNKNOWN_LEASE_FORMAT ->
           facts.containsKey("lease") ? lockspace + " lease " + facts.get("lease") : lockspace;
@@ -57,7 +57,8 @@ public record DaemonEvent(
       case NO_WATCHDOG, WATCHDOG_FOUND -> WATCHDOG;
       case CONFIGURATION_IGNORED, CONFIGURATION_USED -> "configuration " + facts.get("part");
       case RESET_COMING -> "reset";
-      // A key of their own, because neither ends a loss; only joining again does.
+      // These events have a key of their own, because neither of them ends a loss of leases. Only a
+      // new join does.
       case LOCKSPACE_RESUMED, LOCKSPACE_LEFT -> lockspace + " daemon";
       case LOCKSPACE_JOINED,
           LOCKSPACE_JOINED_AGAIN,

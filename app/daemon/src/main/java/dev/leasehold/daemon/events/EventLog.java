@@ -59,7 +59,10 @@ public final class EventLog implements LeaseListener {
   /** The most events about other hosts that are recorded within {@link #HOSTS_WITHIN}. */
   static final int MOST_OF_HOSTS = 10;
 
-  /** The window of that limit. It is shorter than the time from a host's silence to its death. */
+  /**
+   * The time window of {@link #MOST_OF_HOSTS}. It is shorter than the time from a host's last
+   * heartbeat until it counts as dead.
+   */
   private static final Duration HOSTS_WITHIN = Duration.ofSeconds(30);
 
   private static final Name NO_LOCKSPACE = Name.of("-");
@@ -74,8 +77,9 @@ public final class EventLog implements LeaseListener {
   private final SequencedMap<String, DaemonEvent> open = new LinkedHashMap<>();
 
   /**
-   * The time in which this host judges the heartbeats of others, by the boot-time clock. After a
-   * gap in its own renewals they get time to renew, because the storage may have been away for all.
+   * The period, in nanoseconds of the boot-time clock, in which this host judges the heartbeats of
+   * other hosts. After a gap in its own renewals it gives them time to renew, because the storage
+   * may have been unavailable for all hosts.
    */
   private record SteadyRenewals(long from, long until) {}
 
@@ -116,7 +120,7 @@ public final class EventLog implements LeaseListener {
     manager.addListener(this);
   }
 
-  /** Records an event without facts. */
+  /** Records an event that has no fields besides its message. */
   public void add(EventName name, Name lockspace, String words) {
     add(name, lockspace, Map.of(), words);
   }
@@ -259,7 +263,8 @@ public final class EventLog implements LeaseListener {
   }
 
   /**
-   * Tells of the hosts that are unresponsive. The engine does so only when their leases are lost.
+   * Records an event for each unresponsive host. The engine reports a host only later, when its
+   * leases are lost.
    */
   private void noteUnresponsiveHosts(Lockspaces lockspaces, Name lockspace) {
     int ioTimeout = lockspaces.find(lockspace).map(LockspaceView::ioTimeout).orElse(1);
@@ -276,7 +281,8 @@ public final class EventLog implements LeaseListener {
       if (liveness == Liveness.UNRESPONSIVE) {
         gone(lockspace, host);
       } else if (liveness == Liveness.ALIVE && isOpen(EventName.HOST_SILENT, lockspace, host)) {
-        hostChanged(lockspace, host); // The engine has not seen it fail, and tells of no change.
+        // The engine has not seen this host fail, so it reports no change.
+        hostChanged(lockspace, host);
       }
     }
   }
@@ -354,7 +360,7 @@ public final class EventLog implements LeaseListener {
   @Override
   public void lost(Name lockspace, LossReason reason, String words) {
     if (isOpen(EventName.LEASE_LOST, lockspace)) {
-      return; // the previous daemon has recorded it
+      return; // the previous daemon has recorded this loss
     }
     String lost =
         "the leases of this host"
@@ -371,7 +377,7 @@ public final class EventLog implements LeaseListener {
     }
   }
 
-  // ---- its guests ----
+  // ---- this host's guests ----
 
   @Override
   public void holderStopped(Name lockspace, HolderSnapshot holder, String action) {
@@ -381,7 +387,7 @@ public final class EventLog implements LeaseListener {
 
   @Override
   public void holderStuck(Name lockspace, int pid) {
-    // The earlier event that told the process to stop says who it is.
+    // The earlier event, about the request to stop, has the name of the holder.
     Map<String, Object> who =
         open(DaemonEvent.process(lockspace.toString(), Integer.toString(pid)))
             .map(DaemonEvent::facts)
@@ -417,7 +423,7 @@ public final class EventLog implements LeaseListener {
     }
   }
 
-  // ---- its watchdog ----
+  // ---- this host's watchdog ----
 
   /** Records a change in the automatically chosen watchdog: that there is none, or is one again. */
   public void watchdog(boolean protects, String words) {
@@ -430,7 +436,7 @@ public final class EventLog implements LeaseListener {
     }
   }
 
-  // ---- its configuration ----
+  // ---- this host's configuration ----
 
   /**
    * Records that the daemon runs without a part of its configuration, or with that part again.
@@ -452,7 +458,7 @@ public final class EventLog implements LeaseListener {
       case FAIL, DEAD -> gone(lockspace, host);
       case FREE -> {
         if (HostNames.fencer(host.ownerName())
-            .isPresent()) { // the old format marks a fenced host as free
+            .isPresent()) { // sanlock's format marks a fenced host as free
           gone(lockspace, host);
         } else if (!isOpen(EventName.HOST_OFFLINE, lockspace, host)) {
           forget(about);
@@ -472,9 +478,9 @@ public final class EventLog implements LeaseListener {
   }
 
   /**
-   * Records an event about another host, and only counts those beyond the rate limit. When a switch
-   * fails, or hosts are forged in the lockspace, the events of this host must not wait behind
-   * hundreds of others, nor be pushed out by them.
+   * Records an event about another host. Events beyond the rate limit are only counted. When a
+   * network switch fails, or hosts are forged in the lockspace, the events of this host must not
+   * wait behind hundreds of others, nor be pushed out by them.
    */
   private synchronized void addOfHost(
       EventName name, Name lockspace, Map<String, Object> facts, String words) {
@@ -501,7 +507,8 @@ public final class EventLog implements LeaseListener {
       return;
     }
     if (fencer.isPresent()) {
-      // The fencing mark has replaced the host's name in its record, so use the earlier event's.
+      // The fencing mark has replaced the host's name in its record, so take the name from the
+      // earlier event.
       Optional<Object> name = before.flatMap(event -> Optional.ofNullable(event.facts().get(HOST)));
       Map<String, Object> facts = new LinkedHashMap<>(Facts.host(host));
       name.ifPresentOrElse(known -> facts.put(HOST, known), () -> facts.remove(HOST));
@@ -531,7 +538,7 @@ public final class EventLog implements LeaseListener {
     return steady == null || (now >= steady.from() && now <= steady.until());
   }
 
-  /** Records once that a host has left in order, and has not come back. */
+  /** Records once that a host has left the lockspace in an orderly way, and has not come back. */
   public void hostOffline(Name lockspace, Member host, String name, String words) {
     if (open(DaemonEvent.host(lockspace.toString(), Long.toString(host.hostId()))).isEmpty()) {
       Map<String, Object> facts = Facts.host(host.hostId(), host.generation(), name);
@@ -546,8 +553,8 @@ public final class EventLog implements LeaseListener {
   }
 
   /**
-   * Whether an unresponsive record is just a run's, or that of a daemon which has since joined
-   * under another host id.
+   * Whether an unresponsive record only belongs to a {@code leasehold run}, or to a daemon that has
+   * since joined under another host id.
    */
   private boolean mayBeWell(Name lockspace, HostView silent) {
     return HostNames.isRun(silent.ownerName().toString())
@@ -555,8 +562,9 @@ public final class EventLog implements LeaseListener {
   }
 
   /**
-   * Mentions a live host with the dead host's name. A daemon gets a new signature at each start, so
-   * it is uncertain whether the two are the same.
+   * Returns a clause that mentions a live host with the dead host's name, or an empty string. A
+   * daemon gets a new owner name at each start, so it is uncertain whether the two are the same
+   * host.
    */
   private String successor(Name lockspace, HostView dead) {
     String name = HostNames.shown(dead.ownerName());

@@ -18,7 +18,7 @@ public enum EventName {
   LOCKSPACE_LEFT(System.Logger.Level.INFO, false),
   /** This host cannot join its lease directory: no guest can be started. */
   JOIN_FAILED(System.Logger.Level.ERROR, false),
-  /** A renewal failed, the first one after one that succeeded. */
+  /** A renewal has failed, and the renewal before it had succeeded. */
   RENEWAL_FAILED(System.Logger.Level.INFO, false),
   /** No renewal has succeeded for half of the time after which the leases are lost. */
   LEASE_AT_RISK(System.Logger.Level.WARNING, false),
@@ -28,7 +28,7 @@ public enum EventName {
   LEASE_SAFE_AGAIN(System.Logger.Level.WARNING, true),
   /** No renewal succeeded in time: the leases are lost. */
   LEASE_LOST(System.Logger.Level.ERROR, false),
-  /** Another host has written into our record. */
+  /** Another host has written into this host's delta lease. */
   HOST_ID_CONFLICT(System.Logger.Level.ERROR, false),
   /** A process was told to stop because its leases are lost. */
   HOLDER_KILLED(System.Logger.Level.WARNING, false),
@@ -48,7 +48,10 @@ public enum EventName {
   RESET_COMING(System.Logger.Level.ERROR, false),
   /** Another host is unresponsive. */
   HOST_SILENT(System.Logger.Level.WARNING, false),
-  /** Another host has left in order, and has not come back within the time for a reboot. */
+  /**
+   * Another host has left the lockspace in an orderly way, and has not come back within the time
+   * for a reboot.
+   */
   HOST_OFFLINE(System.Logger.Level.WARNING, false),
   /** Another host is provably gone: its leases may be taken over. */
   HOST_DEAD(System.Logger.Level.WARNING, false),
@@ -78,7 +81,7 @@ public enum EventName {
   AUTOSTART_SKIPPED(System.Logger.Level.WARNING, false),
   /** This host has taken over a lease that a host which is gone never released. */
   LEASE_TAKEN_OVER(System.Logger.Level.INFO, false),
-  /** A lease area was written by a version that is not known. */
+  /** A lease area has a format version that this program does not know. */
   UNKNOWN_LEASE_FORMAT(System.Logger.Level.ERROR, false);
 
   private final System.Logger.Level level;
@@ -100,8 +103,8 @@ public enum EventName {
   }
 
   /**
-   * Whether the event is passed to {@code notify_command}, as all are from WARNING up. That is why
-   * an event that ends a notified condition is a warning, too.
+   * Whether the event is passed to {@code notify_command}, as all events of level WARNING and above
+   * are. That is why an event that ends a notified condition is a warning, too.
    */
   public boolean wakes() {
     return level.getSeverity() >= System.Logger.Level.WARNING.getSeverity();

@@ -16,14 +16,17 @@ import java.util.function.Consumer;
 
 /**
  * Calls {@code notify_command} for one event after the other. The newest event is retried until the
- * command succeeds, since what cuts a host off from its storage may cut it off from people too. Its
- * text counts the earlier events that were never delivered. One thread uses this class, and a call
- * may block for a minute.
+ * command succeeds, because the fault that cuts a host off from its storage may also keep it from
+ * sending a notification. The text of that event counts the earlier events that were never
+ * delivered. One thread uses this class, and a call may block for a minute.
  */
 public final class Notifier implements SlowQueue.Taker<DaemonEvent> {
   private static final long MOST_SECONDS = 60;
 
-  /** Events that are older than this are not delivered one by one, as after a command that hung. */
+  /**
+   * Events that are older than this, for example after a command that hung, are not delivered one
+   * by one.
+   */
   private static final Duration NEWS = Duration.ofMinutes(10);
 
   /** For how long the newest event is retried. */

@@ -8,13 +8,16 @@ import java.nio.file.StandardOpenOption;
 import java.util.UUID;
 
 /**
- * Remembers, on this host's own disk, the guests whose records may name this host as their starter.
- * The next lease versions of such a guest count as those of a failover that has failed. So the
- * guest must not be started here by hand unless its record is replaced: after a later shutdown, it
- * would still look lost. Thread-safe.
+ * Remembers, on this host's own disk, the guests whose records may say that this host is restarting
+ * them. Other hosts attribute the next lease versions of such a guest to a failed attempt at
+ * failover. So the guest must not be started here by hand unless its record is replaced, because
+ * after a later shutdown it would still look lost. Thread-safe.
  */
 record AttemptMarks(Path directory) {
-  /** Marks a guest, before its record names this host as its starter. */
+  /**
+   * Notes a guest. Must be called before the guest's record names this host as the one that
+   * restarts it.
+   */
   void set(UUID guest) throws IOException {
     Files.writeString(
         Files.createDirectories(directory).resolve(guest.toString()),
@@ -23,7 +26,7 @@ record AttemptMarks(Path directory) {
         StandardOpenOption.SYNC);
   }
 
-  /** Removes the mark of a guest, after this host has written a record without a starter. */
+  /** Forgets a guest, after this host has written a record that names no restarting host. */
   void clear(UUID guest) throws IOException {
     Files.deleteIfExists(directory.resolve(guest.toString()));
   }

@@ -51,16 +51,18 @@ final class ClusterOverview {
   private volatile Optional<Seen> last = Optional.empty();
   private Optional<Forecast> lastForecast = Optional.empty();
 
-  /** The forecast for the facts of one moment. */
+  /** A failover forecast, and the time of the facts from which it was made. */
   private record Forecast(Instant at, FailoverForecast result) {}
 
   /**
    * The cluster at one moment.
    *
-   * @param offline the last offers of the hosts that are gone, and have not come back
-   * @param lost the guests that the restarter took for lost. A later answer would not fit these
-   *     records: a guest that has been restarted since would seem to be stopped on its dead host.
-   * @param at by the boot-time clock, in nanoseconds
+   * @param offline the last offers (published capacities) of the hosts that are gone and have not
+   *     come back
+   * @param lost the guests that the restarter considered lost at that moment. A later answer would
+   *     not fit these records: a guest that has been restarted since would seem to be stopped on
+   *     its dead host.
+   * @param at the boot-time clock, in nanoseconds
    */
   private record Seen(
       FailoverFacts facts,
@@ -82,7 +84,10 @@ final class ClusterOverview {
     this.restarter = restarter;
   }
 
-  /** Reads the records, and tells of each host that has not come back from a reboot in time. */
+  /**
+   * Reads the guest records, and records an event for each host that has not come back from a
+   * reboot in time.
+   */
   void update(GuestStore store, Restarter.Cluster hosts) throws IOException {
     Instant now = context.clock().wallTime();
     FailoverFacts facts =
@@ -118,7 +123,8 @@ final class ClusterOverview {
   }
 
   /**
-   * Whether a live host has the name of an offer. It may have come back without making a new one.
+   * Whether a live host has the name in this offer. The host may have come back without publishing
+   * a new offer.
    */
   private boolean isBack(Offer offer) {
     return context.manager().lockspaces().hostsIfKnown(FailoverService.LOCKSPACE).stream()
@@ -158,7 +164,10 @@ final class ClusterOverview {
     }
   }
 
-  /** A forecast is costly in a large cluster, so it is made only for a report, and then kept. */
+  /**
+   * Returns the failover forecast for these facts. It is costly in a large cluster, so it is made
+   * only for a report, and then cached.
+   */
   private synchronized FailoverForecast forecastOf(FailoverFacts facts) {
     Forecast made =
         lastForecast

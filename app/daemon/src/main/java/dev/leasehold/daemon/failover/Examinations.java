@@ -38,7 +38,8 @@ final class Examinations {
    * Runs an examination, and waits for its result.
    *
    * @param mounts gives the mount points of the guest, without touching them
-   * @throws IOException if the examination fails, takes too long, or would hang as another one does
+   * @throws IOException if the examination fails, takes too long, or uses mounts on which an
+   *     earlier examination still hangs
    */
   <T> T run(Supplier<Set<String>> mounts, Duration limit, Callable<T> examination)
       throws IOException {

@@ -28,8 +28,8 @@ import java.util.Optional;
 
 /**
  * The daemon's part of the failover check. It checks all guests against this host, and warns when
- * the cluster could not lose any one host. One thread calls {@link #update}, which may wait for a
- * mount or for libvirt. The other methods never block.
+ * the guests of some host could not all fail over. One thread calls {@link #update}, which may wait
+ * for a mount or for libvirt. The other methods never block.
  */
 final class FailoverOutlook {
   private static final Duration ROUND = Duration.ofSeconds(1);
@@ -52,7 +52,7 @@ final class FailoverOutlook {
   private volatile List<Problem> problems = List.of();
 
   /**
-   * Checks nothing yet.
+   * Creates the check, which does nothing before {@link #update}.
    *
    * @param hostRecords where the hosts of the primary store publish their {@link HostRecord}
    */
@@ -75,7 +75,10 @@ final class FailoverOutlook {
     this.forecastDue = roundDue;
   }
 
-  /** Returns what this host has found so far, for its offer. */
+  /**
+   * Returns what this host has found out about each guest so far. The host publishes that in its
+   * offer.
+   */
   Verdicts verdicts() {
     return verdicts;
   }

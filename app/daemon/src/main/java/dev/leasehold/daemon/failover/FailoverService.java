@@ -75,7 +75,10 @@ public final class FailoverService implements Service {
 
   private static final Duration LOOK = Duration.ofMillis(500);
 
-  /** How long a shutdown of the host waits for the last records. systemd allows 45 s in all. */
+  /**
+   * How long a shutdown of the host waits for the last guest records to be written. systemd allows
+   * 45 s in all.
+   */
   private static final Duration LAST_RECORDS = Duration.ofSeconds(20);
 
   private static final Duration KEY_CHECK = Duration.ofSeconds(3);
@@ -115,7 +118,8 @@ public final class FailoverService implements Service {
             () -> StoreList.read(primary).used(),
             config.ioTimeout());
     Records records = primary.guestRecords(() -> new DaemonsClaim(manager, host));
-    // A guest that is started before the join is compared with its record, too.
+    // The remembered cluster id lets a guest that is started before the join be compared with its
+    // record, too.
     KnownStore known = new KnownStore(host, primary);
     this.store =
         new GuestStore(records, ClusterKey.FILE, state, () -> clusterId().or(known::clusterId));
@@ -138,7 +142,10 @@ public final class FailoverService implements Service {
     return "restarts";
   }
 
-  /** Never fails, because guests need their leases more than they need failover. */
+  /**
+   * Starts the service. A failure is reported but not thrown, because guests need their leases more
+   * than they need failover.
+   */
   @Override
   public void start() {
     try {
@@ -170,14 +177,14 @@ public final class FailoverService implements Service {
   @FunctionalInterface
   public interface Fencing {
     /**
-     * The leases of a member of a store are wanted.
+     * Says that the leases of an unresponsive host in a store are needed.
      *
-     * @param until when those leases expire, by the boot-time clock
+     * @param until when those leases expire, in nanoseconds of the boot-time clock
      */
     void wanted(Name lockspace, Member host, long until);
   }
 
-  /** Sets who fences unresponsive hosts. */
+  /** Sets the callback that fences unresponsive hosts. */
   public void fenceBy(Fencing fence) {
     this.fence = fence;
   }
@@ -200,7 +207,10 @@ public final class FailoverService implements Service {
         : problem;
   }
 
-  /** A daemon that is to end starts no more guests, and keeps the records of those that run. */
+  /**
+   * Stops starting guests, because the daemon is to exit. The records of running guests are still
+   * kept up to date.
+   */
   @Override
   public void retire() {
     retired = true;
@@ -229,7 +239,9 @@ public final class FailoverService implements Service {
     repeat(name, step, context.tasks().newSignal());
   }
 
-  /** Takes a step twice a second, and also whenever a signal is raised. */
+  /**
+   * Runs a step on a thread of its own twice a second, and also whenever {@code hurry} is raised.
+   */
   private void repeat(String name, Step step, Tasks.Signal hurry) {
     Threads.start(
         "leasehold-" + name,
@@ -269,13 +281,16 @@ public final class FailoverService implements Service {
     /** When each machine made its last offer before this daemon was started. */
     private final Map<String, Instant> lastOffer = new ConcurrentHashMap<>();
 
-    /** The runs for which libvirt was asked to set the autostart mark. */
+    /** The runs of guests for which libvirt was already asked to enable autostart. */
     private final Set<GuestRecord.Run> marking = new HashSet<>();
 
-    /** What the guests that were just started did not get, until their events have said so. */
+    /**
+     * What was left out of the definition of each restarted guest, kept until the event of the
+     * restart has reported it.
+     */
     private final Map<UUID, List<String>> leftOut = new ConcurrentHashMap<>();
 
-    /** What was wrong with the records when this host made its last offer. */
+    /** What was wrong with the guest records at the last survey. */
     private volatile List<Problem> refusals = List.of();
 
     /** The ids of this host's cluster keys, when the key file was read last. */
@@ -308,7 +323,8 @@ public final class FailoverService implements Service {
       marked.sort(Comparator.comparingInt(config.restarts()::rank));
       Set<String> ran = ConcurrentHashMap.newKeySet();
       repeat("autostart", () -> autostart(marked, ran));
-      // This comes last, because a question to libvirt may start it, and so its own autostart.
+      // This comes last, because a query can activate libvirt's daemon, which would then do its own
+      // autostart.
       repeat("check", this::check);
     }
 
@@ -370,7 +386,7 @@ public final class FailoverService implements Service {
       return true;
     }
 
-    /** Has libvirt set the autostart mark of the guests that have had one on their last host. */
+    /** Has libvirt enable autostart for the guests that had it enabled on their last host. */
     private void markForAutostart() {
       List<GuestRecord> unmarked = keeper.unmarked();
       marking.retainAll(unmarked.stream().map(GuestRecord::run).toList());
@@ -415,7 +431,7 @@ public final class FailoverService implements Service {
       }
     }
 
-    /** Publishes the offer of this host. */
+    /** Publishes the offer of this host: its free memory, and which guests it could start. */
     private void offer(Member me) throws IOException {
       if (offered.isEmpty()) {
         store.offers().forEach(offer -> lastOffer.putIfAbsent(offer.machine(), offer.at()));
@@ -493,8 +509,8 @@ public final class FailoverService implements Service {
      * Starts the guests that have autostart enabled. Each guest is tried once, as libvirt does it.
      * A guest whose record or leases cannot be read waits, and does not hold up the others.
      *
-     * @param marked the guests that are still to be started
-     * @param ran takes the guests that have had a process since the boot
+     * @param marked the names of the guests that are still to be started
+     * @param ran collects the names of the guests that have had a process since the boot
      */
     private boolean autostart(List<String> marked, Set<String> ran) throws IOException {
       Optional<IOException> fault = Optional.empty();
@@ -650,7 +666,8 @@ public final class FailoverService implements Service {
       if (keeper.endedOnPurpose(guest)) {
         return true;
       }
-      // An administrator who has undefined the guest here, or changed its disks, has taken charge.
+      // An administrator who has undefined the guest here, or changed its disks, has taken charge
+      // of it.
       String name = guest.guest().name();
       List<String> now = GuestFiles.definedDisks(name);
       return store
@@ -688,7 +705,7 @@ public final class FailoverService implements Service {
       ConfiguredCommand process = virsh.restart(guest, isAfterReboot);
       boolean claimed = false;
       try {
-        // Named like the lease of a disk, so that a cleanup removes it.
+        // The lease is named like that of a disk, so that a cleanup removes it.
         String lease = LeaseName.ofPath("restart of " + guest.uuid());
         claimed = process.claims(manager, config, lease, "restart of " + guest.guest().name());
         return claimed ? Optional.of(new Claimed(process)) : Optional.empty();
@@ -701,7 +718,10 @@ public final class FailoverService implements Service {
       }
     }
 
-    /** A claim to restart a guest, which ends with its process. */
+    /**
+     * This host's claim to restart a guest. The claim is a lease, which is released when its
+     * process exits.
+     */
     private final class Claimed implements Restarter.Start {
       private final ConfiguredCommand process;
 
@@ -717,7 +737,7 @@ public final class FailoverService implements Service {
                 .filter(it -> it.record().equals(guest))
                 .orElseThrow(() -> new IOException("its record was changed meanwhile"));
         keeper.expect(guest);
-        boolean mayGoOn = false; // libvirt continues a start if virsh is ended
+        boolean mayGoOn = false; // libvirt continues a start even if virsh is killed
         try {
           boolean isHome = guest.isAtHome(machine.id(), guest.starter().orElseThrow());
           VirshStarts.Started started = virsh.run(process, kept, isHome, lostAt(guest));
@@ -749,7 +769,7 @@ public final class FailoverService implements Service {
       }
     }
 
-    /** When the host of a lost guest was last known to live. */
+    /** When the host of a lost guest was last known to be alive. */
     private Optional<Instant> lostAt(GuestRecord guest) {
       return lives
           .lastHeartbeat(guest)

@@ -62,18 +62,19 @@ import java.util.stream.Stream;
 
 /**
  * Keeps the records of this host's guests up to date, and refuses a start by a definition that is
- * older than the record. A record names a lease before the guest is told that it has it, so no
- * guest writes to a disk that its record does not know. If the record cannot be updated, as on a
- * host without the right cluster key, the guest runs all the same, and its record is withdrawn from
+ * older than the record. A record names a lease before the guest is granted that lease, so no guest
+ * writes to a disk that its record does not list. If the record cannot be updated, as on a host
+ * without the right cluster key, the guest runs all the same, and its record is withdrawn from
  * failover. Thread-safe; blocks on storage.
  */
 final class GuestKeeper implements DiskLeases.Witness {
-  /** How often a record is checked, because another host may have replaced it late. */
+  /** How often a record is read back, because a late write of another host may have replaced it. */
   private static final Duration CHECK = Duration.ofSeconds(20);
 
   /**
-   * The same for a guest that has just arrived. The source of a migration records the end of its
-   * run at the very moment at which this host records the new one, and the later write wins.
+   * How often the record of a guest that has just arrived is read back. The source of a migration
+   * records the end of the guest's run at the very moment at which this host records the new run,
+   * and the later write wins.
    */
   private static final Duration CHECK_AFTER_ARRIVAL = Duration.ofSeconds(1);
 
@@ -99,7 +100,10 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** Whether each guest was to fail over when this daemon last wrote its record. */
   private final Map<UUID, Boolean> wasWanted = new ConcurrentHashMap<>();
 
-  /** The links with which each process was started, for as long as that process lives. */
+  /**
+   * The symbolic links in the paths with which each QEMU process was started, for as long as that
+   * process lives.
+   */
   private final Map<Guest, List<PathLinks>> startedWith = new ConcurrentHashMap<>();
 
   /** Why the record of a guest could not be written. */
@@ -108,13 +112,14 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** The last record that this daemon has written for each guest that runs here. */
   private final Map<UUID, GuestRecord> written = new ConcurrentHashMap<>();
 
-  /** The result of the last packing of the files of each guest. */
+  /** The result of the last time that the files of each guest were packed into an archive. */
   private final Map<UUID, Packing> packings = new ConcurrentHashMap<>();
 
   private final PackingPauses pauses = new PackingPauses();
 
   /**
-   * Limits concurrent packings: each takes some MiB of the heap, and many guests may start at once.
+   * Limits how many archives are packed at once, because each takes some MiB of the heap, and many
+   * guests may start together.
    */
   private final Semaphore archives = new Semaphore(2, true);
 
@@ -137,11 +142,13 @@ final class GuestKeeper implements DiskLeases.Witness {
   /**
    * The state of a guest when {@link #follow} last compared it with its record.
    *
-   * @param outline see {@link GuestFiles#outline}; with the guest's leases
-   * @param version see {@link GuestFiles#versionWithinOutline}; with the ids of this host's keys
+   * @param outline {@link GuestFiles#outline}, the guest's leases, and whether this host has a
+   *     watchdog
+   * @param version {@link GuestFiles#versionWithinOutline}, the ids of this host's keys, and the
+   *     guest's HA setting
    * @param record empty if the record could not be read or written
    * @param isStale whether the storage may have a record with another outline that is not withdrawn
-   * @param at by the boot-time clock, in nanoseconds
+   * @param at the boot-time clock, in nanoseconds
    */
   private record Followed(
       List<Object> outline,
@@ -199,8 +206,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Whether a guest is to do without the primary store, because that is away and the guest was last
-   * known to have all its leases elsewhere. Does not touch the storage.
+   * Whether a guest is to do without the primary store, because that store is unavailable and the
+   * guest was last known to have all its leases in additional stores. Does not touch the storage.
    */
   private boolean isWithoutPrimary(Guest guest) {
     return lives.isPrimaryAway()
@@ -215,14 +222,19 @@ final class GuestKeeper implements DiskLeases.Witness {
     return !leases.isEmpty() && leases.stream().allMatch(it -> it.additional().isPresent());
   }
 
-  /** A failover must get the next version of each lease, which a lease that moves does not have. */
+  /**
+   * Forbids moving leases to another store during a failover. A failover must get exactly the next
+   * version of each lease, and a moved lease does not have that version.
+   */
   @Override
   public boolean mayMoveLeases(Guest guest) {
     return !begun.containsKey(guest.uuid());
   }
 
   /**
-   * A failover starts a guest as it ran, and {@code virsh create} may bring the newest hardware.
+   * Returns why the start is refused if this host's definition has older hardware than the record.
+   * There is no objection to a failover, which starts the guest as it ran, or to a process that has
+   * the record's hardware, for example by {@code virsh create}.
    */
   private Optional<String> olderHardware(GuestRecord last, Guest guest, DomainStatus status) {
     return begun.containsKey(guest.uuid())
@@ -232,9 +244,9 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Notes the links of a new process for its record. A failover has checked them before it called
-   * libvirt. They are checked again here, at the last moment before libvirt changes the owners of
-   * the files.
+   * Notes the symbolic links in the paths of a new process, for its record. A failover has checked
+   * these links before it called libvirt. They are checked again here, at the last moment before
+   * libvirt changes the owners of the files.
    */
   private void noteLinks(Guest guest, Domain domain) throws LeaseFailure {
     GuestRecord lost = begun.get(guest.uuid());
@@ -254,8 +266,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Warns of a missing key. Disk leases need none, so the guest starts as it would without
-   * failover.
+   * Warns that a guest's record cannot be read for lack of the right cluster key. Disk leases need
+   * no key, so the guest starts as it would without failover.
    */
   private void warnUnchecked(Guest guest, String why) {
     context
@@ -273,7 +285,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   public void beforeExec(Guest guest, DomainStatus status) throws LeaseFailure {
     Domain domain = status.domain();
     if (begun.containsKey(guest.uuid()) || !FirmwareState.isUsedBy(domain)) {
-      return; // A failover has restored them before it called libvirt.
+      return; // A failover has restored that state before it called libvirt.
     }
     if (isWithoutPrimary(guest)
         && store
@@ -332,9 +344,10 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Whether a guest may have a disk while the primary store is away. A new process may: its leases
-   * have new versions, so the old record starts nothing. A process that has a record gets no
-   * further disk, because another host would restart it without that disk.
+   * Whether a guest may get a disk while the primary store is unavailable, so that its record
+   * cannot be updated. A new process may, because its leases have new versions, and so the old
+   * record causes no failover. A process that has a record gets no further disk, because another
+   * host would restart it without that disk.
    */
   private boolean mayRunUnrecorded(Guest guest, String disk) {
     if (!areAllAdditional(StoreLives.held(leases(), guest.pid())) || attempts.has(guest.uuid())) {
@@ -390,9 +403,9 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Removes a stale record, which works even on a full storage, where it cannot be withdrawn. The
-   * record of an earlier run may stay, because its lease versions are old, unless a failover has
-   * begun with it. A record for which this host lacks the key is never removed.
+   * Removes a stale record. That works even on a full storage, where the record cannot be
+   * withdrawn. The record of an earlier run may stay, because its lease versions are old, unless a
+   * failover has begun with it. A record for which this host lacks the key is never removed.
    *
    * @return false if a stale record may still be there
    */
@@ -457,8 +470,9 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Marks the records of guests that have ended on this host, unless they ended because the primary
-   * store was lost. Forged leases then cannot make another host start such a guest.
+   * Writes into the records of guests that have ended on this host how they ended, unless they
+   * ended because the primary store was lost. Forged leases then cannot make another host start
+   * such a guest.
    */
   void recordEnds(List<GuestRecord> records) {
     for (GuestRecord record : records) {
@@ -467,7 +481,8 @@ final class GuestKeeper implements DiskLeases.Witness {
             && hasEnded(record.uuid(), record.run())
             && !isEnding(record)) {
           End end = endOf(record);
-          // While the primary store was away, the guest may have left a disk that its record names.
+          // While the primary store was unavailable, the guest may have stopped using a disk that
+          // its record names.
           boolean isStale = end != End.ON_PURPOSE && local.endedWithOtherDisks(record);
           GuestRecord after = (isStale ? record.withdrawn() : record).ended(end);
           if (replace(record, after, FirmwareState::afterEnd) && end == End.CRASHED) {
@@ -542,9 +557,9 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Whether libvirt still has the status file of a run, whose process may be gone. That does not
-   * matter in a shutdown of the host, in which libvirt may have ended before the guest, nor after
-   * the loss of a store, on which libvirt may hang.
+   * Whether libvirt still has the status file of the recorded process, which may have exited. The
+   * file is ignored in a shutdown of the host, in which libvirt may have exited before the guest,
+   * and after the loss of a store, on which libvirt may hang.
    */
   private boolean isEnding(GuestRecord record) {
     return !local.endedWithHost(record.uuid(), record.run().pid())
@@ -576,10 +591,10 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Whether the process of a run has ended on this host, for another cause than a lost primary
-   * store. No daemon may have seen that end. It then counts if the run's delta lease is still
-   * valid, which is why that lease is checked after the process, and if no other store was lost
-   * under the guest.
+   * Whether a guest's process has ended on this host, for another cause than a lost primary store.
+   * It is possible that no daemon saw the process end. The end then counts if the delta lease under
+   * which the guest ran is still valid, and if the guest has lost no lease in another store. That
+   * is why the delta lease is checked after the process.
    */
   private boolean hasEnded(UUID guest, Run run) {
     return run.machine().equals(machine.id())
@@ -617,7 +632,8 @@ final class GuestKeeper implements DiskLeases.Witness {
       record = unchanged.isPresent() ? unchanged : keep(guest, false);
       isStale = false;
     } catch (ClusterKeyException e) {
-      // The status names the fault of the key. A guest without leases may run on another host.
+      // The status reports the fault of the key. A guest without leases may run on another host, so
+      // its record is not withdrawn.
       isStale = isStale && (held.isEmpty() || !withdraw(guest));
     } catch (IOException | RuntimeException e) {
       fault(guest, e);
@@ -697,14 +713,16 @@ final class GuestKeeper implements DiskLeases.Witness {
               && leases.stream().map(RecordedLease::disk).toList().containsAll(files.disks());
       Optional<GuestRecord> own = before.filter(record -> isOf(record, guest.pid()));
       Optional<GuestRecord> sameDisks = own.filter(it -> it.guest().disks().equals(files.disks()));
-      // A guest without its leases may run on another host. But a paused guest can get a snapshot.
+      // A guest that lacks some of its leases may run on another host, so its record is left alone.
+      // The exception is a paused guest whose disks a snapshot has changed.
       if (!hasAll && (own.isEmpty() || sameDisks.isPresent() || files.status().migrates())) {
         return stored;
       }
       ha.requireRead();
       Instant now = context.clock().wallTime();
       List<PathLinks> paths = pathsOf(guest, files.domain(), before);
-      // A CD has no lease, and libvirt must not wait for one whose storage hangs.
+      // The known identity of a CD is kept: a CD has no lease, and libvirt must not wait for a CD
+      // whose storage hangs.
       List<DiskIdentity> known =
           own.map(it -> it.guest().identities()).orElse(List.of()).stream()
               .filter(it -> !hasNewLease || files.domain().media().contains(it.path()))
@@ -786,8 +804,9 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * The links for the next record of a guest. A path is traced only if it is known to be new in
-   * this process, because an administrator has just given it to libvirt then.
+   * Returns the symbolic links for the next record of a guest. The links of a path are resolved
+   * only if the path is known to be new in this process, because an administrator has then just
+   * given it to libvirt.
    */
   private List<PathLinks> pathsOf(Guest guest, Domain domain, Optional<GuestRecord> before) {
     Optional<List<PathLinks>> atStart = Optional.ofNullable(startedWith.get(guest));
@@ -909,7 +928,10 @@ final class GuestKeeper implements DiskLeases.Witness {
         .orElseGet(() -> ha.isOn(guest, GuestFiles.isMarked(name)));
   }
 
-  /** The guests that have come here with autostart enabled, and lack libvirt's mark for it. */
+  /**
+   * The guests that had autostart enabled on their last host, and for which libvirt has not yet
+   * enabled it on this host.
+   */
   List<GuestRecord> unmarked() {
     return written.values().stream()
         .filter(it -> it.guest().autostart() && !it.guest().definition().isMarkedThere())

@@ -19,12 +19,12 @@ final class GuestStates {
   private GuestStates() {}
 
   /**
-   * What is known of a guest beside its record.
+   * What is known of a guest besides its record.
    *
-   * @param life of the guest's host; {@code SILENT} only if that host is unresponsive
+   * @param life the state of the guest's host; {@code SILENT} only if that host is unresponsive
    * @param freeAt when the leases of that unresponsive host expire
    * @param obstacle why the guest could not fail over, as long as its host is not gone
-   * @param lost present while the restarter takes the guest for lost
+   * @param lost present while the restarter considers the guest lost
    */
   record Known(
       boolean hasHa,
@@ -40,14 +40,16 @@ final class GuestStates {
     }
   }
 
-  /** Returns the row of a guest. */
+  /** Returns a guest's entry in the report. */
   static Guest of(GuestRecord record, Known known) {
     Outlook outlook = outlook(record, known);
     Ha ha = !known.hasHa() ? Ha.OFF : known.obstacle().isPresent() ? Ha.BLOCKED : Ha.ON;
     return row(record, ha, outlook);
   }
 
-  /** Returns the row of a guest while this host cannot read the records. */
+  /**
+   * Returns a guest's entry in the report for the time in which this host cannot read the records.
+   */
   static Guest unknown(GuestRecord record, boolean hasHa) {
     State state = record.run().end() == End.ON_PURPOSE ? State.STOPPED : State.UNKNOWN;
     return row(record, hasHa ? Ha.ON : Ha.OFF, new Outlook(state, ""));

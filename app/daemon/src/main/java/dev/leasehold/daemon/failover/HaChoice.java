@@ -40,7 +40,8 @@ final class HaChoice {
 
   /**
    * Reads the cluster's default and the policies again. If the cluster has no default any more, the
-   * last one stays: the one with which the daemon was started may give HA to more guests.
+   * last default stays, because the default with which the daemon was started may give HA to more
+   * guests.
    */
   void refresh() throws IOException {
     usual = usual.following(memory, config.primary().path());

@@ -83,7 +83,10 @@ final class LocalCheck implements GuestChecker.Site {
     return host -> Verdict.on(record, missingStore(record).or(() -> check.forecast(host, libvirt)));
   }
 
-  /** A real failover meets this obstacle when it reads the guest's leases. */
+  /**
+   * Returns an obstacle if this host cannot use the store of one of the guest's leases. A real
+   * failover would meet that obstacle when it reads the leases.
+   */
   private Optional<FailoverObstacle> missingStore(GuestRecord guest) {
     return guest.leases().stream()
         .filter(lease -> stores.in(lease.lockspace()).isEmpty())

@@ -117,7 +117,7 @@ final class LocalGuests {
     return guests.values().stream().map(Seen::guest).toList();
   }
 
-  /** Ends a guest for the loss of its leases. */
+  /** Kills a guest because its leases are lost. */
   synchronized void kill(GuestFiles guest) {
     if (killed.add(guest.pid())) {
       String why = "it has no leases, and must be restarted";
@@ -131,7 +131,10 @@ final class LocalGuests {
     return lossesOf(pid).findAny().isPresent();
   }
 
-  /** Whether a guest was told to stop in a loss that is not over. A later end has another cause. */
+  /**
+   * Whether a guest was told to stop in a loss of leases that is not over yet. If the guest ends
+   * after that loss is over, its end has another cause.
+   */
   private boolean wasToldToStop(GuestFiles guest) {
     return lossesOf(guest.pid()).anyMatch(loss -> loss.over().isEmpty());
   }

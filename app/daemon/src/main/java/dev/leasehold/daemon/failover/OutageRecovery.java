@@ -75,7 +75,7 @@ public final class OutageRecovery implements Service, LeaseListener {
   private static final String TOPIC = "stopped-guests";
   private static final RecordKind KIND = new RecordKind("stopped-guest", 1);
 
-  /** A lease in the version in which the guest had it. */
+  /** A lease, with the version (lver) in which the guest held it. */
   private record Held(String lockspace, String name, String path, long lver) {
     ResourceLocation where() {
       return ResourceLocation.of(ResourceId.of(lockspace, name), DiskLocation.of(path));
@@ -124,7 +124,7 @@ public final class OutageRecovery implements Service, LeaseListener {
   /** The guests that have just lost their leases, until their records are saved. */
   private final Map<UUID, Stopped> unsaved = new ConcurrentHashMap<>();
 
-  /** The failed starts of each guest. Only the thread that recovers uses this field. */
+  /** The number of failed starts of each guest. Only the recovery thread uses this field. */
   private final Map<UUID, Integer> failures = new HashMap<>();
 
   private final Semaphore losses = new Semaphore(0);
@@ -154,7 +154,8 @@ public final class OutageRecovery implements Service, LeaseListener {
   @Override
   public void start() {
     manager.addListener(this);
-    // Two threads: a start may take minutes, and a loss must be saved before the watchdog fires.
+    // There are two threads, because a start may take minutes, and a loss must be saved before the
+    // watchdog fires.
     Threads.start("leasehold-stopped-guests", this::keepSaving);
     Threads.start("leasehold-recovery", this::keepRecovering);
   }
@@ -337,7 +338,9 @@ public final class OutageRecovery implements Service, LeaseListener {
       ConfiguredCommand.Result result = virsh.virsh("start", guest);
       fault = result.succeeded() ? Optional.empty() : Optional.of(result.failure());
       if (fault.isPresent() && noteFailedStart(guest, stopped)) {
-        return false; // no failure to count: the leases of this host's last boot have not run out
+        // not counted as a failure, because the leases of this host's last boot have not expired
+        // yet
+        return false;
       }
     } catch (LeaseException e) {
       fault = Optional.of("one of its leases cannot be read: " + e.detail());

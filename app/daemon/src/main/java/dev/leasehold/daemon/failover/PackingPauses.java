@@ -10,9 +10,9 @@ import java.util.concurrent.ConcurrentHashMap;
 /**
  * Limits the time that the daemon spends on the record of one guest. A guest can change its UEFI
  * variables all the time, and each change makes the daemon compress up to 128 MiB. So each packing
- * costs a pause that is much longer than the packing was. A guest has a credit of pauses, so the
- * few changes with which it seals a secret in its TPM are recorded at once. Times are nanoseconds
- * of the boot-time clock. Thread-safe.
+ * of the guest's files is followed by a pause that is much longer than the packing took. A guest
+ * may run up 30 s of pauses before it has to wait, so the few changes with which it seals a secret
+ * in its TPM are recorded at once. Times are nanoseconds of the boot-time clock. Thread-safe.
  */
 final class PackingPauses {
   private static final int PAUSE_PER_WORK = 30;
@@ -35,7 +35,7 @@ final class PackingPauses {
     return ends.getOrDefault(guest, now) - now > CREDIT.toNanos();
   }
 
-  /** Forgets all guests but these. */
+  /** Forgets all guests except the given ones. */
   void retain(Set<UUID> guests) {
     ends.keySet().retainAll(guests);
   }

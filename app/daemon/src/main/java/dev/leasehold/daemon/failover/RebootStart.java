@@ -40,8 +40,9 @@ final class RebootStart {
   }
 
   /**
-   * Memory that was saved before the guest's last run is stale: the guest has failed over since,
-   * and has come back. Its restore would be refused, so it is discarded.
+   * Returns the virsh command that starts a persistent guest. Memory state that was saved before
+   * the guest's last run is stale, because the guest has failed over since, and has come back. Its
+   * restore would be refused, so the command discards it.
    */
   static String command(Optional<Instant> saved, Instant lastRun) {
     return saved.filter(lastRun::isAfter).isPresent() ? "start --force-boot" : "start";

@@ -80,7 +80,10 @@ public final class RecordWithdrawal implements Service {
     }
   }
 
-  /** A guest that is only starting or arriving may still belong to another host. */
+  /**
+   * Returns the guests that run here. A guest that is only starting or arriving is left out,
+   * because it may still belong to another host.
+   */
   private static List<GuestFiles> runningGuests() {
     return LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS).stream()
         .flatMap(name -> GuestFiles.of(name).stream())

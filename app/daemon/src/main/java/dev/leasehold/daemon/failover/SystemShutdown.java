@@ -12,7 +12,10 @@ import java.util.function.LongSupplier;
  * by libvirt-guests, by systemd or by this daemon, and not by a person. Thread-safe.
  */
 final class SystemShutdown {
-  /** For this long a yes is remembered. It is not final, because a shutdown can be cancelled. */
+  /**
+   * How long the answer "the host is shutting down" is cached. That answer is not final, because a
+   * shutdown can be cancelled.
+   */
   private static final Duration REMEMBERED = Duration.ofSeconds(10);
 
   private final SystemProgram programs;

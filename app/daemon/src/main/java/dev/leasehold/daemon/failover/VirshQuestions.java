@@ -14,8 +14,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
- * Asks libvirt with {@code virsh}. libvirt refuses these questions on a read-only connection. It
- * may be waiting for this daemon, so no thread that answers libvirt may ask.
+ * Asks libvirt with {@code virsh}. libvirt refuses these questions on a read-only connection.
+ * libvirt may be waiting for this daemon, so no thread that answers libvirt may use this class.
  *
  * @param uri the URI of this host's libvirt
  */

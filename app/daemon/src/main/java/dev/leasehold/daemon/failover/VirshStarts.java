@@ -38,7 +38,7 @@ import java.util.function.BooleanSupplier;
  * Starts guests with {@code virsh}, as an administrator does. It first saves a copy of any
  * definition, UEFI variables or TPM state of this host that it replaces.
  *
- * @param directory a directory for root alone, on this host's own disk
+ * @param directory a directory that only root can access, on this host's own disk
  * @param calledOff whether the daemon is ending
  */
 record VirshStarts(
@@ -116,7 +116,7 @@ record VirshStarts(
    * Prepares the guest's files, and lets the process start the guest.
    *
    * @param isHome whether the guest was lost on this host, whose own files are then the newest
-   * @param lostAt when the guest's host was last known to live
+   * @param lostAt when the guest's host was last known to be alive
    */
   Started run(
       ConfiguredCommand restart, GuestStore.Kept kept, boolean isHome, Optional<Instant> lostAt)
@@ -144,7 +144,10 @@ record VirshStarts(
     }
   }
 
-  /** Writes the files for the script and for libvirt, and returns what the guest does not get. */
+  /**
+   * Writes the files for the script and for libvirt, and returns what was left out of the guest's
+   * definition.
+   */
   private List<String> prepare(
       Path files, GuestStore.Kept kept, boolean isHome, Optional<Instant> lostAt)
       throws IOException {
@@ -167,8 +170,9 @@ record VirshStarts(
   }
 
   /**
-   * This host's definition of a guest, if it is at least as new as the kept one. That is so on the
-   * guest's own host, and if an administrator or an earlier try has written it since the loss.
+   * Returns this host's definition of a guest, if it is at least as new as the definition in the
+   * guest's record. That is so on the guest's own host, and if an administrator or an earlier
+   * attempt has written the definition since the guest was lost.
    */
   private static Optional<DomainXml> newerDefinition(
       GuestRecord record, boolean isHome, Optional<Instant> lostAt) {
@@ -181,7 +185,7 @@ record VirshStarts(
   }
 
   /**
-   * Writes the persistent definition for the script, unless this host's own one is to stay.
+   * Writes the persistent definition for the script, unless this host's own definition is to stay.
    *
    * @param isEdited whether this host's definition was written since the guest was lost
    */
@@ -193,7 +197,8 @@ record VirshStarts(
         defined.flatMap(GuestFiles::parse).map(GuestFiles::disksIn).orElse(List.of());
     List<String> here = GuestFiles.definedDisks(name);
     if (defined.isPresent()) {
-      // After a migration the definition that a host keeps may be older than the one here.
+      // After a migration, the persistent definition in the record may be older than this host's
+      // definition.
       List<String> disks = record.guest().disks();
       boolean staysAsEdited = isEdited && here.equals(kept);
       if (!staysAsEdited && (!here.containsAll(disks) || kept.containsAll(disks))) {
@@ -224,7 +229,10 @@ record VirshStarts(
     }
   }
 
-  /** Runs {@code virsh start} or {@code virsh resume} for a guest as it is defined here. */
+  /**
+   * Runs a virsh command, such as {@code start} or {@code resume}, for a guest that is defined
+   * here.
+   */
   ConfiguredCommand.Result virsh(String verb, UUID guest) throws IOException {
     String unit = "leasehold-" + verb + "-" + guest;
     try (ConfiguredCommand process =
@@ -254,12 +262,12 @@ record VirshStarts(
       Files.write(
           AUTOSTARTED, LibvirtFiles.names(GuestFiles.AUTOSTART), StandardOpenOption.CREATE_NEW);
     } catch (FileAlreadyExistsException e) {
-      // The file is libvirt's, which is empty, or that of an earlier daemon.
+      // The file is either libvirt's own, which is empty, or the list of an earlier daemon.
     }
     return Files.readAllLines(AUTOSTARTED);
   }
 
-  /** Notes for the next daemon which guests are left. */
+  /** Notes for the next daemon which guests are still to be started. */
   void autostartLeaves(List<String> names) throws IOException {
     Files.write(AUTOSTARTED, names);
   }

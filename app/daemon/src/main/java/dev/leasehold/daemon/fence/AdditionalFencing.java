@@ -26,8 +26,8 @@ import java.util.Optional;
 
 /**
  * Frees the leases of a fenced host in the additional stores. A host has another host id in each
- * store, so its records there are found by its name. Each store is served by a task of its own,
- * because the storage of any may hang.
+ * store, so its delta leases there are found by its owner name. Each store is served by a task of
+ * its own, because the storage of any store may hang.
  */
 record AdditionalFencing(DaemonContext context) {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -35,7 +35,10 @@ record AdditionalFencing(DaemonContext context) {
   /** The record of an unresponsive host in one additional store. */
   record SilentRecord(LockspaceView store, HostView host) {}
 
-  /** Finds the records that a host has signed, and that still keep its leases from being free. */
+  /**
+   * Finds the delta leases in additional stores that have this owner name, and that still keep the
+   * host's leases from being free.
+   */
   List<SilentRecord> recordsOf(Name signed) {
     List<SilentRecord> found = new ArrayList<>();
     for (LockspaceView store : context.manager().lockspaces().all()) {
@@ -50,9 +53,9 @@ record AdditionalFencing(DaemonContext context) {
   }
 
   /**
-   * Begins to free records, and returns at once.
+   * Begins to free the leases of a fenced host, and returns at once.
    *
-   * @param records as they were found before the host was powered off
+   * @param records the host's delta leases, as they were found before the host was powered off
    */
   void free(List<SilentRecord> records) {
     records.forEach(

@@ -21,7 +21,7 @@ final class FenceVeto {
   /**
    * Returns the first reason against fencing, in words.
    *
-   * @param signed the name with which the host signed
+   * @param signed the owner name in the host's delta lease
    * @param silent the host's record
    * @param hosts all records of the lockspace
    * @param here the name of this host
@@ -44,7 +44,8 @@ final class FenceVeto {
       return Optional.of("its name may refer to this host");
     }
     if (silent.lastLive() <= silent.firstCheck()) {
-      // Its record may be years old, and a machine of that name may do something else by now.
+      // The host's record may be years old, and a machine of that name may do something else by
+      // now.
       return Optional.of("this host has never seen its heartbeat");
     }
     for (HostView other : hosts) {
@@ -63,8 +64,8 @@ final class FenceVeto {
   }
 
   /**
-   * Objects if the host still renews in another store. It has then lost only one storage, and its
-   * other guests must keep running.
+   * Returns a reason against fencing if the host still renews in another store. The host has then
+   * lost only one storage, and its other guests must keep running.
    *
    * @param hosts all records of the additional stores
    */
@@ -81,7 +82,7 @@ final class FenceVeto {
   }
 
   /**
-   * Finds a host among the records of another store, by its signature. Records that are free or
+   * Finds a host among the records of another store, by its owner name. Records that are free or
    * dead do not count. If several are left, two machines may have that name, and none is returned.
    */
   static Optional<HostView> onlyRecordOf(Name signed, List<HostView> hosts) {
@@ -93,13 +94,13 @@ final class FenceVeto {
     return found.size() == 1 ? Optional.of(found.getFirst()) : Optional.empty();
   }
 
-  /** Whether a record has this signature, or is marked as fenced. */
+  /** Whether a delta lease has this owner name, or is marked as fenced. */
   static boolean isSignedBy(LeaderRecord record, Name signed) {
     return record.resourceName().equals(signed)
         || HostNames.fencer(record.resourceName()).isPresent();
   }
 
-  /** Whether a signature may be that of a host, ignoring any domain in either name. */
+  /** Whether an owner name may belong to the named host, ignoring any domain in either name. */
   private static boolean mayBeOf(Name signed, String host) {
     return HostNames.mayBeOf(signed.toString(), host)
         || withoutDomain(HostNames.shown(signed)).equalsIgnoreCase(withoutDomain(host));

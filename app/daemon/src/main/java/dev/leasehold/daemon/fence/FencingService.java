@@ -145,7 +145,7 @@ public final class FencingService implements Service, LeaseListener {
       } catch (LeaseException | StorageException e) {
         lastTrouble = now();
       } catch (RuntimeException e) {
-        // Time without a poll must not count as another host's silence.
+        // Time without a poll must not count as time in which another host was unresponsive.
         lastTrouble = now();
         warn("internal error while polling other hosts; the poll is repeated: " + e);
       }
@@ -200,8 +200,8 @@ public final class FencingService implements Service, LeaseListener {
   }
 
   /**
-   * Counts a late renewal as trouble: a write that hangs has not failed yet, and a suspended host
-   * has seen nothing.
+   * Notes a late renewal as a fault of this host: a write that hangs has not failed yet, and a
+   * suspended host has seen no heartbeats.
    */
   private void noteLateRenewal() {
     long now = now();
@@ -233,7 +233,7 @@ public final class FencingService implements Service, LeaseListener {
     if (!StoreAddress.isStore(lease.lockspace().toString())
         || lease.resource().sameName(CLAIM)
         || who.name().equals(Claim.HOLDER)) {
-      return; // another lockspace, or no disk is wanted
+      return; // this is not a store of the cluster, or the wanted lease is not that of a disk
     }
     wanted(
         lease.lockspace(),
@@ -281,7 +281,10 @@ public final class FencingService implements Service, LeaseListener {
     }
   }
 
-  /** Takes the lease that lets only one host fence. It is released when the process ends. */
+  /**
+   * Acquires the lease that lets only one host fence, and returns false if another host has it. The
+   * lease is released when the process exits.
+   */
   private boolean mayAsk(ConfiguredCommand process) throws LeaseException {
     return process.claims(manager, config, CLAIM.toString(), "fence_command");
   }
@@ -290,7 +293,10 @@ public final class FencingService implements Service, LeaseListener {
   private final class SilentHost {
     private final Member host;
 
-    /** The name with which the host signed. The fencing mark later replaces it in the record. */
+    /**
+     * The owner name in the host's delta lease. The fencing mark later replaces that name in the
+     * record.
+     */
     private final Name name;
 
     private final String who;
@@ -314,7 +320,7 @@ public final class FencingService implements Service, LeaseListener {
       // Time in which this host could not renew proves nothing about the other host.
       Duration silence = Duration.ofNanos(now - Math.max(lastSign(host.hostId()), lastTrouble));
       Duration last = lastLook(seen);
-      // After that, the host may have been reset by its watchdog, and be booting.
+      // After the time {@code until}, the host may have been reset by its watchdog, and be booting.
       long left = Duration.ofNanos(until - now).minus(last).toSeconds();
       if (silence.plus(last).compareTo(Timing.longestPause(ioTimeout(seen))) >= 0
           && !underWay
@@ -336,7 +342,7 @@ public final class FencingService implements Service, LeaseListener {
         Optional<String> unfenced = config.unfenced(List.of(name), here);
         if (doubt.isPresent()) {
           warn("host " + who + " is unresponsive, but is not fenced: " + doubt.get());
-          failures = 0; // the doubt may pass
+          failures = 0; // the reason against fencing may go away
         } else if (unfenced.isPresent()) {
           failures = TRIES;
           failed(seen, "host " + who + " is unresponsive, but is not fenced: " + unfenced.get());
@@ -383,7 +389,7 @@ public final class FencingService implements Service, LeaseListener {
         }
         if (!FenceVeto.isSignedBy(record, name)) {
           synchronized (silent) {
-            silent.remove(host.hostId(), this); // the lockspace was made anew, with other hosts
+            silent.remove(host.hostId(), this); // the lockspace was created anew, with other hosts
           }
           return true;
         }
@@ -436,7 +442,10 @@ public final class FencingService implements Service, LeaseListener {
       }
     }
 
-    /** Whether the host has a promise by now, or an outage of the storage has been announced. */
+    /**
+     * Whether the host has by now been promised more time, or an outage of the storage has been
+     * announced.
+     */
     private boolean isSpared() {
       return hosts().stream()
           .anyMatch(it -> it.hostId() == host.hostId() && it.respite().isSpared());
@@ -463,10 +472,10 @@ public final class FencingService implements Service, LeaseListener {
     }
 
     /**
-     * The last watch before fencing. Both hosts may have been paused together, like virtual
-     * machines on one hypervisor, so the other host must get the time to renew. All other hosts
-     * must be seen to renew meanwhile, because otherwise the storage may be at fault and not the
-     * host.
+     * Watches the host a last time before it is fenced, and returns whether it alone has stayed
+     * unresponsive. Both hosts may have been paused together, like virtual machines on one
+     * hypervisor, so the other host must get the time to renew. All other hosts must be seen to
+     * renew meanwhile, because otherwise the storage may be at fault and not the host.
      */
     private boolean staysSilentAlone(LeaseArea area, LeaderRecord record, HostView seen, long ownId)
         throws LeaseException {
@@ -520,7 +529,8 @@ public final class FencingService implements Service, LeaseListener {
   }
 
   /**
-   * Whether a record is unchanged. False if it cannot be read: this host may be the one cut off.
+   * Whether a record is unchanged. False if it cannot be read: in that case this host may be the
+   * one that is cut off.
    */
   private static boolean isUnchanged(LeaseArea area, LeaderRecord before) {
     try {

@@ -7,14 +7,17 @@ import java.util.Map;
 
 /** Tracks since when the record of each host has been unchanged. Thread-safe. */
 final class SignsOfLife {
-  /** Keyed by the sector, which bounds the map. A record's own host id may be anything. */
+  /**
+   * The last record of each host. The key is the host id of the sector, which bounds the map,
+   * because the host id inside a record may be anything.
+   */
   private final Map<Long, Sign> signs = new HashMap<>();
 
   private record Sign(LeaderRecord record, long since) {}
 
   /**
    * Notes the record that was just read from a host's sector. A record that names another host
-   * proves nothing about either.
+   * proves nothing about either host.
    *
    * @param now the boot-time clock, in nanoseconds
    */
@@ -27,7 +30,7 @@ final class SignsOfLife {
     }
   }
 
-  /** When a host was last seen to have written its record; now if that is not known. */
+  /** When a host was last seen to have written its record; {@code now} if that is not known. */
   synchronized long last(long hostId, long now) {
     Sign sign = signs.get(hostId);
     return sign == null ? now : sign.since();

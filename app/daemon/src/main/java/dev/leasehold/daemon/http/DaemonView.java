@@ -35,8 +35,8 @@ import java.util.function.Predicate;
  */
 record DaemonView(DaemonContext context, Path lockspace, String version) {
   /**
-   * The most hosts that are listed outside the primary store. Each of 32 stores can have 2,000
-   * forged hosts.
+   * The most hosts that are listed outside the primary store. The limit is needed because each of
+   * 32 stores can have 2,000 forged hosts.
    */
   private static final int MOST_NAMED = 4000;
 

@@ -167,7 +167,8 @@ final class Exchange implements AutoCloseable {
   void bye(Duration limit) throws IOException {
     within(limit);
     channel.shutdownOutput();
-    // Bounded, as a read that finds data keeps the carrier thread, which the renewals need.
+    // The loop is bounded, because a read that finds data keeps the carrier thread, which the
+    // renewals need.
     ByteBuffer sink = ByteBuffer.allocate(PIECE);
     for (int reads = 0; reads < MOST_HEAD_BYTES / PIECE; reads++) {
       if (channel.read(sink.clear()) < 0) {

@@ -48,7 +48,10 @@ final class RemoteLeaseScanner implements AutoCloseable {
   /** The most leases of one store that are read. */
   static final int MOST = 1000;
 
-  /** The most holders that are kept, of all stores together. A lease can have 2,000 sharers. */
+  /**
+   * The most holders that are kept, of all stores together. A lease can have 2,000 holders if it is
+   * shared.
+   */
   static final int MOST_HOLDERS = 4000;
 
   /** The most names that are listed, so that a full directory cannot fill the memory. */
@@ -71,7 +74,10 @@ final class RemoteLeaseScanner implements AutoCloseable {
   private volatile boolean closed;
   private volatile int leftOut;
 
-  /** How many leases of this round had no room for their holders. Only the scan uses it. */
+  /**
+   * How many leases of this round were left out because of {@link #MOST_HOLDERS}. Only the scanning
+   * thread uses this field.
+   */
   private int withoutRoom;
 
   private volatile boolean complete;
@@ -235,7 +241,8 @@ final class RemoteLeaseScanner implements AutoCloseable {
           manager.leases().whoHolds(where).stream()
               .filter(holding -> !holding.local())
               .map(holding -> new RemoteLease(lease, holding, state(lease.lockspace(), holding)))
-              // A sharer that is gone leaves its mark in the lease (decision 0031).
+              // A host that is gone leaves its shared-mode flag in the lease
+              // (docs/decisions/0031-dead-sharers-sectors-stay.md).
               .filter(
                   held ->
                       held.holding().mode() != HoldMode.SHARED || held.state() == HolderState.ALIVE)

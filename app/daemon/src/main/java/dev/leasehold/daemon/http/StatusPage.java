@@ -43,8 +43,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What the status page shows at one moment; its shape is in docs/reference/metrics.md. All hosts of
- * the cluster are there as their delta leases and their host records show them.
+ * What the status page shows at one moment. The JSON is described in docs/reference/metrics.md. It
+ * has all hosts of the cluster, as their delta leases and their host records show them.
  */
 final class StatusPage {
   private final DaemonView daemon;
@@ -71,7 +71,8 @@ final class StatusPage {
   StatusPage(DaemonView daemon, RemoteLeaseScanner scanner, List<HostRecord> records) {
     this.daemon = daemon;
     this.records = records;
-    boolean isComplete = scanner.isComplete(); // before held(), as a round may end now
+    // read before held(), because a round of the scan may end in between
+    boolean isComplete = scanner.isComplete();
     this.others = scanner.held();
     this.leftOut = scanner.leftOut();
     this.state = daemon.manager().state();
@@ -102,7 +103,10 @@ final class StatusPage {
             now);
   }
 
-  /** Guests that run, on any host; of this host's holders only those that pass a test. */
+  /**
+   * Returns the names of the guests that run on any host. A holder on this host counts only if it
+   * passes {@code counts}.
+   */
   private Set<String> running(Predicate<HolderSnapshot> counts) {
     Stream<HolderLabel> ours =
         state.resources().holders().stream()
@@ -181,7 +185,7 @@ final class StatusPage {
         now);
   }
 
-  /** The guests whose disks a host keeps. */
+  /** The guests whose disks are leased to a host. */
   private HolderNames guests(Name lockspace, SeenHost host) {
     HolderNames guests = new HolderNames();
     for (RemoteLease one : others) {
@@ -218,7 +222,7 @@ final class StatusPage {
 
   /**
    * What a host has published in the primary store. A record counts only if it has the generation
-   * of the host's delta lease. In other lockspaces, a host is recognized by its signature.
+   * of the host's delta lease. In other lockspaces, a host is recognized by its owner name.
    */
   private Optional<HostFacts> published(LockspaceView view, SeenHost host) {
     Stream<SeenHost> inPrimary =

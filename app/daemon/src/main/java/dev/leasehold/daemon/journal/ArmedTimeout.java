@@ -13,8 +13,8 @@ import java.util.function.Consumer;
 
 /**
  * The fire timeout with which this host's watchdog is armed. A daemon that takes over running
- * guests keeps it, whatever is configured by now: wdmd goes on with the old timeout anyway, and a
- * watchdog device that cannot take the new one would be left disarmed.
+ * guests keeps that timeout, whatever is configured by now: wdmd continues with the old timeout
+ * anyway, and a watchdog device that cannot take the new one would be left disarmed.
  */
 public final class ArmedTimeout {
   private static final String FILE = "leasehold.watchdog";

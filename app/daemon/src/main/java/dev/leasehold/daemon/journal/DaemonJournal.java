@@ -31,7 +31,10 @@ import java.util.stream.Collectors;
  * outdated lines. Thread-safe.
  */
 public final class DaemonJournal implements LeaseJournal, LeaseListener {
-  /** The file is rewritten once the appended characters exceed its last full size by this much. */
+  /**
+   * The file is rewritten once the appended text exceeds the size after the last rewrite by this
+   * many characters.
+   */
   private static final int LEAST = 1 << 20;
 
   private final JournalFile file;
@@ -110,7 +113,7 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
   private void add(String lines) throws IOException {
     try {
       if (complete && added >= LEAST + whole) {
-        rewrite(); // includes these lines
+        rewrite(); // the rewritten journal includes these lines
       } else {
         added += lines.length();
         file.add(lines);
@@ -164,7 +167,8 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
     if (isMember) {
       noted.add(space.spec().name());
     }
-    // In any other lockspace nobody has leases, and no watchdog guards it.
+    // In a lockspace that is neither joined nor prolonged nobody has leases, and no watchdog guards
+    // it.
     boolean isProlonged = space.goodUntil().isPresent() && !space.lost();
     ResetKind guard = isMember || isProlonged ? guards.guard(space.spec()) : ResetKind.NONE;
     return JournalText.lockspace(space, guard, guards.rights(space.spec()));

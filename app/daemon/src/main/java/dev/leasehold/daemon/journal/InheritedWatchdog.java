@@ -14,9 +14,10 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * The watchdog of a daemon that succeeds another. The previous daemon's tests keep running, and a
- * resumed lockspace gets its old test. The engine opens a test with the rights of the user who
- * joins, which are remembered here for the next daemon. Thread-safe.
+ * The watchdog of a daemon that succeeds another. The previous daemon's watchdog tests (one
+ * deadline for each lockspace) keep running, and a resumed lockspace gets its old test. The engine
+ * opens a test with the rights of the user who joins, which are remembered here for the next
+ * daemon. Thread-safe.
  */
 final class InheritedWatchdog implements Watchdog {
   /** If the host still runs this many seconds after its expected reset, the reset is not coming. */
@@ -33,7 +34,7 @@ final class InheritedWatchdog implements Watchdog {
 
   /**
    * @param guard tells which kind of watchdog is in use now
-   * @param unguarded is told that nothing resets this host, and why
+   * @param unguarded receives a message when no watchdog can be used
    */
   InheritedWatchdog(
       Watchdog watchdog, Supplier<ResetKind> guard, Clock clock, Consumer<String> unguarded) {
@@ -43,14 +44,14 @@ final class InheritedWatchdog implements Watchdog {
     this.unguarded = unguarded;
   }
 
-  /** Keeps a running test of the former daemon for its lockspace. */
+  /** Keeps a running watchdog test of the previous daemon for its lockspace. */
   synchronized void keep(LockspaceSpec lockspace, ResetKind kind, Test test) {
     guards.put(lockspace.watchdogTest(), kind);
     former.put(lockspace.watchdogTest(), test);
   }
 
   /**
-   * Notes a test of the former daemon that can no longer be reached, and so will expire.
+   * Notes a watchdog test of the previous daemon that can no longer be reached, and so will expire.
    *
    * @param monotonicSeconds when the host is reset at the latest
    */
@@ -66,14 +67,17 @@ final class InheritedWatchdog implements Watchdog {
   }
 
   /**
-   * The watchdog that guards a lockspace. If it was joined without one, that is the present one.
+   * Returns the kind of watchdog that guards a lockspace. For a lockspace that was joined without a
+   * watchdog, it returns the kind that is in use now.
    */
   synchronized ResetKind guard(LockspaceSpec lockspace) {
     ResetKind known = guards.getOrDefault(lockspace.watchdogTest(), ResetKind.NONE);
     return known == ResetKind.NONE ? guard.get() : known;
   }
 
-  /** The rights with which a lockspace was joined; empty for those of the daemon. */
+  /**
+   * The file access rights with which a lockspace was joined; empty if they were the daemon's own.
+   */
   synchronized Optional<FileRights> rights(LockspaceSpec lockspace) {
     return Optional.ofNullable(rights.get(lockspace.watchdogTest()));
   }
@@ -137,7 +141,8 @@ final class InheritedWatchdog implements Watchdog {
   }
 
   /**
-   * A resumed test. If it is closed without being cleared, it keeps running for the next attempt.
+   * A resumed watchdog test. If it is closed without being cleared, it keeps running for the next
+   * attempt.
    */
   private final class FormerTest implements Test {
     private final String name;

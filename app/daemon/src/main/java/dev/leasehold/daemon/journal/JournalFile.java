@@ -29,7 +29,9 @@ final class JournalFile {
     return path;
   }
 
-  /** Replaces everything; readers find the old lines or the new ones. */
+  /**
+   * Replaces the whole file atomically, so that readers find either the old lines or the new lines.
+   */
   void replace(String lines) throws IOException {
     FileChannel made =
         AtomicFile.replaceWithoutFlush(path, lines.getBytes(StandardCharsets.UTF_8), 0600);
@@ -64,7 +66,7 @@ final class JournalFile {
     }
   }
 
-  /** Returns when all lines are on the disk, should the host be reset then. */
+  /** Flushes all lines to the disk, so that they survive a reset of the host. */
   void force() throws IOException {
     if (open.isPresent()) {
       open.get().force(false);

@@ -40,8 +40,9 @@ import java.util.UUID;
 import java.util.function.Supplier;
 
 /**
- * The lines of the journal. Each says how one thing is now, and counts until a later line about the
- * same thing. Words are separated by spaces and escaped as in a URL.
+ * The format of the journal. Each line gives the present state of one lockspace, holder or lease,
+ * and is valid until a later line about the same object. Words are separated by spaces and escaped
+ * as in a URL.
  */
 final class JournalText {
   private static final String FIRST = "leasehold-journal-3";
@@ -51,7 +52,10 @@ final class JournalText {
 
   private static final String LOCKSPACE = "lockspace";
 
-  /** Precedes the line of a lockspace whose leases are not simply good for 8N after its renewal. */
+  /**
+   * The first word of a line that gives the expiry of the lockspace on the next line. It is written
+   * if the leases do not simply expire eight io timeouts after the last renewal.
+   */
   private static final String UNTIL = "until";
 
   private static final String SEEN = "seen";
@@ -70,7 +74,7 @@ final class JournalText {
    * What a journal says.
    *
    * @param bootId the boot of the host in which it was written
-   * @param hostName the name with which the daemon signed
+   * @param hostName the owner name in the daemon's delta leases
    * @param guards the watchdog of each lockspace, by its name
    * @param rights the rights with which a lockspace was joined, if not the daemon's
    */

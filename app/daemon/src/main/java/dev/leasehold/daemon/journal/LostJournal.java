@@ -54,7 +54,7 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Rebuilds the previous daemon's journal if it is missing or unreadable. Guests of that daemon may
- * still run, and their disks would be free for all if this host joined as if it had no leases. The
+ * still run, and any host could take their disks if this host joined as if it had no leases. The
  * leases themselves tell who holds them (docs/internals/holder-note.md).
  *
  * <p>This covers only the cluster's stores: what clients of the sanlock socket have joined is not
@@ -165,7 +165,10 @@ public final class LostJournal {
     return Optional.of(lines.toString()).filter(text -> !text.isEmpty());
   }
 
-  /** Notes the lockspace of one store, if this host is a member, and returns its leases there. */
+  /**
+   * Adds the journal lines of one store's lockspace, if this host is a member, and returns the
+   * leases that this host holds there.
+   */
   private List<OwnLease> read(LeaseDirectory directory) throws IOException {
     Optional<KnownStore.Self> self =
         KnownStore.at(HostPorts.system(state), directory.address())
@@ -214,8 +217,9 @@ public final class LostJournal {
   }
 
   /**
-   * The journal lines of a lockspace. The record's timestamp is taken as boot time, which is safe:
-   * after a suspend the real renewal was later by that clock.
+   * Returns the journal lines of a lockspace. The record's timestamp is by CLOCK_MONOTONIC, and is
+   * taken as a time of the boot-time clock. That is safe, because after a suspend the real renewal
+   * was later by the boot-time clock.
    */
   private static String lockspace(LeaseDirectory directory, LeaderRecord record, Member member) {
     long renewed = Duration.ofSeconds(record.timestamp()).toNanos();
@@ -241,7 +245,8 @@ public final class LostJournal {
       LeaseDirectory directory, Member member, LeaseLine lease, HolderLine holder) {}
 
   /**
-   * Reads a lease. A damaged one has no holder, but the read is repeated in case the storage hung.
+   * Reads a lease. A damaged lease has no holder, so the read is repeated in case the storage only
+   * hung.
    */
   private static LeaseLine read(LeaseReader leases, String name, LockspaceAreaReader lockspace)
       throws Failure {
@@ -289,7 +294,10 @@ public final class LostJournal {
     }
   }
 
-  /** Adds all running guests as possible sharers, because a shared lease's note names only one. */
+  /**
+   * Adds all running guests as possible sharers, because a shared lease's note names only one of
+   * its holders.
+   */
   private void knowGuests() {
     for (RunningGuest guest : RunningGuest.allWriters(DiskLeases.World.GUESTS)) {
       Optional<Processes.Handle> found = processes.find(guest.pid());

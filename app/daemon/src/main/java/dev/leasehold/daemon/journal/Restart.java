@@ -51,7 +51,10 @@ public final class Restart {
    */
   public record Resumed(Instant at, Duration away) {}
 
-  /** Finds the watchdog's tests of the former daemon. */
+  /**
+   * Finds the watchdog tests of the previous daemon. A test is the deadline of one lockspace, after
+   * which the watchdog resets the host.
+   */
   public interface FormerTests {
     /** Returns the kind of watchdog that resets this host now. No I/O. */
     ResetKind guard();
@@ -93,7 +96,10 @@ public final class Restart {
     return space.spec().name();
   }
 
-  /** Returns the name with which the previous daemon signed, if there is a host lease to resume. */
+  /**
+   * Returns the owner name in the previous daemon's delta leases, if there is a delta lease to
+   * resume.
+   */
   public Optional<Name> hostName() {
     return before
         .filter(found -> !found.left().lockspaces().isEmpty())
@@ -106,7 +112,7 @@ public final class Restart {
   }
 
   /**
-   * Wraps the watchdog so that it continues the former daemon's tests.
+   * Wraps the watchdog so that it continues the previous daemon's watchdog tests.
    *
    * @param fireTimeout seconds from the expiry of a test to the reset
    */
@@ -178,7 +184,8 @@ public final class Restart {
     }
     notes.goOn();
     Tasks.Task started = ports.tasks().start("resume", () -> resume(manager, notes));
-    // A lease that states terms is prolonged by a service, which must not wait for the storage.
+    // A lease that can outlive an outage is prolonged by a service, so the start of the services
+    // must not wait for the storage.
     boolean hasTerms = joined().stream().anyMatch(space -> space.goodUntil().isPresent());
     if (!hasTerms || (!started.join(PATIENCE_WITH_TERMS) && hasStorageAnswered(manager))) {
       boolean _ = started.join(PATIENCE);
@@ -216,7 +223,10 @@ public final class Restart {
     return resumed;
   }
 
-  /** Ends the loss of a lockspace that is never joined again, and in which nobody has leases. */
+  /**
+   * Marks the loss of a lockspace as over, because that lockspace is never joined again, and nobody
+   * has leases in it.
+   */
   public void removed(Name lockspace) {
     losses.over(lockspace);
   }
@@ -226,7 +236,10 @@ public final class Restart {
     return losses.losses();
   }
 
-  /** Whether it is decided, for everything that the previous daemon had, if this one resumes it. */
+  /**
+   * Whether this daemon has decided, for each lockspace and lease of the previous daemon, if it is
+   * resumed.
+   */
   public boolean isDecided() {
     return decided;
   }

@@ -35,7 +35,10 @@ public record LogLine(
     };
   }
 
-  /** {@code YYYY-MM-DD HH:MM:SS <monotonic> [<thread>]: <words>}, as the original writes. */
+  /**
+   * Returns the line in the format of sanlock's daemon: {@code YYYY-MM-DD HH:MM:SS <monotonic>
+   * [<thread>]: <words>}.
+   */
   public String text(ZoneId zone) {
     // The nanosecond keeps toString from dropping the seconds of a whole minute.
     String time = LocalDateTime.ofInstant(at, zone).withNano(1).toString();

@@ -36,7 +36,8 @@ public final class SlowQueue<T> {
     void take(T one, int leftOut);
 
     /**
-     * Returns after how long to deliver the last item again, unless another comes; empty for never.
+     * Returns the pause after which the last item is to be delivered again, unless another item
+     * comes. Returns empty if the item is not to be repeated.
      */
     default Optional<Duration> again() {
       return Optional.empty();

@@ -40,7 +40,9 @@ public record HostAge(Heartbeat heartbeat, Known known) {
     return of(Mark.HELD, age, known, ioTimeout, fireTimeout, Duration.ZERO);
   }
 
-  /** The age of a host whose delta lease has the given mark and {@link Heartbeat#respite}. */
+  /**
+   * Returns the age of a host whose delta lease has the given state and {@link Heartbeat#respite}.
+   */
   public static HostAge of(
       Mark mark, Duration age, Known known, int ioTimeout, int fireTimeout, Duration respite) {
     Timing timing = new Timing(Math.clamp(ioTimeout, 1, 0xFF), Math.max(0, fireTimeout));
@@ -55,7 +57,10 @@ public record HostAge(Heartbeat heartbeat, Known known) {
     return exact.withAge(exact.age());
   }
 
-  /** This age, but short of death: the time may be up, but no read has confirmed that yet. */
+  /**
+   * Returns this age, capped just below the age of death. The time may be up, but no read has
+   * confirmed that yet.
+   */
   HostAge undecided() {
     return heartbeat.liveness() == Liveness.DEAD ? withAge(deadAfter() - 1) : this;
   }
@@ -90,7 +95,10 @@ public record HostAge(Heartbeat heartbeat, Known known) {
     return isFenced() ? 0 : heartbeat.lostAfter().toSeconds();
   }
 
-  /** The age at which the host is dead; 0 if it is fenced, {@link #NEVER} if it must be fenced. */
+  /**
+   * The age at which the host is dead; 0 if it is fenced, and {@link #NEVER} if it needs manual
+   * fencing.
+   */
   public long deadAfter() {
     return isFenced() ? 0 : heartbeat.deadAfter().map(Duration::toSeconds).orElse(NEVER);
   }

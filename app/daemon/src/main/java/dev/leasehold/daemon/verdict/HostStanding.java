@@ -51,7 +51,7 @@ public record HostStanding(
         || obstacle.filter(Obstacle::hangs).isPresent();
   }
 
-  /** Whether the daemon has nothing to do with the directory, and nothing else is wrong. */
+  /** Whether the daemon does not use the lease directory at all, and nothing else is wrong. */
   public boolean isElsewhere() {
     return here.isEmpty()
         && obstacle.isEmpty()
@@ -121,7 +121,7 @@ public record HostStanding(
   }
 
   /**
-   * The verdict on another lockspace than the lease directory's, with its name or path.
+   * The verdict on a lockspace other than the lease directory's, with its name or path.
    *
    * @param besideFurther whether the command is about an additional store, so that this lockspace
    *     may be the primary store's
@@ -238,10 +238,10 @@ public record HostStanding(
   }
 
   /**
-   * Returns the guests that were stopped here and not started since, as the recent losses, newest
-   * first, each with only those guests.
+   * Returns the guests that were stopped here and have not been started since. The result lists the
+   * recent losses, newest first, and each loss has only those guests.
    *
-   * @param isBack whether a guest of that name got leases after that time, on any host
+   * @param isBack whether the guest of that name got leases after that time, on any host
    */
   public static List<LossReport> missing(
       List<LossReport> losses,

@@ -30,10 +30,10 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 
 /**
- * One host id of a lockspace, by what was seen of its record: the verdict of its {@link Heartbeat},
- * as commands, the status page and the metrics show it.
+ * One host id of a lockspace, and the state that follows from its {@link Heartbeat}, as commands,
+ * the status page and the metrics show it.
  *
- * @param signed the owner name in its record, as it is there
+ * @param signed the owner name in its record, unchanged
  * @param generation the generation of its delta lease
  * @param timestamp the time of its last renewal, by its own clock; 0 if it has left
  * @param ioTimeout the io timeout (N) of that host in seconds
@@ -223,8 +223,8 @@ public record SeenHost(
   }
 
   /**
-   * Says what to do about the disks of a dead host. Time frees its leases, but only its watchdog
-   * ends its guests.
+   * Says what to do about the disks of a dead host. Its leases expire with time, but only its
+   * watchdog stops its guests.
    *
    * @param start the advice on how to start the guests; may be empty
    * @param hosts all hosts of the lockspace
@@ -251,7 +251,7 @@ public record SeenHost(
    *
    * @param hosts all hosts of a lockspace
    * @param isOwn whether a record is this host's, now or earlier
-   * @param guests the guests whose disks a host keeps
+   * @param guests the guests whose disks are leased to a host
    * @param remedy the advice that frees the disks sooner, while the host is not dead
    */
   public static List<StatusVerdict> gone(
@@ -269,9 +269,9 @@ public record SeenHost(
   }
 
   /**
-   * Whether a lease of this host shows that its holder is down. Some leases of a dead host stay
-   * when the guest runs elsewhere: the shared ones, and those of a backup's scratch files. And
-   * nobody starts the appliance of libguestfs again.
+   * Whether a lease of this unresponsive host shows that its holder is down. Some leases of a dead
+   * host stay although the guest runs elsewhere: shared leases, and those of a backup's scratch
+   * files. An appliance of libguestfs does not count either, because nobody restarts it.
    *
    * @param hasMoved whether the holder is a guest that has been started on another host
    */

@@ -25,7 +25,7 @@ public record StatusVerdict(
   public enum Claim {
     /** The verdict asserts nothing that other code asks for. */
     NONE,
-    /** The holders on this host have their disks for themselves. */
+    /** The disks of the holders on this host are protected by their leases. */
     PROTECTED,
     /** The guest that was asked about runs. */
     GUEST_RUNS
@@ -98,7 +98,7 @@ public record StatusVerdict(
     return remedy.isEmpty() ? words : words + "; " + remedy;
   }
 
-  /** The line, and one for each matter that is less urgent. */
+  /** Returns {@link #line}, followed by one line for each less urgent verdict. */
   public String lines() {
     StringBuilder text = new StringBuilder(line()).append('\n');
     also.forEach(matter -> text.append("also: ").append(matter.line()).append('\n'));
@@ -128,8 +128,8 @@ public record StatusVerdict(
   }
 
   /**
-   * Combines this verdict with further matters. An alarming matter takes the lead unless this
-   * verdict is alarming too, and any matter turns an OK into a warning.
+   * Combines this verdict with further verdicts. An alarming verdict takes the lead unless this one
+   * is alarming too, and any further verdict turns an OK into a warning.
    */
   public StatusVerdict amid(List<StatusVerdict> matters) {
     List<StatusVerdict> all = new ArrayList<>(also);
@@ -149,7 +149,10 @@ public record StatusVerdict(
         Level.WARNING, brief + ", but " + first.words, first.remedy, all, claim);
   }
 
-  /** Returns this matter alone. Below an alarm, "protected, but" would seem to take that back. */
+  /**
+   * Returns this verdict alone, without the prefix "protected, but". Below an alarm that prefix
+   * would seem to contradict the alarm.
+   */
   private StatusVerdict withoutReassurance() {
     String matter = words.replaceFirst("^" + PROTECTED + ", but ", "");
     return new StatusVerdict(level, matter, remedy, List.of(), claim);

@@ -31,13 +31,19 @@ import java.util.function.Consumer;
  * hangs delays no answer. Thread-safe.
  */
 public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
-  /** Short, because a daemon that is restarted during an outage must be heard again soon. */
+  /**
+   * The interval of the polls. It is short, because a daemon that is restarted during an outage
+   * must answer again soon.
+   */
   private static final long POLL_MILLIS = 250;
 
   /** While the socket is open, the key is read once in this many polls. */
   private static final int POLLS_FOR_A_READ = 8;
 
-  /** The addresses are read once in this many polls; a bridge for each guest makes that slow. */
+  /**
+   * The addresses are read once in this many polls; reading them is slow on a host with a network
+   * interface for each guest.
+   */
   private static final int POLLS_FOR_ADDRESSES = 120;
 
   /**
@@ -86,7 +92,8 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
         () -> {
           long unneeded = 0;
           for (long poll = 0; !closed; poll++) {
-            // Between two memberships of a store nobody needs the socket, but soon somebody will.
+            // The socket stays open for a while after it was last needed, because this host may be
+            // about to join the store again.
             unneeded = isNeeded.getAsBoolean() ? 0 : unneeded + 1;
             if (unneeded == 0
                 && (poll % POLLS_FOR_A_READ == 0 || (channel.isEmpty() && fault.isEmpty()))) {
@@ -197,7 +204,8 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
         int _ = open.get().send(ByteBuffer.wrap(datagram.encode(key.get())), address);
       }
     } catch (IOException | UnsupportedAddressTypeException e) {
-      // This path is down. The status names a witness that answers on none of its paths.
+      // This network path is down. The status names a witness that answers at none of its
+      // addresses.
     }
   }
 
