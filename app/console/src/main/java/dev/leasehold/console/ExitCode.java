@@ -2,8 +2,9 @@
 package dev.leasehold.console;
 
 /**
- * The exit codes of {@code leasehold} itself, after sysexits.h where that has one. A command that
- * ran to its end gives its own code instead. The list for users is in docs/reference/cli.md.
+ * The exit codes of {@code leasehold} itself, taken from sysexits.h where that has a fitting code.
+ * If {@code leasehold run} has run a command to its end, it exits with that command's code instead.
+ * The list for users is in docs/reference/cli.md.
  */
 public enum ExitCode {
   /** The command succeeded. */
@@ -32,7 +33,7 @@ public enum ExitCode {
   NO_PERMISSION(77),
   /** The set-up is wrong: lease directory, host id, environment. */
   BAD_CONFIGURATION(78),
-  /** The leases were lost and the command was ended for that. */
+  /** The leases were lost, so the command was stopped. */
   LEASE_LOST(79),
   /** {@code verify-storage}: leases are not safe on this storage. */
   UNSAFE_STORAGE(80),

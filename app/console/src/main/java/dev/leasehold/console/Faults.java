@@ -16,7 +16,7 @@ public final class Faults {
         switch (code) {
           case ENOSPC, EDQUOT -> ExitCode.CANNOT_CREATE;
           case EAGAIN, EBUSY, EEXIST ->
-              ExitCode.IO_ERROR; // these are about a file here, not about a busy lease
+              ExitCode.IO_ERROR; // here these errors are about a file, not about a busy lease
           default -> exitCode(code);
         };
     return new Failure(exit, Printable.lines(String.valueOf(e.getMessage())), e);
@@ -63,7 +63,7 @@ public final class Faults {
     };
   }
 
-  /** An error number of Linux in words. */
+  /** Describes a Linux error number (errno) in words. */
   public static String errno(int errno) {
     return ErrorCode.ofNumber(-errno)
         .map(code -> code.sentence() + " (" + code + ")")

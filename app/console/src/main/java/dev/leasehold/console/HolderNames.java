@@ -83,7 +83,7 @@ public final class HolderNames {
     return guests.size() + others.size() == 1;
   }
 
-  /** Lists the holders, e.g. {@code guests db2 and web1}. There must be at least one. */
+  /** Lists the holders, e.g. {@code guests db2 and web1}. There must be at least one holder. */
   public String words() {
     List<String> all = new ArrayList<>(guests);
     all.addAll(others);

@@ -25,7 +25,7 @@ public final class Printable {
     return made.toString();
   }
 
-  /** As {@link #line}, but newlines stay. */
+  /** Like {@link #line}, but keeps newlines. */
   public static String lines(String text) {
     return Stream.of(text.split("\n", -1)).map(Printable::line).collect(Collectors.joining("\n"));
   }

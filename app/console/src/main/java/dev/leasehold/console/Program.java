@@ -7,7 +7,10 @@ import dev.leasehold.console.args.Parser;
 import dev.leasehold.storage.Reason;
 import java.util.List;
 
-/** What every entry point does: run a command, say what went wrong, end with the right code. */
+/**
+ * What every entry point does: it runs a command, prints what went wrong, and exits with the right
+ * code.
+ */
 public final class Program {
   private Program() {}
 
@@ -25,7 +28,8 @@ public final class Program {
       code = exitCode(terminal, body);
       terminal.flush();
     } finally {
-      // Not exit: a signal may have started the JVM's shutdown already, and then exit would hang.
+      // Use halt and not exit, because a signal may have started the JVM's shutdown already, and
+      // then exit would hang.
       Runtime.getRuntime().halt(code);
     }
   }

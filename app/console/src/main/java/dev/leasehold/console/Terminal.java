@@ -128,7 +128,10 @@ public final class Terminal {
     return showsProgress;
   }
 
-  /** Shows or replaces the line that says what is being waited for; nothing if not a terminal. */
+  /**
+   * Shows or replaces the line that says what is being waited for. Does nothing if standard error
+   * is not a terminal.
+   */
   public synchronized void progress(String line) {
     if (showsProgress) {
       String whole = PREFIX + Printable.line(line);

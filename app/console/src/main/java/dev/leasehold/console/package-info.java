@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * What all commands share: where they write, what they exit with, in what words faults are told.
- * The packages below read arguments and lease areas and write JSON. No command lives here.
+ * What all commands share: their output, their exit codes, and the wording of errors. The
+ * subpackages parse arguments, read lease areas and write JSON. No command is implemented here.
  */
 @NullMarked
 package dev.leasehold.console;

@@ -72,7 +72,7 @@ public record AreaReader(BlockStore store, Duration timeout) implements AutoClos
             .formatted(name(), failed.operation(), Faults.errno(failed.errno())));
   }
 
-  /** The path, safe to show. */
+  /** Returns the path with control characters escaped, for messages. */
   public String name() {
     return Printable.line(store.path());
   }

@@ -5,14 +5,17 @@ import dev.leasehold.ondisk.HolderNote;
 import java.util.Optional;
 
 /**
- * One holder as the lease's file names it.
+ * One holder of a lease, as the lease's file names it.
  *
  * @param acquired CLOCK_MONOTONIC seconds of the owner's host at the acquisition; 0 if shared
  * @param note the holder note, if it matches the current state of the lease
  */
 public record HolderLine(
     long hostId, long generation, boolean shared, long acquired, Optional<HolderNote> note) {
-  /** Whether the holder is a run of this machine without a lease, and so without a host id. */
+  /**
+   * Whether the holder is a {@code leasehold run} of this machine that uses no lease directory, and
+   * so has no host id.
+   */
   public boolean isLocal() {
     return hostId == 0;
   }

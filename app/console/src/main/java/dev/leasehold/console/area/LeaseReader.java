@@ -117,7 +117,8 @@ public record LeaseReader(
   }
 
   /**
-   * Finds the disk of a lease. Even a former holder's note will do, as the lease's name proves it.
+   * Finds the disk of a lease. Even a former holder's note will do, because the lease's name is a
+   * hash of the disk's path, and so confirms the note.
    */
   private Optional<String> disk(String name, List<HolderNote> notes) {
     return notes.stream()

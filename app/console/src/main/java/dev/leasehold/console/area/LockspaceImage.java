@@ -74,7 +74,8 @@ public final class LockspaceImage {
   }
 
   /**
-   * Describes whose lockspace this is and when it was created; empty if it has no identity.
+   * Describes which cluster this lockspace belongs to and when it was created; empty if it has no
+   * identity.
    *
    * @param named the records of the hosts to name
    */

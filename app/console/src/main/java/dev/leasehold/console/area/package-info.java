@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * Reading lease areas for commands that only look: read-only, without joining a lockspace.
+ * Reads lease areas for the commands that only inspect them, without joining a lockspace.
  *
  * <p>Nothing here writes to shared storage.
  */

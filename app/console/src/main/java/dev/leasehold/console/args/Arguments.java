@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
  * A parsed command line.
  *
  * @param options values by option name, in the order given; a flag has one empty value
- * @param operands as many as the command takes
+ * @param operands the arguments that are not options
  * @param rest what followed {@code --}
  */
 public record Arguments(

@@ -6,14 +6,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a command is called and what it takes.
+ * The name of a command and the arguments that it takes.
  *
- * @param name as typed
+ * @param name the name as the user types it
  * @param summary one line for the list of commands, without a full stop
  * @param description paragraphs for its help
- * @param options all options but {@code --help}, which every command has
- * @param operands names of the operands, e.g. {@code DISK}; one in brackets may be left out
- * @param rest what follows {@code --}, e.g. {@code COMMAND [ARG...]}; empty if nothing may
+ * @param options all options except {@code --help}, which every command has
+ * @param operands names of the operands, e.g. {@code DISK}; an operand in brackets may be left out
+ * @param rest what follows {@code --}, e.g. {@code COMMAND [ARG...]}; empty if nothing may follow
  * @param examples command lines with the sentence that says what they do
  */
 public record CommandSpec(

@@ -3,8 +3,8 @@
 /**
  * Commands described as data, and the parser and help texts made from that description.
  *
- * <p>It knows nothing of leases. It is written by hand because starting fast matters more here than
- * features: docs/decisions/0006-own-option-parser.md.
+ * <p>This package knows nothing of leases. The parser is our own, because a fast start matters more
+ * here than features (docs/decisions/0006-own-option-parser.md).
  */
 @NullMarked
 package dev.leasehold.console.args;

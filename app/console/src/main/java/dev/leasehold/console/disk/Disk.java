@@ -12,12 +12,13 @@ import java.util.Optional;
 /**
  * A disk that a command uses.
  *
- * @param path absolute; what the lease is named after
- * @param file the file or device itself, as {@link #fileAt} has it; empty if there is none yet
+ * @param path the absolute path, from which the name of the lease is derived
+ * @param file the identity of the file or device, see {@link #fileAt}; empty if it does not exist
+ *     yet
  */
 public record Disk(String path, DiskMode mode, Optional<String> file) {
 
-  /** The path, safe to show. */
+  /** Returns the path with control characters escaped, for messages. */
   public String shown() {
     return Printable.line(path);
   }

@@ -17,10 +17,10 @@ import java.util.stream.Stream;
 /**
  * Makes {@link Disk}s of the options {@code --disk} and {@code --disk-exact}.
  *
- * @param directory what relative paths start from, absolute
+ * @param directory the absolute directory against which relative paths are resolved
  */
 public record DiskArguments(Path directory, DiskNames names) {
-  /** In bytes. Linux allows 4096, including the final NUL. */
+  /** The limit of a path's length in bytes. Linux allows 4096, including the final NUL. */
   private static final int LONGEST_PATH = 4095;
 
   private static final int LONGEST_NAME = 255;
@@ -104,7 +104,8 @@ public record DiskArguments(Path directory, DiskNames names) {
   }
 
   /**
-   * Returns every name under which runs may have leased a disk, for read-only commands.
+   * Returns every name under which {@code leasehold run} may have leased a disk, for read-only
+   * commands.
    *
    * @param operand the name of the operand, for messages
    */

@@ -5,7 +5,7 @@ package dev.leasehold.console.disk;
 public enum DiskMode {
   /** The command is the only writer. */
   EXCLUSIVE("exclusive"),
-  /** The command writes beside other writers that know of each other. */
+  /** The command writes together with other writers, which coordinate among themselves. */
   SHARED("shared"),
   /** The command only reads, so no lease is taken. */
   READ_ONLY("read-only");

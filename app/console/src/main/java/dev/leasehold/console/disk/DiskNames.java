@@ -40,11 +40,7 @@ record DiskNames(Identity identity, boolean create) {
           + "In a directory that hosts share, a lease is named after the path of its disk, so a"
           + " host that uses another path could write to the disk, too.\n";
 
-  /**
-   * The disk that a path leads to.
-   *
-   * @param path absolute
-   */
+  /** Returns the disk to which an absolute path leads. */
   Disk disk(String path, DiskMode mode) throws Failure {
     try {
       Optional<Target> target = target(path);
@@ -171,8 +167,8 @@ record DiskNames(Identity identity, boolean create) {
   }
 
   /**
-   * Whether another host may have the name for another disk: multipath numbers disks (mpatha) as
-   * each host finds them, unless it is told not to.
+   * Whether another host may use this name for a different disk. By default multipath numbers the
+   * disks (mpatha, mpathb) in the order in which each host finds them.
    */
   static boolean isOfOneHost(Path device, Optional<String> multipathId) {
     return OF_ONE_HOST.stream().anyMatch(device::startsWith)
@@ -180,7 +176,10 @@ record DiskNames(Identity identity, boolean create) {
             && multipathId.filter(id -> !device.toString().contains(id)).isPresent());
   }
 
-  /** The path before the last colon, if that exists: the rest was then probably meant as a mode. */
+  /**
+   * Returns the part of a path before its last colon, if such a file exists. The rest was then
+   * probably meant as a mode.
+   */
   private static Optional<String> withoutEnding(String path) {
     int colon = path.lastIndexOf(':');
     return colon > path.lastIndexOf('/') + 1 && Files.exists(Path.of(path.substring(0, colon)))

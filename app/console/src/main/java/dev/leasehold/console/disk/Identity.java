@@ -3,7 +3,7 @@ package dev.leasehold.console.disk;
 
 /** Which of a disk's names its lease is derived from. */
 public enum Identity {
-  /** The absolute path as it is written, which is what libvirt's plugin and C hosts go by. */
+  /** The absolute path as it is written, which is what libvirt's sanlock plugin uses. */
   PATH,
   /** The path with every symbolic link resolved. The path of a device is used as it is written. */
   CANONICAL,

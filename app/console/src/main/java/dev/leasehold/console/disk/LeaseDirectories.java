@@ -46,7 +46,8 @@ public final class LeaseDirectories {
               + " \"leasehold run\" of this machine that uses no lease directory.");
 
   /**
-   * Directories in which all users may create files, which only root and their owners can remove.
+   * Directories in which all users may create files, and in which only root and its owner can
+   * remove a file.
    */
   private static final List<Path> OF_MACHINE = List.of(Path.of("/run/lock"), Path.of("/tmp"));
 
@@ -57,8 +58,8 @@ public final class LeaseDirectories {
   private LeaseDirectories() {}
 
   /**
-   * Returns the directories with the run records of all users of this machine. A new record goes
-   * into the first that this user may write to.
+   * Returns the directories in which each {@code leasehold run} of this machine leaves its record.
+   * A new record goes into the first directory that this user may write to.
    */
   public static List<Path> ofMachine() {
     return StateDirectory.absolute("LEASEHOLD_LOCK_DIR").map(List::of).orElse(OF_MACHINE);
@@ -124,7 +125,8 @@ public final class LeaseDirectories {
         return list.used().stream().map(primary::at).toList();
       }
     } catch (IOException e) {
-      // Use this host's copy. The daemon reports a faulty list, and so does a forwarded lease.
+      // Use this host's copy of the list. The daemon reports a faulty list, and so does the read of
+      // a lease that lies in an additional store.
     }
     StoreList.Copy copy = StoreList.Copy.of(HostPorts.system());
     return copy.primary().equals(primary.path())

@@ -22,7 +22,7 @@ public record LeaseDirectory(String path, Origin origin, String lockspace) {
   public enum Origin {
     /** The command line names the directory. */
     NAMED,
-    /** No directory is named, so only the runs of this machine count. */
+    /** No directory is named, so only the {@code leasehold run} processes of this machine count. */
     DEFAULT,
     /** No directory is named, and this host's daemon is configured to use this one. */
     DAEMON
@@ -94,7 +94,7 @@ public record LeaseDirectory(String path, Origin origin, String lockspace) {
     }
   }
 
-  /** The path, safe to show. */
+  /** Returns the path with control characters escaped, for messages. */
   public String shown() {
     return Printable.line(path);
   }

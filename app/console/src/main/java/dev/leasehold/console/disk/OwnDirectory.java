@@ -38,10 +38,10 @@ public final class OwnDirectory {
   }
 
   /**
-   * Makes a directory, and those above it, for this user alone (0700).
+   * Creates a directory and its missing parents, for this user alone (mode 0700).
    *
-   * @throws Failure if it cannot be made, or what is there belongs to somebody else or may be
-   *     written by others: they could slip in files of their own
+   * @throws Failure if the directory cannot be created, or if it exists and belongs to another user
+   *     or may be written by others, who could then put in files of their own
    */
   public static void make(Path directory) throws Failure {
     try {

@@ -5,13 +5,14 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
 
-/** Where this user's state is kept over reboots. */
+/** The directory in which this user's state is kept across reboots. */
 public final class StateDirectory {
   private StateDirectory() {}
 
   /**
-   * {@code $LEASEHOLD_STATE_DIR}; else for root {@code /var/lib/leasehold}, for others {@code
-   * $XDG_STATE_HOME/leasehold} or {@code $HOME/.local/state/leasehold}.
+   * Returns {@code $LEASEHOLD_STATE_DIR} if that is set. Otherwise it returns {@code
+   * /var/lib/leasehold} for root, and {@code $XDG_STATE_HOME/leasehold} or {@code
+   * $HOME/.local/state/leasehold} for other users.
    */
   public static Path path() {
     return absolute("LEASEHOLD_STATE_DIR").orElseGet(StateDirectory::usual);
@@ -39,7 +40,10 @@ public final class StateDirectory {
         .resolve("leasehold");
   }
 
-  /** The directory that an environment variable names; relative ones do not count (XDG). */
+  /**
+   * Returns the directory that an environment variable names. A relative path is ignored, as the
+   * XDG specification demands.
+   */
   public static Optional<Path> absolute(String variable) {
     return absolute(System.getenv(), variable);
   }

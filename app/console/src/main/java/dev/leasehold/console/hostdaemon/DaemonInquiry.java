@@ -26,7 +26,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** Asks the daemon of this host, and does not wait long for one that hangs. */
+/** Queries the daemon of this host, with a short timeout in case that daemon hangs. */
 public final class DaemonInquiry {
   /**
    * The limit for one request. A healthy daemon answers within milliseconds, whatever its storage
@@ -96,7 +96,10 @@ public final class DaemonInquiry {
     return storage(directory, daemon, LIMIT);
   }
 
-  /** Like {@link #storage}, but waits for a whole io timeout, and returns whether it answered. */
+  /**
+   * Like {@link #storage}, but waits for a whole io timeout, and returns whether the storage
+   * answered.
+   */
   public static boolean answersInTheEnd(LeaseDirectory directory, DaemonAnswer daemon) {
     int ioTimeout = daemon.here().map(DaemonSpace::ioTimeout).orElse(USUAL_IO_TIMEOUT);
     return storage(directory, daemon, LIMIT.plusSeconds(ioTimeout)) == Answering.SOON;

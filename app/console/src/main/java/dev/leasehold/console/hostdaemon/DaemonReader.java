@@ -84,7 +84,10 @@ public final class DaemonReader {
     return of(directory, words).map(words::space);
   }
 
-  /** The sizes of the lockspace in this directory, if the daemon has joined one. */
+  /**
+   * Returns the sector and alignment sizes of the lockspace in this directory, if the daemon has
+   * that lockspace.
+   */
   public Optional<Geometry> geometry(LeaseDirectory directory)
       throws IOException, SanlockException {
     return of(directory, withoutResources()).flatMap(DaemonWords::geometry);
@@ -109,7 +112,8 @@ public final class DaemonReader {
   }
 
   /**
-   * What the daemon has seen of the hosts; empty if it has not read them yet, or is just leaving.
+   * Returns what the daemon has seen of the hosts; empty if it has not read their records yet, or
+   * is just leaving the lockspace.
    */
   private Map<Long, DaemonSighting> hosts(DaemonWords words, Name name) throws IOException {
     try {

@@ -36,7 +36,7 @@ public record DaemonReport(
     Optional<Report> report,
     long askedNanos) {
 
-  /** What keeps the daemon out of the store that it was asked about. */
+  /** Returns what keeps the daemon from joining the store that it was asked about. */
   public Optional<Obstacle> obstacle() {
     return inAskedStore().flatMap(Report.ThisHost::obstacle);
   }
@@ -46,7 +46,10 @@ public record DaemonReport(
     return inAskedStore().flatMap(Report.ThisHost::joinedBy);
   }
 
-  /** A daemon that cannot start knows no store, and its obstacle holds for every store. */
+  /**
+   * Returns the report's part about this host, if it applies to the store that the daemon was asked
+   * about. A daemon that cannot start knows no store, and its obstacle applies to every store.
+   */
   private Optional<Report.ThisHost> inAskedStore() {
     return report.filter(it -> it.stores().isEmpty() || it.isPrimary(askedPath)).map(Report::host);
   }
@@ -69,7 +72,10 @@ public record DaemonReport(
         .orElse(0);
   }
 
-  /** How the daemon's host stands with regard to an outage of the store at this path. */
+  /**
+   * Returns whether and how the guests of the daemon's host would survive an outage of the store at
+   * this path.
+   */
   public Optional<Report.Outage> outageOf(String store) {
     return report.stream()
         .flatMap(it -> it.outages().stream())
@@ -77,7 +83,7 @@ public record DaemonReport(
         .findFirst();
   }
 
-  /** Whether a record in the lockspace that it was asked about is the daemon's own. */
+  /** Whether a member of the queried lockspace is the daemon itself. */
   public boolean isOwn(Member member) {
     return here.filter(space -> space.member().equals(member)).isPresent();
   }

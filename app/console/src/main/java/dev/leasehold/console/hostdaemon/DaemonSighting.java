@@ -13,8 +13,9 @@ import java.time.Duration;
  *     since the daemon joined
  * @param lookedAgo how long ago the last read was
  * @param changedAgo how long ago the daemon found the record changed
- * @param respite how much longer than usual the daemon waits for the host, because of outage terms
- * @param promised for how long a promise still runs by which the host outlives a storage outage
+ * @param respite how much longer than usual the daemon waits for the host, because of the waiting
+ *     times that the host has published for a storage outage
+ * @param promised the time that is left of a promise to wait for the host during a storage outage
  */
 public record DaemonSighting(
     long generation,

@@ -10,7 +10,8 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * A lockspace of the daemon (docs/spec/algorithms.md 2.4: after 8N without a renewal it is lost).
+ * A lockspace of the daemon. It is usually lost after eight io timeouts without a renewal
+ * (docs/spec/algorithms.md 2.4).
  *
  * @param path the path of its file or device
  * @param hostId the daemon's host id
@@ -18,8 +19,8 @@ import java.util.Optional;
  * @param ioTimeout the io timeout (N) in seconds
  * @param hangs whether the storage gave no answer to the last attempt to renew it
  * @param unrenewed how long ago the last renewal was that reached the disk
- * @param remaining for how long its leases are still valid; empty unless the daemon states outage
- *     terms
+ * @param remaining for how long its leases are still valid; empty unless the daemon has published
+ *     waiting times for a storage outage
  */
 public record DaemonSpace(
     String name,
@@ -55,7 +56,7 @@ public record DaemonSpace(
   /**
    * Converts the engine's view of a lockspace, for use within the daemon.
    *
-   * @param monotonicSeconds now, by the clock of the records on the disk
+   * @param monotonicSeconds the present time by CLOCK_MONOTONIC, which the records on the disk use
    */
   public static DaemonSpace of(LockspaceView view, long monotonicSeconds) {
     long last = view.lastSuccess();

@@ -41,7 +41,7 @@ public final class DaemonWords {
     return status.stream().filter(record -> record.type() == type).toList();
   }
 
-  /** The name with which the daemon signs its delta leases. */
+  /** The owner name that the daemon writes into its delta leases. */
   String hostName() {
     List<WireState> own = records(WireState.DAEMON);
     return own.isEmpty() ? "" : own.getFirst().name().toString();

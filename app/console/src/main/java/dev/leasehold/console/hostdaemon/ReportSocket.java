@@ -15,7 +15,10 @@ import java.time.Duration;
 
 /** The client's side of the socket at which a daemon serves its {@link Report}. */
 public final class ReportSocket {
-  /** The name is no longer than "sanlock.sock", so its path fits into a socket address, too. */
+  /**
+   * The socket's file name. It is no longer than "sanlock.sock", so that its path fits into a
+   * socket address, too.
+   */
   private static final String NAME = "report.sock";
 
   private static final int CHUNK = 64 * 1024;

@@ -20,9 +20,9 @@ public final class Json {
   /**
    * Adds a member.
    *
-   * @param value a finite number, a truth value, an object or a list of values; an {@link Optional}
-   *     is null if it is empty; a constant of an enum is its name in lower case; anything else is
-   *     its text
+   * @param value a finite number, a boolean, an object, or a list of values. An empty {@link
+   *     Optional} is written as null, an enum constant as its name in lower case, and anything else
+   *     as its {@code toString()}
    */
   public Json put(String name, Object value) {
     members.put(name, value(value));

@@ -19,12 +19,15 @@ public final class JsonWriter {
     this.onOneLine = onOneLine;
   }
 
-  /** The value as text, two spaces a level, without a newline at the end. */
+  /**
+   * Renders an object on several lines, indented by two spaces for each level, without a final
+   * newline.
+   */
   public static String render(Json value) {
     return render(value, false);
   }
 
-  /** The value on one line, without a newline at the end. */
+  /** Renders an object on one line, without a final newline. */
   public static String line(Json value) {
     return render(value, true);
   }
@@ -71,7 +74,7 @@ public final class JsonWriter {
     }
   }
 
-  /** U+FFFD is written for lone surrogates. */
+  /** Writes a string literal. A lone surrogate is replaced by U+FFFD. */
   private void string(String value) {
     text.append('"');
     for (int i = 0; i < value.length(); i = value.offsetByCodePoints(i, 1)) {

@@ -8,12 +8,12 @@ import java.util.stream.Collectors;
 
 /**
  * Renders {@link Json} as indented {@code name: value} lines for people; items of a list start with
- * a dash. What is null is left out.
+ * a dash. Members that are null are left out.
  */
 public final class TextWriter {
   private TextWriter() {}
 
-  /** The members of an object, each line with a newline at the end. */
+  /** Renders the members of an object. Each line ends with a newline. */
   public static String render(Json object) {
     return members(object, "", "");
   }

@@ -13,7 +13,10 @@ public final class OutageText {
 
   private OutageText() {}
 
-  /** The predicate of a sentence whose subject is "an outage of the storage". Safe to print. */
+  /**
+   * Returns the end of a sentence that begins with "an outage of the storage". Control characters
+   * are escaped.
+   */
   public static String outlook(Report.Outage outage) {
     if (outage.obstacle().isPresent()) {
       return "stops the guests after %d s: %s"
@@ -41,7 +44,10 @@ public final class OutageText {
         .orElse("no other host needs to be asked");
   }
 
-  /** For example {@code 15 min}, rounded down; a short time is given in seconds. */
+  /**
+   * Formats a duration, for example as {@code 15 min}, rounded down. Less than two minutes are
+   * given in seconds.
+   */
   public static String length(Duration time) {
     return time.toMinutes() < 2 ? time.toSeconds() + " s" : time.toMinutes() + " min";
   }

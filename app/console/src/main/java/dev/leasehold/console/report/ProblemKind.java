@@ -76,7 +76,10 @@ public enum ProblemKind {
    */
   STORE_UNAVAILABLE(Severity.CRITICAL),
 
-  /** The storage of a store does not answer, and the guests are kept running by promises. */
+  /**
+   * The storage of a store does not answer, and the guests are kept running by the other hosts'
+   * promises to wait.
+   */
   STORAGE_OUTAGE(Severity.CRITICAL),
 
   /** A store has Leasehold's format, but the guests would not outlive an outage of its storage. */
@@ -96,7 +99,10 @@ public enum ProblemKind {
 
   /** Settings of the cluster have changed, and take effect when the daemon is restarted. */
   SETTINGS_PENDING(Severity.WARNING),
-  /** A key has a new value, which the daemon cannot apply while it keeps its host lease. */
+  /**
+   * A configuration key has a new value, which the daemon cannot apply while it keeps its host
+   * lease.
+   */
   SETTING_NOT_APPLIED(Severity.WARNING),
 
   /** The socket to which libvirt connects does not lead to the daemon. */
@@ -120,7 +126,7 @@ public enum ProblemKind {
   /** The journal cannot be written, so no further lease is granted. */
   JOURNAL_UNWRITABLE(Severity.WARNING),
 
-  /** The daemon is to end, and keeps running while leases are in use. */
+  /** The daemon was told to exit, and keeps running while leases are in use. */
   DAEMON_ENDING(Severity.WARNING),
 
   /** The daemon answers at the sanlock socket, but the command could not read its report. */

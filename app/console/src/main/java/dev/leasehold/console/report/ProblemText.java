@@ -16,7 +16,7 @@ import java.util.Optional;
 
 /**
  * Makes sentences of problems, for the terminal, the status page, events and the log. No other
- * class words a problem, and no code may decide anything by these sentences.
+ * class puts a problem into words, and no code may decide anything by these sentences.
  */
 public final class ProblemText {
   /** The label of a line that says that guests are in danger, or that none can be started. */
@@ -33,7 +33,7 @@ public final class ProblemText {
    * @param sentence the line without its label
    */
   public record Line(Problem problem, String sentence) {
-    /** Returns the sentence behind the label of its severity. */
+    /** Returns the sentence, preceded by the label of its severity. */
     public String labelled() {
       Severity severity = problem.severity();
       return switch (severity) {
@@ -172,7 +172,8 @@ public final class ProblemText {
   }
 
   /**
-   * Words {@link ProblemKind#LATE_WRITES} for a host whose watchdog resets it at the given time.
+   * Returns the sentence of {@link ProblemKind#LATE_WRITES} for a host whose watchdog resets it at
+   * the given time.
    */
   public static String lateWritesUntilReset(Problem problem, String reset) {
     return lateWrites(problem)

@@ -22,8 +22,8 @@ import java.util.stream.Stream;
  *
  * @param hosts the hosts that have published a record in the primary store
  * @param stores the lease stores that the daemon keeps joined, the primary store first
- * @param outages for each store in which this host has a delta lease
- * @param problems the worst first
+ * @param outages one entry for each store in which this host has a delta lease
+ * @param problems the problems, the worst first
  */
 public record Report(
     ThisHost host,
@@ -50,8 +50,8 @@ public record Report(
   /**
    * A host of the cluster, as it describes itself.
    *
-   * @param hostId in the primary store
-   * @param version of Leasehold
+   * @param hostId its host id in the primary store
+   * @param version its version of Leasehold
    * @param fireTimeout the longest time, in seconds, that its watchdog takes to reset it
    * @param room the memory that it has for further guests, in MiB
    */
@@ -65,16 +65,16 @@ public record Report(
       long room) {}
 
   /**
-   * How this host stands with regard to an outage of the storage of one store
+   * Whether and how the guests of this host would survive an outage of the storage of one store
    * (docs/guide/outages.md).
    *
-   * @param store its path
+   * @param store the path of the store
    * @param obstacle why the guests would not outlive an outage, and what to do, in words for
    *     people; empty if they would
    * @param tolerance for how long after the last renewal the guests are kept at most
-   * @param failoverTime for how long after it they are kept without any promise
-   * @param witnesses the hosts whose promises this host needs
-   * @param announcedUntil the end of the announced outage that runs, if there is one
+   * @param failoverTime for how long after the last renewal they are kept without any promise
+   * @param witnesses the hosts that must promise this host to wait for it
+   * @param announcedUntil the end of the announced outage that is in progress, if there is one
    */
   public record Outage(
       String store,
@@ -234,7 +234,7 @@ public record Report(
       stores.add(store);
     }
 
-    /** Adds how this host stands with regard to an outage of one store. */
+    /** Adds the outlook for an outage of one store. */
     public void addOutage(Outage outage) {
       outages.add(outage);
     }

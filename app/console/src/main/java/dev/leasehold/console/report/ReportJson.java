@@ -21,7 +21,7 @@ import java.util.Optional;
  * keeps its severity and its sentence.
  */
 public final class ReportJson {
-  /** Rises only when a member is removed or changes its meaning. */
+  /** The version of the format. It rises only when a member is removed or changes its meaning. */
   private static final int VERSION = 1;
 
   private ReportJson() {}
@@ -174,7 +174,7 @@ public final class ReportJson {
         .put("cause", guest.cause());
   }
 
-  /** Returns nothing for a guest in a state that this version does not know. */
+  /** Parses a guest. Returns empty if the guest has a state that this version does not know. */
   private static Optional<Report.Guest> parseGuest(Json json) {
     return json.constant("state", Report.Guest.State.class)
         .map(
