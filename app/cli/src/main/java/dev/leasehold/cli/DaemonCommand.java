@@ -158,8 +158,8 @@ final class DaemonCommand implements Command {
     if (leases.sanlockSocket().isPresent()) {
       services.add(SanlockService::new);
     }
-    // Failover is opened before libvirt can ask for leases: libvirt must not autostart guests
-    // itself.
+    // Failover is started before libvirt can ask for leases, because libvirt must not autostart
+    // guests itself.
     List<FailoverService> restarts = new CopyOnWriteArrayList<>();
     AtomicReference<Optional<LibvirtService>> libvirt = new AtomicReference<>(Optional.empty());
     if (leases.virtlockdSocket().isPresent()) {

@@ -51,9 +51,10 @@ final class LeaseOptions {
   }
 
   /**
-   * The fire timeout of hosts that publish none, such as those with sanlock. They know nothing of
-   * the cluster's settings, or of a fast failover. Nor do they have a shorter timeout that this
-   * daemon keeps from the daemon before it.
+   * Returns the watchdog timeout in seconds that is assumed for hosts that publish none, such as
+   * those with sanlock's daemon. Such hosts know nothing of the cluster's settings or of fast
+   * failover, so the value comes from this host's own files. A shorter timeout that this daemon has
+   * kept from the previous daemon does not apply to them either.
    */
   private static int unpublishedFireTimeout(ConfigFiles files, DaemonOptions sanlockConf) {
     ConfigFiles own = files.withoutClusterSettings();

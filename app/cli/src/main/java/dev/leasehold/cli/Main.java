@@ -147,8 +147,8 @@ public final class Main {
   }
 
   /**
-   * Refuses arguments that the JVM could not decode: it puts U+FFFD in their place, and a lease for
-   * a path with such a character would be the lease of another disk.
+   * Refuses arguments that the JVM could not decode. The JVM replaces such bytes by U+FFFD, and the
+   * lease for a path with that character would be the lease of another disk.
    */
   private static void checkEncoding(List<String> args) throws UsageException {
     for (String arg : args) {

@@ -70,7 +70,7 @@ final class WarmUpCommand implements Command {
         new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
     Terminal silent = new Terminal(nowhere, nowhere, true);
     CompletableFuture<Void> daemon = start(() -> useDaemon(silent));
-    // The script cannot be executed, so the run returns instead of replacing this process.
+    // The script cannot be executed, so "leasehold run" returns instead of replacing this process.
     int _ = Main.run(List.of("run", "--disk", disk, "--", script()), silent);
     List<Disk> disks = List.of(new Disk(disk, DiskMode.EXCLUSIVE, Disk.fileAt(disk)));
     try (RunEntry _ = LocalRuns.HERE.enter(RunRecord.local("sleep", disks))) {
@@ -123,7 +123,7 @@ final class WarmUpCommand implements Command {
    */
   private static void look(Terminal silent, String... line) throws Failure {
     int code = Main.run(List.of(line), silent);
-    // NO is fine: "status" returns it, for example, if libvirt uses virtlockd.
+    // The exit code NO is acceptable: "status" returns it, for example, if libvirt uses virtlockd.
     if (code != ExitCode.OK.number() && code != ExitCode.NO.number()) {
       throw new Failure(
           ExitCode.INTERNAL, "warm-up: " + String.join(" ", line) + " ended with " + code);

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * The {@code leasehold} command: reads its arguments, calls the engine, prints the answer.
+ * The {@code leasehold} command, which reads its arguments, calls the engine, and prints the
+ * answer.
  *
- * <p>It decides nothing about leases.
+ * <p>This package decides nothing about leases.
  */
 @NullMarked
 package dev.leasehold.cli;

@@ -12,7 +12,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** {@code leasehold demo}. */
+/** {@code leasehold demo}: shows on one machine how leases protect a disk. */
 public final class DemoCommand implements Command {
 
   @Override

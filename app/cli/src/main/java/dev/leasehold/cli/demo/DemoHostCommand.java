@@ -132,7 +132,10 @@ public final class DemoHostCommand implements Command {
     return "has joined";
   }
 
-  /** The guest waits behind a gate until its disk has a lease, as libvirt's guests do. */
+  /**
+   * Starts the guest. Its process waits on standard input until its disk has a lease, as libvirt's
+   * guests wait for theirs.
+   */
   private static String start(
       LeaseManager manager, Path directory, AcquireOptions how, Terminal terminal)
       throws LeaseException, IOException, InterruptedException {

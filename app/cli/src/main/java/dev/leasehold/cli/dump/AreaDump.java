@@ -25,7 +25,10 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 
-/** Finds out what kind of area there is, and describes every record of it (docs/spec/ondisk.md). */
+/**
+ * Finds out what kind of lease area lies at an offset, and describes every record of it. The
+ * section numbers in this file refer to docs/spec/ondisk.md.
+ */
 record AreaDump(AreaReader reader, long offset) {
   private static final int SMALLEST = 512;
   private static final int SECTOR_4K = 4096;
@@ -109,7 +112,7 @@ record AreaDump(AreaReader reader, long offset) {
     }
   }
 
-  /** The fields that mean the same in every leader record (section 4). */
+  /** The fields that mean the same in every leader record (docs/spec/ondisk.md 4). */
   private static Json leader(Json into, LeaderRecord leader, Optional<String> fault) {
     return into.put("fault", fault)
         .put("magic", hex(leader.magic()))
@@ -127,7 +130,7 @@ record AreaDump(AreaReader reader, long offset) {
         .put("checksum_ok", leader.checksum() == leader.computeChecksum());
   }
 
-  // ---- a lockspace: the host leases that are or were in use (section 5) ----
+  // ---- a lockspace: the host leases that are or were in use (docs/spec/ondisk.md 5) ----
 
   private void lockspace(Json dump, Geometry geometry) throws Failure {
     MemorySegment area = area(geometry);
@@ -176,7 +179,7 @@ record AreaDump(AreaReader reader, long offset) {
     return host;
   }
 
-  // ---- a resource's lease (section 6, docs/internals/holder-note.md) ----
+  // ---- a resource's lease (docs/spec/ondisk.md 6, docs/internals/holder-note.md) ----
 
   private void lease(Json dump, Geometry geometry) throws Failure {
     MemorySegment area = area(geometry);
@@ -294,7 +297,7 @@ record AreaDump(AreaReader reader, long offset) {
     return Optional.of(used).filter(text -> !text.isEmpty());
   }
 
-  // ---- a resource index (section 7) ----
+  // ---- a resource index (docs/spec/ondisk.md 7) ----
 
   private void index(Json dump, Geometry geometry) throws Failure {
     MemorySegment area = area(geometry);

@@ -17,7 +17,7 @@ import dev.leasehold.console.json.TextWriter;
 import java.nio.file.Path;
 import java.time.Duration;
 
-/** {@code leasehold dump FILE}. */
+/** {@code leasehold dump FILE}: shows the records of a lease area as they are on the disk. */
 public final class DumpCommand implements Command {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 

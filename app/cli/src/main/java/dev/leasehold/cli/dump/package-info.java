@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * {@code leasehold dump}: every record of a lease area in full, also of one that fails its checks.
+ * {@code leasehold dump}: shows every record of a lease area in full, including records that fail
+ * their checks.
  */
 @NullMarked
 package dev.leasehold.cli.dump;

@@ -50,7 +50,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** {@code leasehold check}. */
+/** {@code leasehold check}: checks the setup of this host, and whether its guests can fail over. */
 public final class CheckCommand implements Command {
   static final Option ACCEPT =
       Option.repeated(
@@ -109,7 +109,8 @@ public final class CheckCommand implements Command {
             directory,
             place -> LocalHost.ask(leases.at(place)).storage() == DaemonInquiry.Answering.SOON);
     List<Finding> findings = endangered(leases, found);
-    // If the cluster sets the timeout, each host is waited for by the timeout that it publishes.
+    // If the cluster sets the timeout, a short one is safe, because the other hosts then wait for
+    // each host by the timeout that it publishes.
     if (!files.isSetByCluster(Key.WATCHDOG_FIRE_TIMEOUT)) {
       soon(WatchdogFire.of(files)).ifPresent(findings::add);
     }
@@ -137,7 +138,8 @@ public final class CheckCommand implements Command {
             .orElse(List.of());
     List<Finding> found = new ArrayList<>();
     for (Report.Outage outage : outages) {
-      // sanlock's format is a choice, which a site with hosts that run sanlock has to make.
+      // sanlock's format is no fault by itself, because a site with hosts that run sanlock has to
+      // keep it.
       boolean isFault =
           outage.hasLeaseholdFormat()
               ? outage.obstacle().isPresent() && config.outages().tolerance().isPositive()

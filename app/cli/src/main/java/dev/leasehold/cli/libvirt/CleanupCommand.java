@@ -26,7 +26,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** {@code leasehold cleanup}. */
+/** {@code leasehold cleanup}: removes the leases that no guest uses. */
 public final class CleanupCommand implements Command {
   private static final long USUAL_AGE = 600;
   private static final long OLDEST = 100L * 365 * 86_400;

@@ -37,8 +37,8 @@ import java.util.stream.Collectors;
 /** The cleanup of one store, with its progress on the terminal. */
 final class CleanupRun {
   /**
-   * The number of parallel claims through a daemon. sanlock's daemon has eight threads for
-   * acquisitions; ours has no such limit.
+   * The number of leases that are acquired in parallel through a daemon. sanlock's daemon has eight
+   * threads for acquisitions; ours has no such limit.
    */
   private static final int DAEMON_WIDTH = 16;
 

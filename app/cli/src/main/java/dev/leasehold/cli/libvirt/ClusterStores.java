@@ -17,7 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Finds the stores that a command line means. */
+/** Finds the lease stores that a command line refers to. */
 final class ClusterStores {
   private ClusterStores() {}
 

@@ -55,7 +55,7 @@ final class Configuration {
         .orElse(files.config().diskLeaseDir());
   }
 
-  /** This host without a host id, for checks before it has joined. */
+  /** Returns this host's environment without a host id, for checks before it has joined. */
   static Surroundings host() {
     return Surroundings.here(
         StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> 0);

@@ -44,7 +44,9 @@ final class DaemonClaim implements Claim {
     }
   }
 
-  /** Asks the daemon, which does not list a lease that is lost. */
+  /**
+   * Checks that the lease is still held, by asking the daemon, which does not list a lost lease.
+   */
   @Override
   public void ensureValid() throws LeaseException {
     try {

@@ -42,7 +42,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 
-/** {@code leasehold drain}. */
+/** {@code leasehold drain}: moves all guests off this host, for its maintenance. */
 public final class DrainCommand implements Command {
   private static final int SIGINT = 2;
 
@@ -178,7 +178,10 @@ public final class DrainCommand implements Command {
       return ExitCode.OK.number();
     }
 
-    /** Returns false in a cluster without HA, in which no guest comes to a host by itself. */
+    /**
+     * Records for the other hosts whether this host is drained. Returns false and records nothing
+     * in a cluster without HA, in which no guest comes to a host by itself.
+     */
     private boolean mark(boolean isDrained) throws IOException {
       if (store.isPresent()) {
         store.get().change(machine.id(), policy -> policy.withDrained(isDrained));
@@ -191,7 +194,8 @@ public final class DrainCommand implements Command {
         terminal.say(
             "stopping: a migration is aborted, and a cold move is completed first\n"
                 + "A second Ctrl-C ends this command at once, which may leave a guest shut off.");
-      } else if (number == SIGINT) { // A closed terminal may send SIGHUP twice.
+        // Only a second SIGINT ends the command, because a closed terminal may send SIGHUP twice.
+      } else if (number == SIGINT) {
         Runtime.getRuntime().halt(ExitCode.SIGNALLED + number);
       }
     }

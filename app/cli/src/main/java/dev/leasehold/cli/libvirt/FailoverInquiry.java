@@ -44,7 +44,8 @@ final class FailoverInquiry {
   private FailoverInquiry() {}
 
   /**
-   * Reads the records, offers and policies. Blocks on storage.
+   * Reads the guest records, the offers (each host's published capacity) and the policies. Blocks
+   * on storage.
    *
    * @param daemon the report of this host's daemon, which has joined
    */
@@ -59,7 +60,10 @@ final class FailoverInquiry {
         HostPorts.clock().wallTime());
   }
 
-  /** A generation that the daemon has not seen yet has only just joined. */
+  /**
+   * Whether a host is alive according to the daemon's report. A generation that the daemon has not
+   * seen yet has only just joined, and counts as alive.
+   */
   private static boolean isAlive(Member host, DaemonReport daemon, LeaseholdConfig config) {
     Member me = daemon.here().orElseThrow().member();
     if (host.hostId() == me.hostId()) {
@@ -74,8 +78,8 @@ final class FailoverInquiry {
   }
 
   /**
-   * Says what this host lacks for high availability; nothing unless other hosts of the cluster have
-   * it. Blocks on storage.
+   * Returns what this host lacks for high availability. The list is empty unless other hosts of the
+   * cluster have HA. Blocks on storage.
    */
   static List<Finding> missingHere(LeaseDirectory leases, LeaseholdConfig config) {
     List<Finding> missing = new ArrayList<>();

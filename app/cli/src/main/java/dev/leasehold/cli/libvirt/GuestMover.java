@@ -23,9 +23,9 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Moves one running guest to another host with {@code virsh}. The guest is defined there if it is
- * defined here, and takes its autostart mark along. Its definition here stays, because libvirt
+ * defined here, and takes its autostart setting along. Its definition here stays, because libvirt
  * would delete the metadata of its snapshots and checkpoints with it. Each method returns why the
- * guest has not moved, and is empty if it has. An object is used once.
+ * guest has not moved, and is empty if it has. An instance is used for one move.
  */
 final class GuestMover {
   private static final Duration POLL = Duration.ofMillis(500);
@@ -115,7 +115,7 @@ final class GuestMover {
     }
   }
 
-  /** Shuts the guest down, and starts it on a host by its definition. */
+  /** Shuts the guest down, and starts it from its definition on another host. */
   Optional<String> restartOn(String host) throws IOException {
     String there = config.maintenance().uriOf(host);
     Path xml = Files.createTempFile("leasehold-guest", ".xml");
@@ -171,7 +171,10 @@ final class GuestMover {
     }
   }
 
-  /** Changes the record once the daemon has written its last one, and returns whether it has. */
+  /**
+   * Marks the guest's record as drained, so that another host starts the guest. Returns false and
+   * changes nothing while the daemon has not yet recorded the guest's shutdown.
+   */
   private boolean offer(GuestStore records, Optional<GuestRecord.Run> run) throws IOException {
     Optional<GuestStore.Kept> last =
         records
@@ -228,7 +231,7 @@ final class GuestMover {
     }
   }
 
-  /** Starts the guest here again, and says how that has ended. */
+  /** Starts the guest here again, and returns a clause that says whether that has worked. */
   private String takeBack(Path xml) throws IOException {
     return start(here, xml)
         .map(failure -> "it cannot be started here either, and may be DOWN: " + failure)
@@ -237,7 +240,8 @@ final class GuestMover {
 
   /**
    * Whether the definition here is older than the running guest. That happens when a guest has
-   * migrated here without its definition, onto one that was left from an earlier visit.
+   * migrated here without its definition, and this host still has a definition from an earlier
+   * stay.
    */
   private boolean hasOlderDefinition() throws IOException {
     List<String> below = process().map(GuestFiles::below).orElse(List.of());
@@ -254,7 +258,10 @@ final class GuestMover {
         .isPresent();
   }
 
-  /** The newest definition of the guest: the persistent one, unless the running one is newer. */
+  /**
+   * The newest definition of the guest: its persistent definition, unless the running guest is
+   * newer.
+   */
   private String definition() throws IOException {
     String which = isPersistent && !hasOlderDefinition() ? "--inactive" : "--migratable";
     return VirshRun.outputOf(here, "dumpxml", "--security-info", which, uuid.toString())

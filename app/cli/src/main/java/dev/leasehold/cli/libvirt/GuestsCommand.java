@@ -47,7 +47,9 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** {@code leasehold guests}. */
+/**
+ * {@code leasehold guests}: shows the guests of the cluster, and pauses or cancels their failover.
+ */
 public final class GuestsCommand implements Command {
   private static final String MISSING = "GUEST is missing: give the name or the UUID of a guest";
   private static final long LONGEST_PAUSE = 366L * 86_400;
@@ -121,8 +123,8 @@ public final class GuestsCommand implements Command {
   }
 
   /**
-   * A guest's {@code <lease>} element. Our daemon uses its key; the path is for libvirt's sanlock
-   * plugin.
+   * A guest's {@code <lease>} element. Our daemon uses only the element's key; the path is for
+   * libvirt's sanlock plugin.
    */
   private static String lease(Optional<String> name, LeaseholdConfig config) throws Failure {
     String guest = name.orElseThrow(() -> new UsageException(MISSING));
@@ -167,7 +169,7 @@ public final class GuestsCommand implements Command {
               ? one(name, guests).uuid().toString()
               : ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards())
                   .id(),
-          // The epoch is in the past by the clock of every host.
+          // A pause is ended with the epoch, which is in the past by the clock of every host.
           policy -> policy.withPause(until.equals(now) ? Instant.EPOCH : until));
       String whose =
           name.map(it -> "of guest " + Printable.line(it)).orElse("from and on this host");
@@ -303,8 +305,8 @@ public final class GuestsCommand implements Command {
 
   /**
    * Returns the daemon's rows, by the names of their guests and hosts. The daemon reads the records
-   * only every few seconds, so it still has a guest that was just started on its former host, or
-   * not at all. It is then asked again, for a limited time.
+   * only every few seconds, so it may list a guest that has just been started under its former
+   * host, or not at all. The daemon is then asked again, for a limited time.
    *
    * @param expected the names of guest and host in the records that this command has read
    */
@@ -329,7 +331,10 @@ public final class GuestsCommand implements Command {
     return List.of(record.guest().name(), record.run().host());
   }
 
-  /** The row of a guest that the daemon has not seen yet. A record alone proves only an end. */
+  /**
+   * The row of a guest that the daemon has not seen yet. A record alone can prove that the guest
+   * has stopped, but not that it runs.
+   */
   private static Guest unreported(GuestRecord record) {
     return new Guest(
         record.guest().name(),

@@ -27,7 +27,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 
-/** {@code leasehold ha}. */
+/** {@code leasehold ha}: enables or disables high availability, for one guest or for all. */
 public final class HaCommand implements Command {
   private static final String GROUP = "[A-Za-z0-9._-]{1,64}";
   private static final String NO_GROUP = "none";

@@ -143,8 +143,9 @@ public final class KeyCommand implements Command {
   }
 
   /**
-   * The offers to show. A reinstalled host leaves the offer of its former installation behind,
-   * which is left out once it is no longer fresh.
+   * Returns the offers (the hosts' published records) that are to be shown. A reinstalled host
+   * leaves the offer of its former installation behind, which is left out once it is no longer
+   * fresh.
    */
   private static List<Offer> current(List<Offer> offers, Instant now) {
     return offers.stream()
@@ -209,7 +210,10 @@ public final class KeyCommand implements Command {
     }
   }
 
-  /** Removes the records instead of resealing them, because the thief may have forged some. */
+  /**
+   * Replaces a stolen key. The guest records are removed instead of resealed, because the thief may
+   * have forged some.
+   */
   private static void replaceStolen(GuestStore store, Terminal terminal)
       throws Failure, IOException {
     ClusterKey key = ClusterKey.generate();
@@ -220,7 +224,7 @@ public final class KeyCommand implements Command {
             .formatted(inWords(key.ids()), PUSH));
   }
 
-  /** Makes a key the key of this host. */
+  /** Installs a key as this host's cluster key. */
   static void write(ClusterKey key) throws Failure {
     write(key, ClusterKey.FILE);
   }

@@ -24,7 +24,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 
-/** {@code leasehold maintenance}. */
+/** {@code leasehold maintenance}: announces a storage outage, so that it stops no guest. */
 public final class MaintenanceCommand implements Command {
   @Override
   public CommandSpec spec() {
@@ -88,7 +88,7 @@ public final class MaintenanceCommand implements Command {
     }
   }
 
-  /** Returns whether every live host has confirmed. */
+  /** Announces an outage of one store, and returns whether every live host has confirmed it. */
   private static boolean announce(LeaseStore store, AnnouncedOutage outage, Terminal terminal)
       throws Failure {
     String path = Printable.line(store.path());

@@ -40,7 +40,7 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** {@code leasehold settings}. */
+/** {@code leasehold settings}: shows or changes the settings that all hosts share. */
 public final class SettingsCommand implements Command {
   /** The value which says that the cluster does not set a key. */
   private static final String UNSET = "unset";
@@ -120,7 +120,7 @@ public final class SettingsCommand implements Command {
     T in(LeaseStore primary, LockspaceSnapshot lockspace) throws Failure, IOException;
   }
 
-  /** Does some work in the primary store, and words its faults. */
+  /** Does some work in the primary store, and converts its errors into messages for the user. */
   private static <T> T inCluster(LeaseholdConfig config, Work<T> work) throws Failure {
     LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
     try {

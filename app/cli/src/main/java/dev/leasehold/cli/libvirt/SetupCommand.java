@@ -58,8 +58,8 @@ import java.util.Set;
 import java.util.UUID;
 
 /**
- * {@code leasehold setup}: everything that a host with libvirt needs so that each guest has a lease
- * for each disk. It changes what {@code leasehold check} would complain of, and nothing else.
+ * {@code leasehold setup}: configures a host with libvirt so that each guest has a lease for each
+ * disk. It changes what {@code leasehold check} would complain of, and nothing else.
  */
 public final class SetupCommand implements Command {
   private static final ConfLine DIRECTORY = new ConfLine(ConfigFiles.LEASEHOLD, "disk_lease_dir");
@@ -129,7 +129,7 @@ public final class SetupCommand implements Command {
           "give either the directory that all hosts share, or --remove: " + spec().usage());
     }
     requireHost();
-    // Not used by --remove, which has no operand.
+    // With --remove there is no operand, and this path is not used.
     Path directory = Path.of(String.join("", arguments.operands())).toAbsolutePath().normalize();
     LeaseDirectory leases = new LeaseDirectory(directory.toString(), LeaseDirectory.Origin.NAMED);
     List<Step> steps;
@@ -350,7 +350,10 @@ public final class SetupCommand implements Command {
     return names;
   }
 
-  /** The first host of a cluster creates its key. The others are told how to get it. */
+  /**
+   * Returns the step that creates the cluster key, if this is the first host of the cluster. On any
+   * other host without the key, it prints how to get the key.
+   */
   private static Optional<Step> keyStep(List<String> hosts, Terminal terminal) {
     if (ClusterKey.exists(ClusterKey.FILE)) {
       return Optional.empty();
@@ -364,7 +367,10 @@ public final class SetupCommand implements Command {
     return Optional.empty();
   }
 
-  /** Offers Leasehold's format, and converts the store to it if that is asked for. */
+  /**
+   * Returns the step that converts the store to Leasehold's format, if that is asked for. Otherwise
+   * it prints a note about the format.
+   */
   private static Optional<Step> formatStep(
       LeaseDirectory leases, LeaseholdConfig config, boolean isAsked, Terminal terminal) {
     String port = "UDP port " + config.outages().listen().orElse("(none: witness_listen is empty)");
@@ -408,7 +414,8 @@ public final class SetupCommand implements Command {
   private static void takeSettings(LeaseDirectory primary) throws Failure {
     try {
       Records records = primary.store().records();
-      if (records.read(ClusterSettings.RECORD).isPresent()) { // else the daemon restores them
+      // if the store lacks them, the daemon restores them
+      if (records.read(ClusterSettings.RECORD).isPresent()) {
         ClusterSettings.read(records)
             .remember(HostPorts.system().memory(ClusterSettings.MEMORY), primary.path());
       }
@@ -450,7 +457,8 @@ public final class SetupCommand implements Command {
                 must("systemctl", "restart", SERVICE);
               }));
     }
-    // Only after the restart: from here on the daemon gives running guests leases in its directory.
+    // This comes only after the daemon's restart, because from here on the daemon gives running
+    // guests leases in its directory.
     if (!asked) {
       steps.add(
           new Step("libvirt asks for leases (" + MANAGER.file() + ")", () -> MANAGER.set(LOCKD)));
@@ -473,7 +481,7 @@ public final class SetupCommand implements Command {
 
   /**
    * Fails if guests or other holders run here. The daemon would not stop while leases are held, and
-   * guests would run on unprotected.
+   * guests would keep running unprotected.
    */
   private static void requireNobody(LeaseDirectory directory) throws Failure {
     HolderNames holders = LocalHost.ask(directory).everybody();

@@ -47,9 +47,9 @@ final class StoreClaims implements AutoCloseable {
   private long hostId;
 
   /**
-   * Asks the daemon, and joins nothing yet.
+   * Queries the daemon, but does not join the store yet.
    *
-   * @param ioTimeout in seconds, used if the command joins the store itself
+   * @param ioTimeout the io timeout in seconds, used if the command joins the store itself
    */
   StoreClaims(ConfigFiles files, LeaseDirectory directory, int ioTimeout, Terminal terminal) {
     this.files = files;
@@ -92,7 +92,8 @@ final class StoreClaims implements AutoCloseable {
   }
 
   /**
-   * Joins the store, with the configured host id if there is one: a free id may be another host's.
+   * Joins the store. It uses the configured host id if there is one, because an id that is free now
+   * may be configured on another host.
    */
   private LeaseManager join() throws LeaseException, Failure {
     terminal.progress(

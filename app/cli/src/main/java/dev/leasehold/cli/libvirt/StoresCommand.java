@@ -29,7 +29,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 
-/** {@code leasehold stores}. */
+/** {@code leasehold stores}: lists, adds, removes and converts the lease stores of the cluster. */
 public final class StoresCommand implements Command {
   /** The number of operands of each action, including the action itself. */
   private static final Map<String, Integer> OPERANDS = Map.of("", 0, "add", 2, "remove", 2);

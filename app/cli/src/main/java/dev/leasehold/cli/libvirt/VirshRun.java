@@ -16,7 +16,7 @@ import java.util.stream.Collectors;
 
 /**
  * One process of {@code virsh}. It has a session of its own, because a Ctrl-C that reached it and
- * its ssh would cut a migration off at any point. So ssh cannot ask for a password.
+ * its ssh would cut a migration off at any point. As a consequence, ssh cannot ask for a password.
  */
 final class VirshRun implements AutoCloseable {
   private static final Pattern PROGRESS = Pattern.compile("Migration: \\[ *([0-9]+)[0-9.]* %]");
@@ -45,7 +45,7 @@ final class VirshRun implements AutoCloseable {
     }
   }
 
-  /** Runs virsh to its end, and returns what it has said if it failed. */
+  /** Runs virsh to its end, and returns its error messages if it has failed. */
   static Optional<String> failureOf(String uri, String... arguments) throws IOException {
     try (VirshRun virsh = start(uri, List.of(arguments))) {
       return virsh.failure();

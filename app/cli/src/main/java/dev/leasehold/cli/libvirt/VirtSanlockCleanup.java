@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * {@code virt-sanlock-cleanup}, for scripts that know libvirt's: its one option, its output
+ * {@code virt-sanlock-cleanup}, with the option and the output of libvirt's script of that name
  * (docs/spec/libvirt-sanlock.md 7). {@code PASS} here means that the file is gone.
  */
 public final class VirtSanlockCleanup {
@@ -26,7 +26,7 @@ public final class VirtSanlockCleanup {
   /**
    * Runs the command.
    *
-   * @param args only {@code -q} counts, as with the original
+   * @param args only {@code -q} counts, as with libvirt's script
    * @return 0, or 1 if something failed; a lease that is in use is not a failure
    */
   public static int run(List<String> args, Terminal terminal) throws Failure {
@@ -39,7 +39,8 @@ public final class VirtSanlockCleanup {
         new CleanupRun(files, config.primary(), CleanupOptions.ALL, config.ioTimeout(), terminal)
             .run(config.diskLeaseDir());
     if (!args.contains("-q")) {
-      // Leftovers of interrupted creations are not listed: the original sees only leases.
+      // Leftovers of interrupted creations are not listed, because libvirt's script sees only
+      // leases.
       report.items().stream()
           .filter(item -> LeaseName.is(item.name()))
           .forEach(item -> terminal.print(line(config, item)));

@@ -18,7 +18,10 @@ import java.util.Optional;
 public final class WritableGuests {
   private WritableGuests() {}
 
-  /** Returns the store. On a lease device, a new record needs this host's daemon. */
+  /**
+   * Returns the guest records of the configured primary store. On a lease device, a new record
+   * needs this host's daemon.
+   */
   public static GuestStore of(LeaseholdConfig config) {
     return GuestStore.of(
         HostPorts.system(), StateDirectory.path(), config.diskLeaseDir(), () -> claim(config));

@@ -8,10 +8,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Estimates how fast another host's clock runs, from its stamps as they are seen here. A stamp may
- * arrive late when that host or the storage is busy, but never before it was made. So among stamps
- * that were seen at about the same time, the one with the latest time is the most accurate.
- * Thread-safe.
+ * Estimates how fast another host's clock runs, from the timestamps that it writes, as they are
+ * read here. A stamp may arrive late when that host or the storage is busy, but never before it was
+ * made. So among stamps that were seen at about the same time, the one with the latest time is the
+ * most accurate. Thread-safe.
  */
 final class ClockRate {
   /** The shortest observation from which a rate is computed. */
@@ -27,7 +27,7 @@ final class ClockRate {
    * A stamp that was seen.
    *
    * @param at when it was seen, in nanoseconds of our clock
-   * @param ahead by how many nanoseconds the stamp was ahead of that
+   * @param ahead by how many nanoseconds the stamp was ahead of {@code at}
    */
   private record Sighting(long at, long ahead) {}
 
@@ -45,7 +45,7 @@ final class ClockRate {
    * Adds a stamp, in the order in which they are seen.
    *
    * @param stamp nanoseconds of the other host's clock when it was made
-   * @param at nanoseconds of ours once it was read
+   * @param at nanoseconds of this host's clock when it was read
    */
   synchronized void seen(long stamp, long at) {
     Sighting now = new Sighting(at, stamp - at);

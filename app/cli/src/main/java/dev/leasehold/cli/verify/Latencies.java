@@ -30,7 +30,10 @@ final class Latencies {
     return slowest;
   }
 
-  /** A bound that this share of the transfers stayed below, in nanoseconds. */
+  /**
+   * Returns a duration in nanoseconds that the given share (0 to 1) of the transfers did not
+   * exceed.
+   */
   synchronized long quantileNanos(double share) {
     long left = (long) Math.ceil(total * share);
     for (Map.Entry<Integer, Long> some : counts.entrySet()) {

@@ -26,11 +26,11 @@ import java.util.Locale;
 import java.util.UUID;
 
 /**
- * The directory in which the hosts meet, below the one that is checked.
+ * The directory that the hosts of a verification share, below the directory that is checked.
  *
  * <p>Whoever can write the checked directory can move any directory to this name, and can put links
  * into it. So each file of a verification has a name that nothing else has, only such names are
- * removed, and no sector is written before the open file is known to be one of these.
+ * removed, and no sector is written before the open file is known to be such a file.
  */
 final class MeetingDirectory {
   static final int PLACES = 64;
@@ -50,7 +50,7 @@ final class MeetingDirectory {
 
   /** The files whose sectors are written directly. */
   enum SectorFile {
-    /** Each host has a sector here that it writes again and again. */
+    /** The file in which each host has one heartbeat sector, which it writes again and again. */
     BOARD((long) PLACES * LARGEST_SECTOR),
     /** The {@link SectionLog}. */
     JOURNAL(2L * SECTIONS * LARGEST_SECTOR);
@@ -112,7 +112,7 @@ final class MeetingDirectory {
     return directory.path().resolve(name).toString();
   }
 
-  /** Creates the common files; those that another host has created stay. */
+  /** Creates the files that all hosts use. A file that another host has created already is kept. */
   void make(LeaseManager manager) throws Failure, LeaseException {
     for (SectorFile file : SectorFile.values()) {
       publish(pathOf(file.fileName()), file.size);
@@ -126,7 +126,7 @@ final class MeetingDirectory {
     switch (HostPorts.storage().publish(file, NewFile.zeros(size), StampFile.TIMEOUT)) {
       case Publication.Created created -> created.store().close();
       case Publication.NameTaken _ -> {
-        // Another host was first.
+        // Another host has created the file first.
       }
       case Publication.Failed failed -> throw Faults.of(failed.error());
       case Publication.Unknown _ ->
@@ -134,7 +134,10 @@ final class MeetingDirectory {
     }
   }
 
-  /** Opens a file, if its path has led to the regular file of that size in this directory. */
+  /**
+   * Opens a sector file, and fails unless its path has led to a regular file of the expected size
+   * in this directory.
+   */
   synchronized StampFile open(SectorFile file, Results results) throws Unsound {
     String path = pathOf(file.fileName());
     StampFile opened = StampFile.open(path, results);
@@ -179,7 +182,8 @@ final class MeetingDirectory {
         directory.remove(name);
       }
     } catch (IOException e) {
-      if (checked.find(NAME).isPresent()) { // else another host was faster
+      // if the directory is gone, another host has removed it first
+      if (checked.find(NAME).isPresent()) {
         throw e;
       }
     }
@@ -190,7 +194,7 @@ final class MeetingDirectory {
         LockspaceAreaReader.open(lockspace(), LOCKSPACE, HostPorts.storage())) {
       return reader.read().used().stream().anyMatch(Slot::isHeld);
     } catch (Failure e) {
-      return false; // it was not made, or is gone
+      return false; // the lockspace was not created, or is gone
     }
   }
 }

@@ -93,7 +93,7 @@ final class Participant implements AutoCloseable {
     return sections;
   }
 
-  /** All sections, read again at the end. */
+  /** The log of all critical sections, as it was read once more at the end; empty before that. */
   Optional<SectionLog> proof() {
     return proof;
   }
@@ -131,9 +131,9 @@ final class Participant implements AutoCloseable {
   }
 
   /**
-   * Takes note of what all sectors held at one moment.
+   * Checks and records the stamps that one read has found in all sectors.
    *
-   * @param at nanoseconds of our clock once they were read
+   * @param at the time after that read, in nanoseconds of this host's clock
    */
   private void saw(Stamp[] sectors, long at) throws Unsound {
     for (Stamp stamp : sectors) {
@@ -161,9 +161,9 @@ final class Participant implements AutoCloseable {
   }
 
   /**
-   * Compares the clocks of the other hosts with ours.
+   * Compares the clocks of the other hosts with this host's clock.
    *
-   * @param ours host ids of this process
+   * @param ours the host ids of this process
    */
   void judgeClocks(Set<Long> ours) {
     List<String> rates = new ArrayList<>();
@@ -192,7 +192,10 @@ final class Participant implements AutoCloseable {
     }
   }
 
-  /** Takes the lease as often as it can; then reads what all have written under it once more. */
+  /**
+   * Acquires the lease as often as possible. At the end it reads once more what all hosts have
+   * written under the lease.
+   */
   private void contend() throws Unsound, InterruptedException {
     try (StampFile file = session.open(MeetingDirectory.SectorFile.JOURNAL, results);
         LeaseSession holder = manager.session(HolderLabel.command("verify-storage"))) {
@@ -238,7 +241,7 @@ final class Participant implements AutoCloseable {
       boolean harmless =
           switch (e.code()) {
             case ACQUIRE_OWNED_RETRY, AIO_TIMEOUT -> true;
-            // An I/O of the ballot: harmless if it was too late, but not if it failed.
+            // An I/O of the ballot is harmless if it was too late, but not if it failed.
             case DBLOCK_READ, DBLOCK_WRITE -> System.nanoTime() - begin >= ioTimeout.toNanos();
             default -> Faults.exitCode(e.code()) == ExitCode.LEASE_BUSY;
           };

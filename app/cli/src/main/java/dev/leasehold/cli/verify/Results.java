@@ -40,7 +40,7 @@ final class Results {
    */
   record Result(Check check, Outcome outcome, String detail) {}
 
-  /** Notes the outcome of a check; a failure stays. */
+  /** Notes the outcome of a check. A failure is never replaced by a later outcome. */
   synchronized void add(Check check, Outcome outcome, String detail) {
     Result before = results.get(check);
     if (before == null || before.outcome() != Outcome.FAILED) {

@@ -12,7 +12,7 @@ import java.util.Set;
  * Not thread-safe.
  */
 final class SectionLog {
-  /** Sectors in one read. */
+  /** The number of sectors in one read. */
   private static final int CHUNK = 64;
 
   private static final int MOST_PAUSE_MILLIS = 4;

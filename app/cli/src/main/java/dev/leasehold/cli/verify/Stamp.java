@@ -8,7 +8,7 @@ import java.util.Arrays;
 
 /**
  * What a participant writes into one sector. Every word of the sector depends on the others, so
- * that a sector of which only a part arrived can be told.
+ * that a torn write is detected.
  *
  * @param kind ALIVE, BEGIN or END
  * @param number a rising sequence number

@@ -10,7 +10,9 @@ import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
 import java.time.Duration;
 
-/** Sectors of one file, direct and synchronous, with every transfer timed. */
+/**
+ * Reads and writes the sectors of one file with direct, synchronous I/O, and times every transfer.
+ */
 record StampFile(BlockStore store, Results results) implements AutoCloseable {
   static final Duration TIMEOUT = Duration.ofSeconds(30);
 

@@ -12,7 +12,7 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.json.JsonWriter;
 import java.nio.file.Path;
 
-/** {@code leasehold verify-storage DIR}. */
+/** {@code leasehold verify-storage DIR}: tests whether a storage is safe for leases. */
 public final class VerifyStorageCommand implements Command {
 
   @Override

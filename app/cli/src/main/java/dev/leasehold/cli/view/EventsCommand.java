@@ -31,7 +31,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** {@code leasehold events}: what has happened to this host's leases, also if no daemon runs. */
+/** {@code leasehold events}: shows the event log of this host, even if no daemon runs. */
 public final class EventsCommand implements Command {
   private static final String SINCE = "since";
   private static final long LONGEST_AGO = 100L * 365 * 86_400;

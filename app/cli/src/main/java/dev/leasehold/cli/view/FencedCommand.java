@@ -45,7 +45,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/** {@code leasehold fenced HOST}. */
+/** {@code leasehold fenced HOST}: confirms that a host is powered off, and frees its leases. */
 public final class FencedCommand implements Command {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
@@ -94,7 +94,7 @@ public final class FencedCommand implements Command {
     return ExitCode.OK.number();
   }
 
-  /** Frees the leases of the named host in all these stores, once it is confirmed as off. */
+  /** Frees the leases of the named host in all these stores, once it is confirmed as fenced. */
   static void fence(List<View> views, String wanted, boolean yes, Terminal terminal)
       throws Failure {
     // The host may have left the primary store, or be marked as fenced there, so a name is looked
@@ -133,7 +133,7 @@ public final class FencedCommand implements Command {
     }
   }
 
-  /** Leaves out the records of joins that have not ended, which {@link FencedHost} refuses. */
+  /** Leaves out the records of unfinished joins, which {@link FencedHost} refuses. */
   private static List<SeenHost> withoutClaims(View view, List<SeenHost> hosts, Terminal terminal)
       throws Failure {
     List<SeenHost> joined = new ArrayList<>();
@@ -164,12 +164,13 @@ public final class FencedCommand implements Command {
     place.observe(isSame);
     List<SeenHost> found = place.hosts().stream().filter(isSame).toList();
     requireSilent(place, found);
-    return found.size() == 1 ? found : List.of(); // with two matches it is unclear which one is off
+    // with two matches it is unclear which host is powered off
+    return found.size() == 1 ? found : List.of();
   }
 
   /**
-   * Finds the records of the named host: its daemon's, and one for each run. Fails if several
-   * daemons match, which can happen because names may be truncated or not unique.
+   * Finds the records of the named host: its daemon's, and one for each {@code leasehold run}.
+   * Fails if several daemons match, which can happen because names may be truncated or not unique.
    */
   private static List<SeenHost> named(View view, String wanted) throws Failure {
     List<SeenHost> found =
@@ -252,7 +253,8 @@ public final class FencedCommand implements Command {
   }
 
   /**
-   * Fails if a host holds a promise of ours: it asked for that, so it is alive but cannot renew.
+   * Fails if this host has promised to wait for one of these hosts. That host has asked for the
+   * promise, so it is alive, but cannot renew.
    */
   private static void requireNoPromise(Map<View, List<SeenHost>> all) throws Failure {
     for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {

@@ -28,7 +28,8 @@ public final class GuestTable {
   }
 
   /**
-   * Returns the part of {@code status}, which is empty on a host that keeps no records of guests.
+   * Returns the table for {@code status}, or an empty string on a host that keeps no records of
+   * guests.
    *
    * @param all whether stopped guests are listed, and not only counted
    */

@@ -21,8 +21,7 @@ import java.util.Optional;
  * A holder together with its host, at one moment.
  *
  * @param host its host's record; empty if there is none
- * @param hasEnded whether it was a process of this host that has ended without giving the lease
- *     back
+ * @param hasEnded whether it was a process of this host that has ended without releasing the lease
  * @param now the wall clock
  */
 record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Instant now) {
@@ -45,7 +44,8 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   private boolean isGone(SeenHost seen) {
     return switch (seen.state()) {
       case LEFT -> true;
-      // A damaged record proves nothing, so nobody may take the lease (8, item 24).
+      // A damaged record proves nothing, so nobody may take the lease (docs/spec/algorithms.md 8,
+      // item 24).
       case DAMAGED -> false;
       case ALIVE, SILENT, DEAD, UNKNOWN ->
           Long.compareUnsigned(seen.generation(), holder.generation()) > 0;
@@ -67,8 +67,8 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   }
 
   /**
-   * Estimates the acquisition from the owner's clock, which its last renewal shows. The error is
-   * that of the renewal's age.
+   * Estimates the time of the acquisition from the owner's clock, which its last renewal shows. The
+   * estimate is as exact as the age of that renewal.
    */
   private Optional<Instant> reckoned(SeenHost seen) {
     if (holder.acquired() == 0 // the time is not known
@@ -142,7 +142,8 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   }
 
   /**
-   * Like {@link #use(String)}, followed by the state of the holder's host unless it is a local run.
+   * Like {@link #use(String)}, followed by the state of the holder's host unless the holder is a
+   * {@code leasehold run} without a lease directory.
    */
   String use(String subject, View view) {
     String ofHost = host.map(seen -> ofHost(seen, view)).orElse("its host id was never used");

@@ -45,7 +45,7 @@ final class HostVerdict {
 
   /**
    * The verdict from what is known without reading the storage. Users who may not query the daemon
-   * get a verdict on their own runs only.
+   * get a verdict on their own {@code leasehold run} processes only.
    */
   static StatusVerdict of(LocalHost host) {
     boolean ofRuns =
@@ -121,7 +121,10 @@ final class HostVerdict {
         .orElse(verdict);
   }
 
-  /** Adds to a verdict what the directory says about local runs and other hosts. */
+  /**
+   * Adds to a verdict what the directory says about this host's {@code leasehold run} processes and
+   * about other hosts.
+   */
   static StatusVerdict with(StatusVerdict verdict, View view) {
     StatusVerdict own = verdict.equals(WITHOUT_DAEMON) ? ofRuns(view) : verdict;
     return own.isAlarming() ? own : own.amid(guestsDown(view));
@@ -146,7 +149,8 @@ final class HostVerdict {
         && view.hosts().stream().noneMatch(SeenHost::isSilent)) {
       return List.of(); // this saves reading every lease
     }
-    Map<Long, HolderNames> guests = new HashMap<>(); // by the id of the host that keeps their disks
+    // by the id of the host that holds their leases
+    Map<Long, HolderNames> guests = new HashMap<>();
     Map<String, Long> taken = new HashMap<>(); // when each guest last got a lease, in epoch seconds
     Map<UUID, HolderNote> latest = new HashMap<>(); // the note of each guest's newest lease
     List<LeaseLine> leases = view.leases(true);
@@ -232,7 +236,7 @@ final class HostVerdict {
             .claiming(StatusVerdict.Claim.PROTECTED);
   }
 
-  /** Whether the run's supervisor or its command is alive. */
+  /** Whether the supervisor or the command of a {@code leasehold run} is alive. */
   private static boolean lives(RunRecord run) {
     return LocalHost.lives(run.supervisor()) || run.command().filter(LocalHost::lives).isPresent();
   }

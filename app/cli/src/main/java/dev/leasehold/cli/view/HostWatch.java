@@ -17,9 +17,9 @@ import java.util.Optional;
 
 /**
  * Follows the hosts of a lockspace by polling: a live host changes its record a little more than
- * every 2N seconds (docs/spec/algorithms.md 2.3). One poll is enough for the runs and the daemon of
- * this machine, whose timestamps are of this machine's clock, and for hosts that the daemon has
- * watched. Not thread-safe.
+ * every two io timeouts (docs/spec/algorithms.md 2.3). One poll is enough for the {@code leasehold
+ * run} processes and the daemon of this machine, whose timestamps are of this machine's clock, and
+ * for hosts that the daemon has watched. Not thread-safe.
  */
 final class HostWatch {
   private final Clock clock;
@@ -53,8 +53,8 @@ final class HostWatch {
   }
 
   /**
-   * The extra time that a host gets for an outage. Only the daemon knows whether it is a witness of
-   * the host, and what it has promised.
+   * The extra time that a host gets for an outage. Only the daemon knows whether this host has
+   * promised to wait for that host, and for how long.
    */
   private static Duration respite(Slot slot, boolean isOwn, Optional<DaemonReport> daemon) {
     return daemon

@@ -20,7 +20,7 @@ import dev.leasehold.run.local.RunRecord;
 import java.util.List;
 import java.util.Optional;
 
-/** {@code leasehold hosts}. */
+/** {@code leasehold hosts}: shows which hosts are alive. */
 public final class HostsCommand implements Command {
 
   @Override

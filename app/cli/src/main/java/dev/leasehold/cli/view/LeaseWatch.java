@@ -22,8 +22,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Follows the leases of a directory, a limited number of files at each look, so that a directory
- * with a thousand of them on shared storage is not read whole again and again. Not thread-safe.
+ * Follows the leases of a directory. Each poll reads a limited number of files, so that a directory
+ * with a thousand leases on shared storage is not read whole again and again. Not thread-safe.
  */
 final class LeaseWatch {
   private final int filesPerLook;
@@ -35,7 +35,9 @@ final class LeaseWatch {
   private int total;
   private boolean knowsAll;
 
-  /** A lease as it was read last, and the holds that it had then. */
+  /**
+   * A lease as it was read last, and its holders at that time, each as {@link #hold} identifies it.
+   */
   private record Known(LeaseLine line, List<String> holds) {}
 
   /**
@@ -53,7 +55,7 @@ final class LeaseWatch {
    * @param files the names of all files in the directory
    * @param read reads a lease
    * @param holdings pairs a holder with the current state of its host
-   * @return the changes; leases that are read for the first time after the start do not count
+   * @return the changes; the holders that the first pass over all leases finds do not count
    */
   List<Change> look(
       List<String> files,
@@ -108,7 +110,10 @@ final class LeaseWatch {
         .filter(one -> before == null ? knowsAll : !before.holds().contains(hold(one)));
   }
 
-  /** Identifies a hold. The time counts too, since one host may release and reacquire a lease. */
+  /**
+   * Identifies one acquisition of a lease. The time counts too, since one host may release and
+   * reacquire a lease.
+   */
   private static String hold(Holding holding) {
     HolderLine holder = holding.holder();
     return holder.hostId() + ":" + holder.generation() + ":" + holder.acquired();

@@ -33,7 +33,10 @@ import java.util.TreeMap;
 final class LeasesHere {
   private LeasesHere() {}
 
-  /** The disks of this machine's runs without a lease directory, presented as leases. */
+  /**
+   * The disks of the {@code leasehold run} processes that use no lease directory, presented as
+   * leases.
+   */
   static List<LeaseLine> ofRuns() throws Failure {
     Map<String, List<HolderLine>> holders = new TreeMap<>();
     for (RunRecord run : LocalRuns.HERE.all()) {

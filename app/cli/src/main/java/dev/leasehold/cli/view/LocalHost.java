@@ -218,12 +218,14 @@ public record LocalHost(
         id -> noted.isEmpty() || living().anyMatch(one -> one.process().equals(id)));
   }
 
-  /** What became of a holder that was told to stop; "has ended" only if that is certain. */
+  /**
+   * What became of a holder that was told to stop. The outcome is ENDED only if that is certain.
+   */
   StopOutcome outcome(LossReport.Stopped holder) {
     return outcomes().of(holder);
   }
 
-  /** The state of this host, combined with the daemon's report. */
+  /** The state of this host, from the daemon's report and from its files. */
   DaemonStanding standing(DaemonReport facts) {
     boolean slow = storage != Answering.SOON;
     return DaemonStanding.of(

@@ -47,7 +47,10 @@ final class NewerImage {
     return Optional.empty();
   }
 
-  /** The image that the guest took for itself when it began to share the one below. */
+  /**
+   * Finds the overlay: the image that the guest acquired exclusively when it began to share the
+   * backing image.
+   */
   private static Optional<HolderNote> above(
       HolderNote below, List<DomainDisk> defined, List<LeaseLine> leases) {
     List<String> paths = defined.stream().map(DomainDisk::path).toList();

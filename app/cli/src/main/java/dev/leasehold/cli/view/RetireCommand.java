@@ -31,9 +31,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** {@code leasehold retire HOST}. */
+/** {@code leasehold retire HOST}: removes a host from the cluster for good. */
 public final class RetireCommand implements Command {
-  /** One host id of the host, in one store. A host has several if it has had runs or resets. */
+  /**
+   * One host id of the host, in one store. A host may have several, because of resets and of {@code
+   * leasehold run}.
+   */
   private record Seat(LeaseDirectory store, SeenHost host) {
     boolean isGone() {
       return host.state() == SeenHost.State.LEFT
@@ -72,7 +75,7 @@ public final class RetireCommand implements Command {
     String name = arguments.operands().getFirst();
     LeaseDirectory directory = LeaseDirectories.withHosts(arguments, DaemonInquiry::uses);
     try {
-      // A fencing changes the delta leases, so everything is read and checked again after it.
+      // Fencing changes the delta leases, so everything is read and checked again after it.
       List<Seat> fenced = retire(directory, name, arguments, List.of(), terminal);
       if (!fenced.isEmpty()) {
         List<Seat> _ = retire(directory, name, arguments, fenced, terminal);
@@ -93,7 +96,7 @@ public final class RetireCommand implements Command {
    * Retires the host, or fences it if it has died.
    *
    * @param fenced the result of an earlier call
-   * @return the seats of the host if it has only been fenced; empty if it is retired
+   * @return the host ids of the host if it has only been fenced; empty if it is retired
    */
   private static List<Seat> retire(
       LeaseDirectory directory,
@@ -135,7 +138,10 @@ public final class RetireCommand implements Command {
     }
   }
 
-  /** Finds a host in a store. A fencing has replaced its name there, but not in its host record. */
+  /**
+   * Finds the host ids of a host in a store. Fencing replaces the host's name in its delta lease,
+   * but not in its host record.
+   */
   private static List<Seat> seatsOf(String name, View view, List<Seat> fenced)
       throws Failure, IOException {
     Records records = view.directory().store().records();

@@ -19,7 +19,7 @@ import dev.leasehold.storage.Reason;
 import java.util.List;
 import java.util.Optional;
 
-/** {@code leasehold status}. */
+/** {@code leasehold status}: shows whether guests are protected, and who holds which lease. */
 public final class StatusCommand implements Command {
 
   @Override
@@ -54,7 +54,7 @@ public final class StatusCommand implements Command {
     }
     StatusVerdict verdict = HostVerdict.of(host);
     boolean isUrgent = verdict.isAlarming() && !arguments.flag("json");
-    if (isUrgent) { // before the storage is asked, which may not answer
+    if (isUrgent) { // print this before the storage is read, because the storage may hang
       terminal.tell(verdict.lines() + "\n" + StatusText.head(host));
       terminal.out().flush();
     }

@@ -97,7 +97,7 @@ final class StatusText {
     return space.path().equals(directory.lockspacePath());
   }
 
-  /** A lockspace in words that fit beside a label. */
+  /** Describes the state of a lockspace in words that fit beside a label. */
   private static String health(DaemonSpace space) {
     String id = "host id " + space.hostId();
     long ago = space.unrenewed().toSeconds();
@@ -177,7 +177,7 @@ final class StatusText {
     if (view.directory().isDefault()) {
       return leases;
     }
-    // The daemon's watchdog does not protect runs that hold their own leases.
+    // The daemon's watchdog does not protect a "leasehold run" that holds its own leases.
     boolean armed = view.daemon().joined().filter(facts -> facts.watchdog().isSound()).isPresent();
     return line("lockspace", lockspace(view))
         + (armed ? runs(view, false, "no watchdog", "") : "")
@@ -194,7 +194,9 @@ final class StatusText {
         .orElse("");
   }
 
-  /** What this host's daemon holds, where the directory cannot be read. */
+  /**
+   * The table of the leases that this host's daemon holds, for when the directory cannot be read.
+   */
   static String ofDaemon(View view) {
     String summary = "leases of this host, as its daemon says: " + view.leases(true).size() + "\n";
     return view.hosts().isEmpty() ? "" : "\n" + leaseTable(view, false, summary);
@@ -217,7 +219,8 @@ final class StatusText {
   }
 
   /**
-   * A line that counts this host's runs with wdmd, or those without it; empty if there are none.
+   * A line that counts this host's {@code leasehold run} processes with wdmd, or those without it;
+   * empty if there are none.
    */
   private static String runs(View view, boolean watchdog, String label, String words) {
     long runs =
@@ -244,7 +247,7 @@ final class StatusText {
     return table.text().map(text -> text + "\n").orElse("") + summary;
   }
 
-  /** What these hosts hold; empty if that is nothing. */
+  /** The table of the leases that these hosts hold; empty if they hold none. */
   static Optional<String> leasesOf(View view, List<SeenHost> hosts) {
     Table table = newTable();
     for (LeaseLine lease : view.leases(true)) {
@@ -259,7 +262,10 @@ final class StatusText {
     return new Table("STATE", "HOST", "PID", "SINCE", "DISK", "HOLDER");
   }
 
-  /** Says who held a kept lease last, and when others can take it. */
+  /**
+   * Says who held a lease last whose holder has ended without releasing it, and when others can
+   * take it.
+   */
   private static Optional<String> kept(LeaseLine lease, View view) {
     return lease.holders().stream()
         .map(view::holding)

@@ -50,7 +50,10 @@ import java.util.stream.Stream;
 record Subject(LeaseDirectory directory, String operand, String lease, Optional<String> disk) {
   static final String OPERAND = "DISK|GUEST";
 
-  /** At most this many subjects are taken from run records, which any user can write. */
+  /**
+   * At most this many subjects are taken from the records of {@code leasehold run}, which any user
+   * can write.
+   */
   private static final int MOST_OF_RUNS = 4;
 
   /** A query about one interpretation of the operand. */
@@ -95,8 +98,9 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   }
 
   /**
-   * Queries each interpretation until an answer is enough. Otherwise the last answer counts,
-   * because the earlier ones are about runs with their leases elsewhere.
+   * Queries each interpretation of the operand until an answer is enough. Otherwise the last answer
+   * counts, because the earlier answers are about {@code leasehold run} processes that have their
+   * leases in another directory.
    */
   static <T> T ask(Arguments arguments, Question<T> question, Predicate<T> isEnough)
       throws Failure {
@@ -108,7 +112,8 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
           return answer;
         }
       } catch (Failure | IllegalArgumentException _) {
-        // Try the next; the requested directory comes last. A run record may name an invalid path.
+        // Try the next interpretation; the requested directory comes last. The record of a
+        // "leasehold run" may name an invalid path.
       }
     }
     return question.ask(subjects.getLast());

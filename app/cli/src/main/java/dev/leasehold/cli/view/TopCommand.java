@@ -18,7 +18,7 @@ import java.io.PrintStream;
 import java.time.Duration;
 import java.util.Optional;
 
-/** {@code leasehold top}. */
+/** {@code leasehold top}: shows hosts and leases live. */
 public final class TopCommand implements Command {
   private static final int USUAL_SECONDS = 2;
   private static final int MOST_SECONDS = 3600;

@@ -25,7 +25,10 @@ final class TopLive {
 
   private static final String LEAVE = "\033[?25h\033[?1049l";
 
-  /** Begins a synchronized frame, which terminals show only when it is complete, or ignore. */
+  /**
+   * Begins a synchronized frame, which a terminal shows only when it is complete. Terminals without
+   * that feature ignore the sequence.
+   */
   private static final String FRAME = "\033[?2026h\033[H";
 
   private static final String FRAME_END = "\033[J\033[?2026l";
@@ -103,7 +106,7 @@ final class TopLive {
         new TopScreen(size.rows(), size.columns(), colours, TopCommand.isUnicode(out));
     List<String> lines = screen.render(last, List.copyOf(recent), since, "  q ends");
     synchronized (out) {
-      // No line break after the last one: it would scroll.
+      // The last line has no line break, because that would scroll the screen.
       out.print(FRAME + String.join("\033[K\r\n", lines) + "\033[K" + FRAME_END);
       out.flush();
     }

@@ -15,10 +15,10 @@ import java.util.Optional;
 /**
  * What {@code leasehold top} knows after one poll.
  *
- * @param directory the lease directory, safe to show
+ * @param directory the lease directory, with control characters escaped
  * @param hosts the hosts that have not left
- * @param runs the runs of this machine
- * @param held who holds what, by disk
+ * @param runs the {@code leasehold run} processes of this machine
+ * @param held the held leases with their holders, sorted by disk
  * @param counts the numbers of leases
  * @param changes the changes since the last poll, oldest first
  * @param daemon this host's daemon, if it has joined the lockspace
@@ -64,7 +64,7 @@ record TopLook(
   }
 
   /**
-   * A lease that came or went.
+   * A change of a lease between two polls.
    *
    * @param disk its disk, where that is known
    * @param who its holder in words; empty if nobody holds it
@@ -83,7 +83,7 @@ record TopLook(
   /**
    * The daemon of this host.
    *
-   * @param renewals the last ones, oldest first
+   * @param renewals its last renewals, oldest first
    */
   record Daemon(long hostId, List<Renewal> renewals) {
 

@@ -188,7 +188,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     int left = rows - lines.size() - 4;
     int bar = columns < NARROW ? 0 : Math.clamp((columns - HOST_WIDTH) / 2L, 8, 40);
     Table table = new Table("HOST", "STATE", "AGE", "DEADLINE", "NAME");
-    // The worst come first, so that only healthy hosts are cut off.
+    // The hosts in the worst state come first, so that only healthy hosts are cut off.
     List<SeenHost> hosts =
         look.hosts().stream()
             .sorted(Comparator.comparingInt(TopScreen::urgency).thenComparingLong(SeenHost::hostId))

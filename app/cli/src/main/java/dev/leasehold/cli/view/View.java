@@ -43,8 +43,8 @@ final class View implements AutoCloseable {
   private static final long LOOK_MILLIS = 500;
 
   /**
-   * A guard that is held this long is stuck: creating or removing a lease on a device holds it for
-   * milliseconds.
+   * How long the creation lease of a device must be held to count as stuck. Creating or removing a
+   * lease on the device holds it only for milliseconds.
    */
   private static final Duration GUARD_STUCK = Duration.ofSeconds(2);
 
@@ -52,7 +52,7 @@ final class View implements AutoCloseable {
   private final Terminal terminal;
   private final List<String> files;
 
-  /** The runs of this boot of this machine. */
+  /** The {@code leasehold run} records of this boot of this machine. */
   private final List<RunRecord> runs;
 
   private final Optional<LockspaceAreaReader> lockspace;
@@ -176,17 +176,20 @@ final class View implements AutoCloseable {
     return watch.look(slot, isOwn, daemon().joined(), daemon().fireTimeout());
   }
 
-  /** The run whose delta lease has the name {@code signed}. */
+  /** Finds the {@code leasehold run} whose delta lease has the owner name {@code signed}. */
   static Optional<RunRecord> run(String signed, List<RunRecord> runs) {
     return runs.stream().filter(run -> run.owner().equals(signed)).findFirst();
   }
 
-  /** The record of a host that is a run of this user on this machine. */
+  /**
+   * The record of the {@code leasehold run} that has this host id, if it is this user's on this
+   * machine.
+   */
   Optional<RunRecord> run(SeenHost seen) {
     return run(seen.signed(), runs);
   }
 
-  /** This user's runs in the directory, since the boot. */
+  /** This user's {@code leasehold run} records for the directory, since the boot. */
   List<RunRecord> runs() {
     return runs;
   }
@@ -214,22 +217,22 @@ final class View implements AutoCloseable {
     return host;
   }
 
-  /** What this host's daemon said. */
+  /** The answer of this host's daemon. */
   DaemonAnswer daemon() {
     return host.daemon();
   }
 
-  /** Empty if no lockspace was made yet. */
+  /** The reader of the lockspace; empty if no lockspace was created yet. */
   Optional<LockspaceAreaReader> lockspace() {
     return lockspace;
   }
 
-  /** Whose lockspace it is, if that is known. */
+  /** Describes the cluster to which the lockspace belongs, if that is known. */
   Optional<String> cluster() {
     return cluster;
   }
 
-  /** How long the last look at the lockspace took. */
+  /** How long the last read of the lockspace took. */
   Optional<Duration> readTime() {
     return readTime;
   }
@@ -239,7 +242,7 @@ final class View implements AutoCloseable {
     return files;
   }
 
-  /** The lease in that file. */
+  /** Reads the lease in a file of the directory. */
   LeaseLine read(String file) {
     return leases.read(file);
   }
@@ -286,7 +289,7 @@ final class View implements AutoCloseable {
     }
   }
 
-  /** The lease of that name; empty if it has no file. */
+  /** The lease with this name; empty if it has no file. */
   Optional<LeaseLine> lease(String name) {
     return locals.stream()
         .filter(line -> line.name().equals(name))
@@ -295,9 +298,9 @@ final class View implements AutoCloseable {
   }
 
   /**
-   * The leases in the directory, by the names of the disks; read once.
+   * The leases in the directory, sorted by the names of their disks. They are read only once.
    *
-   * @param withFree also those that nobody holds
+   * @param withFree whether the leases that nobody holds are included
    */
   List<LeaseLine> leases(boolean withFree) {
     if (all.isEmpty()) {
@@ -314,7 +317,7 @@ final class View implements AutoCloseable {
     return LeaseState.of(lease, this::holding);
   }
 
-  /** A holder with its host. */
+  /** Pairs a holder with the state of its host. */
   Holding holding(HolderLine holder) {
     Optional<SeenHost> seen =
         hosts.stream().filter(one -> one.hostId() == holder.hostId()).findFirst();
@@ -328,8 +331,9 @@ final class View implements AutoCloseable {
   }
 
   /**
-   * The holders that keep the guard of a device, and so block the creation of leases. A dead host
-   * does not count, because its guard can be taken over.
+   * The holders that are stuck on the creation lease of a device, and so block the creation of
+   * other leases. A dead host does not count, because its lease can be taken over. This may wait
+   * for {@link #GUARD_STUCK}.
    */
   List<Holding> stuckGuard() {
     String guard = directory().store().creationLease().orElse("");

@@ -22,7 +22,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** {@code leasehold who DISK}. */
+/** {@code leasehold who DISK}: shows who holds a disk, or where a guest runs. */
 public final class WhoCommand implements Command {
 
   @Override

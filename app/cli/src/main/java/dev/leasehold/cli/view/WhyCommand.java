@@ -31,7 +31,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** {@code leasehold why GUEST}. */
+/** {@code leasehold why GUEST}: explains why a guest does not start, or why it was stopped. */
 public final class WhyCommand implements Command {
 
   @Override
@@ -217,7 +217,7 @@ public final class WhyCommand implements Command {
         "look at " + Printable.line(view.directory().leasePath(lease.name())) + " and its storage");
   }
 
-  /** What can be said without the lease directory. */
+  /** The verdict from what is known without reading the lease directory. */
   private static StatusVerdict ofHost(Subject subject, LocalHost host) {
     Instant now = HostPorts.clock().wallTime();
     StatusVerdict here = HostVerdict.of(host);
