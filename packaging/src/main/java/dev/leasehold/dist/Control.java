@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.dist;
 
-/** The two packages (docs/decisions/0072), with the metadata that deb and rpm share. */
+/**
+ * The two packages (docs/decisions/0072-java-is-a-package-of-its-own.md), with the metadata that
+ * deb and rpm share.
+ */
 enum Control {
   PROGRAM(
       "leasehold",

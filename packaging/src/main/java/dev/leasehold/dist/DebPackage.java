@@ -13,7 +13,7 @@ import org.vafer.jdeb.PackagingException;
 import org.vafer.jdeb.shaded.commons.compress.archivers.tar.TarArchiveEntry;
 import org.vafer.jdeb.shaded.commons.compress.archivers.tar.TarConstants;
 
-/** The .deb, made by jdeb from the stage. */
+/** Builds a .deb package from the {@link Stage}, with jdeb. */
 record DebPackage(Path sources, Stage stage, Release release, Control control) {
   /** Writes the package into a directory, and returns its file. */
   Path write(Path directory) throws IOException {

@@ -15,7 +15,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import java.util.zip.CRC32;
 
-/** Lays out what is installed. */
+/** Writes all files that the packages install into the {@link Stage}. */
 record Product(Path sources, Path target, Stage stage, Release release) {
   /** The directory with the product's private files. */
   static final String HOME = "/usr/lib/leasehold";
@@ -26,9 +26,9 @@ record Product(Path sources, Path target, Stage stage, Release release) {
   private static final String DOC = "/usr/share/doc/leasehold";
 
   /**
-   * Paths that the original packages own where those are installed. Our files lie in {@link #HOME},
-   * and these paths become links to them. The deb package diverts the original files, and the rpm
-   * package leaves existing paths alone.
+   * Paths that the packages of sanlock and libvirt own if they are installed. Our files lie in
+   * {@link #HOME}, and these paths become links to them. The deb package diverts the original
+   * files, and the rpm package leaves existing paths alone.
    */
   static final List<String> SHARED_NAMES =
       List.of(

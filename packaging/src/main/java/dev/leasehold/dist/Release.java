@@ -5,11 +5,11 @@ import java.time.Instant;
 import java.util.Locale;
 
 /**
- * What is packaged.
+ * The version, time and architecture of the packages.
  *
  * @param projectVersion as in the pom, e.g. {@code 0.1.0-SNAPSHOT}
  * @param time the modification time of every file, so that the same sources give the same packages
- * @param machine what its runtime image runs on
+ * @param machine the architecture of the Java runtime image
  */
 public record Release(String projectVersion, Instant time, Machine machine) {
 

@@ -19,7 +19,7 @@ final class Roff {
     return raw(".PP\n" + escaped(words) + "\n");
   }
 
-  /** An indented text below a bold term. */
+  /** Adds an indented text below a bold term. */
   Roff item(String term, String words) {
     String indented = words.isEmpty() ? "\\&" : escaped(words);
     return raw(".TP\n\\fB" + escaped(term) + "\\fR\n" + indented + "\n");
@@ -30,7 +30,7 @@ final class Roff {
     return raw(".PP\n.in +4n\n.nf\n" + escaped(lines) + "\n.fi\n.in\n");
   }
 
-  /** Lines that are roff already. */
+  /** Adds lines that are already in roff format. */
   Roff raw(String lines) {
     text.append(lines);
     return this;

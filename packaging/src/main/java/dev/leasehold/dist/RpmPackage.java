@@ -20,7 +20,7 @@ import org.eclipse.packager.rpm.coding.PayloadCoding;
 import org.eclipse.packager.rpm.deps.RpmDependencyFlags;
 import org.eclipse.packager.rpm.header.Header;
 
-/** The .rpm, made by Eclipse Packager from the stage. */
+/** Builds an .rpm package from the {@link Stage}, with Eclipse Packager. */
 record RpmPackage(Path sources, Stage stage, Release release, Control control) {
   /** Directories of the product itself; all others belong to the system. */
   private static final List<String> OWN =
@@ -104,12 +104,12 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
         RpmDependencyFlags.RPMLIB,
         RpmDependencyFlags.LESS,
         RpmDependencyFlags.EQUAL);
-    builder.addSuggests(JAVA, ""); // makes dnf prefer this to leasehold-runtime
+    builder.addSuggests(JAVA, ""); // makes dnf prefer this Java to leasehold-runtime
     builder.addRequirement("/bin/sh", "", RpmDependencyFlags.INTERPRETER);
     builder.addRequirement(
         "config(leasehold)", "" + builder.getVersion(), RpmDependencyFlags.EQUAL);
     builder.addProvides("config(leasehold)", "" + builder.getVersion(), RpmDependencyFlags.EQUAL);
-    // libvirt's plugin, VDSM and lvmlockd require "sanlock". The original package may stay
+    // libvirt's plugin, VDSM and lvmlockd require "sanlock". sanlock's own package may stay
     // installed, since it brings wdmd. The units and a lock keep the two daemons from running
     // together.
     builder.addProvides("sanlock", "3.8.5", RpmDependencyFlags.EQUAL);

@@ -11,8 +11,8 @@ import java.util.spi.ToolProvider;
 /** The Java of the package leasehold-runtime: only the modules that the product uses, stripped. */
 final class RuntimeImage {
   /**
-   * What the product needs, each with its reason. A test runs the product on it, and jdeps over the
-   * product's classes names no other module.
+   * The Java modules that the product needs, each with its reason. A test runs the product on this
+   * image, and jdeps finds no other module in the product's classes.
    */
   static final List<String> MODULES =
       List.of(

@@ -44,7 +44,7 @@ public record Stage(Path root, Instant time) {
     }
   }
 
-  /** An empty tree; what was there is removed. */
+  /** Creates an empty tree, and removes whatever was in {@code root}. */
   static Stage empty(Path root, Instant time) throws IOException {
     FileTree.remove(root);
     return new Stage(Files.createDirectories(root), time);

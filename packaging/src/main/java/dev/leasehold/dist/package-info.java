@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * Makes what is installed: the runtime image, the file tree, the .deb and the .rpm from it, man
- * pages and completion from the commands' own descriptions. Runs in the build only; no part of the
- * product depends on it.
+ * Builds the installed files (the Java runtime image, man pages and shell completion), and the .deb
+ * and .rpm packages from them. It runs only in the build; no part of the product depends on it.
  */
 @NullMarked
 package dev.leasehold.dist;

@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
  * guard or ends the command. Thread-safe.
  */
 final class Announcer implements AutoCloseable {
-  /** The capacity of the queue. Further messages are dropped. */
+  /** The capacity of the queue, in messages. Messages that do not fit are dropped. */
   private static final int ROOM = 100;
 
   private final Terminal terminal;

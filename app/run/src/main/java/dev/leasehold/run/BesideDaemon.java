@@ -84,7 +84,7 @@ final class BesideDaemon {
       switch (storage.publish(path, likeLockspace(image), timeout.multipliedBy(2))) {
         case Publication.Created created -> created.store().close();
         case Publication.NameTaken _ -> {
-          // Another host has just made it.
+          // Another host has just created the lease file.
         }
         case Publication.Failed failed -> throw Faults.of(failed.error());
         case Publication.Unknown _ ->
@@ -158,7 +158,7 @@ final class BesideDaemon {
 
   /**
    * Whether the file under the lease's name is the one in which the daemon has acquired the lease.
-   * If the file is of a later format or may not be opened, the daemon is trusted and the answer is
+   * If the file has a newer format or may not be opened, the daemon is trusted and the answer is
    * true.
    */
   boolean isHeldThere(Disk disk) {

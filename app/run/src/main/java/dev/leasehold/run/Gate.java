@@ -63,7 +63,7 @@ final class Gate implements AutoCloseable {
       throw new Failure(
           ExitCode.CANNOT_EXECUTE, "the command could not be started: " + Reason.of(e), e);
     }
-    // The pid comes only when the keeper runs its script.
+    // The pid is reported only after the keeper has begun to run its script.
     int pid = nextNumber().orElse(0);
     this.reporterPid = ProcFile.parent(pid);
     try (Handle found = pin(processes, keeper.pid())) {
@@ -113,7 +113,7 @@ final class Gate implements AutoCloseable {
     return through;
   }
 
-  /** The next line of gate.sh; empty if its shell was killed. */
+  /** Reads the next number that gate.sh reports; empty if its shell was killed. */
   private OptionalInt nextNumber() {
     StringBuilder line = new StringBuilder();
     byte[] one = new byte[1];
@@ -140,12 +140,15 @@ final class Gate implements AutoCloseable {
     return code;
   }
 
-  /** The command's process, before and after the gate. */
+  /** Returns the command's process, which is the same before and after {@link #open}. */
   ProcessId id() {
     return command.id();
   }
 
-  /** Completes with the command's exit code, or 128 and the signal that killed it. */
+  /**
+   * Completes with the command's exit code, or with 128 plus the number of the signal that killed
+   * it.
+   */
   CompletableFuture<Integer> ended() {
     return ended;
   }

@@ -19,8 +19,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A small process beside this one that kills every process of the run when this one dies, is frozen
- * or cannot renew the leases in time (guard.sh).
+ * The guard of a run: a small separate process (guard.sh) that kills every process of the run when
+ * this process dies, is frozen or cannot renew the leases in time.
  */
 final class Guard {
   private static final long NEW_DISK_MILLIS = 1000;
@@ -41,7 +41,7 @@ final class Guard {
    */
   Guard(String mark, Path record, RunOptions options, KeptConnection kept, Runnable onLoss)
       throws Failure {
-    // With bash a wait costs no process; any other shell will do.
+    // bash is preferred because it can wait without starting a process, but any shell works.
     // Without --norc, bash runs ~/.bashrc when its input is a socket, and that may take any time.
     List<String> line =
         new ArrayList<>(
@@ -49,7 +49,7 @@ final class Guard {
                 .map(bash -> List.of(bash.toString(), "--norc"))
                 .orElse(List.of("/bin/sh")));
     line.addAll(List.of("-c", Scripts.text("guard.sh")));
-    // A session of its own: the terminal's signals are not for the guard.
+    // The guard gets its own session, so that the terminal's signals do not reach it.
     ProgramSearch.find("setsid").ifPresent(setsid -> line.addFirst(setsid.toString()));
     line.add("leasehold-guard");
     boolean keeps = kept.peer() != Peer.NOTHING;

@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** How a run starts another JVM with the classes of this one. */
+/** Builds the command line with which a run starts another JVM with the classes of this JVM. */
 final class HelperJvm {
   private HelperJvm() {}
 

@@ -108,7 +108,7 @@ final class Joiner {
     try {
       OwnDirectory.make(STATE);
     } catch (Failure e) {
-      return; // The next run may then take another host id.
+      return; // Nothing is remembered, so the next run may take another host id.
     }
     joined.identity().ifPresent(found -> known.rememberIdentity(found, List.of()));
     Optional<String> _ =

@@ -5,7 +5,7 @@ import dev.leasehold.run.local.RunRecord.Peer;
 
 /**
  * A connection that must not end with this process: a run's guard inherits a copy of it, and keeps
- * it until no process of the run lives and nothing that they wrote can land.
+ * it until no process of the run lives and none of their writes can still reach the storage.
  */
 interface KeptConnection {
   /**

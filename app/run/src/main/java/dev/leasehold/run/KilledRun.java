@@ -11,8 +11,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /**
- * What is left of a run whose supervisor is gone: processes that were killed, and what they wrote
- * (docs/decisions/0071-whoever-is-left-cuts-a-server-off.md).
+ * Waits for what is left of a run whose {@code leasehold run} process has died: its killed
+ * processes, and their writes in flight (docs/decisions/0071-whoever-is-left-cuts-a-server-off.md).
  */
 final class KilledRun {
   private static final long POLL_MILLIS = 200;
@@ -32,11 +32,12 @@ final class KilledRun {
   }
 
   /**
-   * Waits until no process of the run lives and nothing that they wrote can land.
+   * Waits until no process of the run is alive and none of their writes can still reach the
+   * storage.
    *
    * @param lives whether a process of the run may still live
-   * @param isLost whether the leases are lost; from then on a server that does not answer is cut
-   *     off
+   * @param isLost whether the leases are lost; from then on a storage server that does not answer
+   *     is cut off
    */
   void await(BooleanSupplier lives, BooleanSupplier isLost) {
     boolean lost = false;

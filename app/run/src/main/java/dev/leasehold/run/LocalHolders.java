@@ -38,7 +38,10 @@ record LocalHolders(RunOptions options, Terminal terminal) {
   private static final int SHORTEST_MILLIS = 10;
   private static final long POLL_MILLIS = 1000;
 
-  /** How soon after the death of a run with leases its guard has killed its processes. */
+  /**
+   * The time within which the guard kills the processes of a run with leases after that run has
+   * died.
+   */
   private static final Duration DEATH = Duration.ofSeconds(3);
 
   /** A conflict: another run uses a wanted disk, perhaps under another name. */

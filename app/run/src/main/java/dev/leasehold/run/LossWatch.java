@@ -45,7 +45,10 @@ final class LossWatch implements LeaseListener {
     lastFailure = Optional.of(why.detail().isEmpty() ? why.code().sentence() : why.detail());
   }
 
-  /** Warns once, but not just after a standstill: then the leases are usually renewed at once. */
+  /**
+   * Warns the user once. It does not warn just after this process was paused ({@link Standstill}),
+   * because the leases are then usually renewed at once.
+   */
   @Override
   public void atRisk(Name lockspace, Duration remaining) {
     atRisk = true;

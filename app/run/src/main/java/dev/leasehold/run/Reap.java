@@ -93,7 +93,7 @@ public final class Reap {
       if (peer == Peer.DAEMON) {
         DaemonReader daemon = new DaemonReader(DaemonSocket.of(System.getenv()), DAEMON_LIMIT);
         awaitNobodyAndWrites(lives, disks, () -> hasLost(daemon, directory), announcer);
-        return ExitCode.OK.number(); // the guard closes the connection: that gives the leases back
+        return ExitCode.OK.number(); // the guard closes the connection, which releases the leases
       }
       if (peer == Peer.WDMD) {
         BooleanSupplier isLost = () -> goodUntil > 0 && HostPorts.clock().bootNanos() > goodUntil;
@@ -106,8 +106,8 @@ public final class Reap {
   }
 
   /**
-   * Waits until no process of the run lives and nothing that they wrote can land. Until then the
-   * watchdog's test runs on, and if it expires this host is reset, as it must be.
+   * Waits until no process of the run is alive and none of their writes can still reach the
+   * storage. Meanwhile the wdmd test stays armed, and this host is reset if the test expires.
    */
   private static void awaitNobodyAndWrites(
       BooleanSupplier lives, List<String> disks, BooleanSupplier isLost, Announcer announcer) {
@@ -140,7 +140,7 @@ public final class Reap {
 
   /**
    * Whether the daemon has lost or left the lockspace. While it may still renew the leases, no
-   * server is cut off.
+   * storage server is cut off.
    */
   private static boolean hasLost(DaemonReader daemon, LeaseDirectory directory) {
     try {

@@ -13,7 +13,7 @@ import dev.leasehold.run.local.RunEntry;
 import java.util.OptionalLong;
 
 /**
- * The leases of a run, whoever keeps them: an engine in this process, or the daemon of this host.
+ * The leases of a run, which are held either by an engine in this process or by this host's daemon.
  */
 interface RunLeases {
   Name LOCKSPACE = Name.of(LeaseDirectory.LOCKSPACE);

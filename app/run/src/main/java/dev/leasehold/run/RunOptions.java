@@ -18,7 +18,7 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 
 /**
- * What a run is to do.
+ * The options of {@code leasehold run}.
  *
  * @param directory where the leases are
  * @param disks all disks, including those that need no lease
@@ -29,9 +29,10 @@ import java.util.OptionalLong;
  * @param grace seconds from the loss of the leases, or SIGTERM, to SIGKILL
  * @param maxHosts how many host ids a new lease has room for, at least; empty for the default
  * @param watchdog whether wdmd may reset this host
- * @param patience how long to wait for a lease that somebody else holds; zero for not at all
- * @param quiet say nothing but errors
- * @param ownEngine join the lockspace also if this host's daemon has
+ * @param patience how long to wait for a lease that is in use; zero to give up at once
+ * @param quiet whether to print only errors
+ * @param ownEngine whether the run joins the lockspace itself even if this host's daemon has joined
+ *     it
  */
 record RunOptions(
     LeaseDirectory directory,
@@ -47,7 +48,7 @@ record RunOptions(
     boolean quiet,
     boolean ownEngine) {
 
-  /** sanlock's grace period. */
+  /** The default grace period in seconds, which is the same as sanlock's. */
   private static final int DEFAULT_GRACE = 40;
 
   /**
@@ -129,7 +130,7 @@ record RunOptions(
         .forDisk(disk.path());
   }
 
-  /** How a lease is made that does not exist yet. */
+  /** Returns the policy for creating a lease that does not exist yet. */
   CreatePolicy creation() {
     CreatePolicy policy =
         CreatePolicy.DEFAULT.owned(

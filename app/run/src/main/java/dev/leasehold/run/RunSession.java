@@ -53,7 +53,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
         return become(entry.lock());
       }
     }
-    boolean _ = isNew(); // reports a faulty directory before the run waits for another one
+    boolean _ = isNew(); // reports a faulty directory before this run waits for another run
     if (!directory.store().supports(LeaseStore.Use.WITHOUT_DAEMON)) {
       throw new Failure(
           ExitCode.USAGE,
@@ -77,7 +77,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
     Set<String> hanging = new HashSet<>();
     for (OtherWriters.GuestProcess guest : guests.find()) {
       if (guest.pid() == ProcessHandle.current().pid()) {
-        continue; // this run is its emulator, and becomes QEMU
+        continue; // this run is the guest's emulator, and will execute QEMU
       }
       for (String path : guest.disks()) {
         Disk used = seen(path, hanging);
@@ -111,7 +111,8 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
   }
 
   /**
-   * Whether the lease directory has no lockspace yet. A run that was waited for may have made it.
+   * Whether the lease directory has no lockspace yet. Another run may create it while this run
+   * waits.
    */
   private boolean isNew() throws Failure {
     return !LeaseDirectories.list(options.directory(), HostPorts.storage())
@@ -160,8 +161,8 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
   }
 
   /**
-   * Makes the lockspace of a directory that has none, complete or not at all; if another host is
-   * faster, its file stays.
+   * Atomically creates the lockspace of a directory that has none. If another host is faster, its
+   * file stays.
    */
   private void makeLockspace() throws Failure {
     LeaseDirectory directory = options.directory();

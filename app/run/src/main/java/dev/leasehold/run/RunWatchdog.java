@@ -25,8 +25,8 @@ record RunWatchdog(Watchdog watchdog, Optional<Wdmd.Connected> test, String rema
   private static final String OTHER_SOCKET = "LEASEHOLD_WDMD_SOCKET";
 
   /**
-   * In seconds. wdmd polls every 10 s, so a host lease that is valid for hardly longer would count
-   * as lost at once.
+   * The shortest io timeout, in seconds, with which wdmd is used. wdmd polls every 10 s, so a host
+   * lease that is valid for hardly longer would count as lost at once.
    */
   private static final int SHORTEST_IO_TIMEOUT = 3;
 

@@ -27,8 +27,10 @@ final class RunWrites {
   private Optional<DiskBarrier> barrier = Optional.empty();
 
   /**
-   * @param disks that other hosts may write to when the leases are given back; none if the leases
-   *     are for this machine alone
+   * Creates a tracker.
+   *
+   * @param disks the disks that other hosts may write to once the leases are released; empty if the
+   *     leases are for this machine alone
    */
   RunWrites(Processes processes, List<String> disks) {
     this.processes = processes;
@@ -121,7 +123,7 @@ final class RunWrites {
     writers.values().stream().filter(handle -> all || handle.ending()).forEach(Handle::cutOff);
   }
 
-  /** Where something may still land, in words. */
+  /** Names, for a message, the storage that a pending write may still reach. */
   synchronized String where() {
     String known =
         writers.values().stream()

@@ -100,8 +100,8 @@ final class RunningCommand implements AutoCloseable {
   }
 
   /**
-   * Without the keeper the guard could not find all processes of the run if this process died, so
-   * the run must not go on.
+   * Kills the run if its keeper is killed. Without the keeper, the guard could not find all
+   * processes of the run if this process died.
    */
   private void killIfKeeperIsKilled() {
     if (gate.keeperEnded().join() == 0) {
@@ -172,7 +172,10 @@ final class RunningCommand implements AutoCloseable {
     }
   }
 
-  /** Waits for the end of the command; its exit code, or 128 and the signal that killed it. */
+  /**
+   * Waits until the command has ended, and returns its exit code, or 128 plus the number of the
+   * signal that killed it.
+   */
   int awaitEnd() {
     return gate.ended().join();
   }
@@ -233,8 +236,8 @@ final class RunningCommand implements AutoCloseable {
   }
 
   /**
-   * Waits until it is certain that nothing that the command has started is alive, and that nothing
-   * that it wrote can land any more; says so if that takes time.
+   * Waits until it is certain that all processes of the run have ended, and that none of their
+   * writes can still reach the storage. Tells the user if that takes long.
    */
   void awaitNobodyAndWrites() {
     awaitNobody();

@@ -6,7 +6,7 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 
-/** The shell scripts that lie beside this class. */
+/** Loads the shell scripts that are resources of this package. */
 final class Scripts {
   private Scripts() {}
 

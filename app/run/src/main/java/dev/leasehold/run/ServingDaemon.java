@@ -42,8 +42,8 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
   private static final int TRIES = 3;
 
   /**
-   * Looks for such a daemon. If the daemon is just joining the directory, this waits for it, but no
-   * longer than the run would need to join by itself.
+   * Finds the daemon that has joined the run's lease directory. If the daemon is just joining the
+   * directory, this waits for it, but no longer than the run would need to join by itself.
    *
    * @param environment the variables that say where the daemon listens
    * @return empty if the run is to join by itself

@@ -18,8 +18,8 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * The part of a run during which there are leases: takes them, lets the command start, waits for
- * its end, gives everything back.
+ * The part of a run during which there are leases: it acquires them, lets the command start, waits
+ * until the command has ended, and releases them.
  */
 final class Supervision {
   /**

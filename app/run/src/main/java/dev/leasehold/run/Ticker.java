@@ -5,7 +5,7 @@ import dev.leasehold.console.Terminal;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** Renews the progress line once a second for as long as something is waited for. */
+/** Updates the progress line on the terminal once a second during a wait. Thread-safe. */
 public final class Ticker implements AutoCloseable {
   private static final long SECOND_MILLIS = 1000;
 

@@ -8,8 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * /proc/uptime, by which the guard counts. On a host it is CLOCK_BOOTTIME; in an LXC container it
- * is the time since the container was started, so moments must be converted.
+ * Converts times to /proc/uptime, which is the guard's clock. On a host that equals CLOCK_BOOTTIME,
+ * but in an LXC container it is the time since the container was started.
  */
 final class Uptime {
   private static final int NANOS_DIGITS = 9;

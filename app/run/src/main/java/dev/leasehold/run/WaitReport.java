@@ -18,7 +18,10 @@ import java.util.Set;
  * countdown. Thread-safe.
  */
 public final class WaitReport implements AcquireProgress {
-  /** The number of reports that are not shown, since a live owner may renew at any moment. */
+  /**
+   * How many calls of {@link #waitingForDeadHost} are ignored before the wait is shown, since a
+   * live owner may renew at any moment.
+   */
   private static final int CALLS_BEFORE_A_WORD = 3;
 
   private final Terminal terminal;

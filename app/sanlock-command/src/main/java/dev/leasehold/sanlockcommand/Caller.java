@@ -19,8 +19,8 @@ import java.util.Map;
 
 /**
  * Sends single requests to a daemon, and returns the result codes that libsanlock would. Like the
- * original, it waits as long as the daemon takes, because an interrupted command would not be
- * undone.
+ * original {@code sanlock} command, it waits as long as the daemon takes, because an interrupted
+ * command would not be undone.
  */
 final class Caller {
   private static final Duration FOREVER = Duration.ofDays(36_500);
@@ -50,8 +50,8 @@ final class Caller {
   }
 
   /**
-   * Sends a request on a connection of its own and reads the reply. Where the daemon sends none,
-   * the reply has nothing but its result, not even a magic.
+   * Sends a request on a new connection and reads the reply. If the daemon sends no reply, the
+   * returned message has only a result code, and no magic number.
    */
   WireMessage ask(WireCommand command, int flags, int data, int data2, WirePart... parts) {
     try {
@@ -73,7 +73,9 @@ final class Caller {
     return new WireMessage(new Header(0, 0, 0, 0, 0, 0, result, 0), List.of());
   }
 
-  /** The result code that libsanlock returns for such a failure. */
+  /**
+   * Returns the result code that libsanlock returns when the connection fails with this exception.
+   */
   static int number(IOException failure) {
     return switch (failure) {
       case NoSuchFileException _ -> ErrorCode.ENOENT.number();

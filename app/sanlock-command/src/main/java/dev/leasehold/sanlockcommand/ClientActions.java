@@ -115,7 +115,7 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
     if (line.place().isEmpty()) {
       return out.done("init", EINVAL);
     }
-    // The library puts max_hosts where the daemon looks for num_hosts (docs/spec/wire.md 4.16).
+    // libsanlock puts max_hosts where the daemon looks for num_hosts (docs/spec/wire.md 4.16).
     return ask(
         "init",
         WireCommand.WRITE_RESOURCE,

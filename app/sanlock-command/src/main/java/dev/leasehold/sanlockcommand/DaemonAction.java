@@ -45,7 +45,10 @@ final class DaemonAction {
     }
   }
 
-  /** Applies an option to {@code options}, unless it belongs to other actions. */
+  /**
+   * Applies a command-line option to {@code options}. An option that the daemon does not have is
+   * ignored.
+   */
   static void take(Line line, char letter, DaemonOptions options) throws BadOption {
     Optional<DaemonOption> option = DaemonOption.ofLetter(letter);
     if (option.isPresent()) {

@@ -43,7 +43,7 @@ record DirectActions(Line line, SafeOutput out) {
       case "next_free" ->
           line.target().map(at -> new DirectLook(line, at, out).nextFree()).orElse(1);
       case "acquire_id" -> out.done("acquire_id", ofLockspace(result(leases::changeHostId)));
-      // So spelled by the original.
+      // The original sanlock command prints this misspelling.
       case "renew_id" -> out.done("rewew_id", ofLockspace(result(leases::changeHostId)));
       case "release_id" -> out.done("release_id", ofLockspace(result(leases::changeHostId)));
       case "acquire" -> out.done("acquire", result(leases::acquire));
@@ -88,8 +88,8 @@ record DirectActions(Line line, SafeOutput out) {
   }
 
   /**
-   * Runs a command on an index without taking its lease or joining the lockspace. Nobody else may
-   * use the index meanwhile.
+   * Runs a command on a resource index without acquiring the index's lease or joining the
+   * lockspace. No other process may use the index meanwhile.
    */
   private static WireMessage onIndex(WireCommand command, int flags, WirePart... parts) {
     WireMessage request =
@@ -103,10 +103,10 @@ record DirectActions(Line line, SafeOutput out) {
 
   private int init() {
     if (line.place().isEmpty() || line.flag('C')) {
-      return ErrorCode.EINVAL.number(); // compare-and-write leases are not made here
+      return ErrorCode.EINVAL.number(); // Leasehold does not create compare-and-write leases
     }
     if (line.sizeBits() != 0 && line.sizes().isEmpty()) {
-      return ErrorCode.EPERM.number(); // one size without the other
+      return ErrorCode.EPERM.number(); // only one of -Z and -A was given
     }
     int result = result(() -> format(line.place().orElseThrow()));
     return line.hasLockspacePath() ? ofLockspace(result) : result;

@@ -29,8 +29,8 @@ record DirectDisk(BlockStore store, int ioTimeout) implements AutoCloseable {
   /**
    * Opens a file or device, with the io timeout of {@code -o}.
    *
-   * @throws LeaseException EPERM (-1) if there is no path; EINVAL if a record has no room for the
-   *     timeout; AIO_TIMEOUT, else the errno
+   * @throws LeaseException EPERM (-1) if there is no path; EINVAL if the timeout does not fit into
+   *     a record; AIO_TIMEOUT or the errno if the open fails
    */
   static DirectDisk open(String path, Line line, boolean writing) throws LeaseException {
     if (path.isEmpty()) {
@@ -65,9 +65,9 @@ record DirectDisk(BlockStore store, int ioTimeout) implements AutoCloseable {
   }
 
   /**
-   * Bytes at an offset.
+   * Reads {@code length} bytes at a byte offset.
    *
-   * @throws LeaseException the errno, or AIO_TIMEOUT
+   * @throws LeaseException with the errno of the read, or AIO_TIMEOUT
    */
   MemorySegment read(long offset, int length) throws LeaseException {
     try (Block block =

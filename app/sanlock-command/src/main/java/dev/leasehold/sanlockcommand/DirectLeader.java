@@ -31,8 +31,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * {@code direct read_leader} and {@code write_leader}: a leader record with a line for each field,
- * {@code field value} (docs/spec/wire.md 7.5).
+ * {@code direct read_leader} and {@code write_leader}, which print or change a leader record. Its
+ * text form has a line {@code field value} for each field (docs/spec/wire.md 7.5).
  */
 record DirectLeader(Line line, SafeOutput out) {
 
@@ -62,7 +62,7 @@ record DirectLeader(Line line, SafeOutput out) {
       int sector = line.sectorSize() == 0 ? disk.store().ioUnit() : line.sectorSize();
       print(disk.leader(place.get().offset() + (hostId - 1) * sector));
     } catch (LeaseException e) {
-      // Nothing is shown if it cannot be read.
+      // The record cannot be read, so only the result code is printed.
     }
     return result;
   }
@@ -81,8 +81,8 @@ record DirectLeader(Line line, SafeOutput out) {
   }
 
   /**
-   * The result for a host record without a magic number. The original returns -1 if not even the
-   * sizes of the lockspace can be read.
+   * The result for a host record without a magic number. The original sanlock command returns -1 if
+   * not even the sizes of the lockspace can be read.
    */
   private int withoutMagic(WireDisk place) {
     try (DirectDisk disk = DirectDisk.open(place.path().toString(), line, false)) {
@@ -94,8 +94,8 @@ record DirectLeader(Line line, SafeOutput out) {
   }
 
   /**
-   * Writes any values into the record, whoever owns it. A tool for repair and for tests: nothing is
-   * checked, and a lease in use is lost by it.
+   * Writes the values from the file of {@code -F} into the record, whoever owns it. This is for
+   * repairs and tests: nothing is checked, and it can destroy a lease that is in use.
    */
   int write() {
     Optional<String> file = line.text('F');
@@ -167,7 +167,7 @@ record DirectLeader(Line line, SafeOutput out) {
         continue;
       }
       String value = words.group(2);
-      // A value that makes no sense changes nothing.
+      // A value that cannot be parsed leaves its field unchanged.
       switch (field) {
         case CHECKSUM -> given = hex(value).orElse(given);
         case MAGIC, VERSION, FLAGS -> hex(value).ifPresent(number -> builder.set(field, number));
@@ -186,7 +186,7 @@ record DirectLeader(Line line, SafeOutput out) {
     }
     String wanted = Integer.toHexString(given);
     out.println("warning: using specified checksum " + wanted + " (generated is " + checksum + ")");
-    // The original ignores the given checksum in a resource's record.
+    // The original sanlock command ignores the given checksum in a resource's record.
     return ofHost() ? builder.withChecksum(given) : right;
   }
 

@@ -36,15 +36,17 @@ import java.util.Optional;
 import java.util.Random;
 
 /**
- * The direct actions that take and give back leases, as the host that the command line names. No
- * lockspace is joined: nobody renews a lease afterwards, and nobody is stopped when it runs out.
+ * The {@code sanlock direct} actions that acquire and release leases, as the host that the command
+ * line names. No lockspace is joined, so the leases are not renewed afterwards, and no process is
+ * stopped when they expire.
  */
 record DirectLeases(Line line) {
 
   /**
-   * {@code acquire_id} takes the host id: it waits 2N at least, and a name given by {@code -e} is
-   * vouched for. {@code renew_id} writes the record as a renewal would, also if it was released:
-   * whoever had it last. {@code release_id} frees it.
+   * Performs one of the three actions on a host id. {@code acquire_id} acquires it, which takes at
+   * least two io timeouts; a name given by {@code -e} is trusted to be this host's alone. {@code
+   * renew_id} writes the record as a renewal would, whoever had it last and even if it was
+   * released. {@code release_id} frees it.
    */
   void changeHostId() throws LeaseException {
     WireLockspace wire = line.lockspace();
@@ -91,13 +93,14 @@ record DirectLeases(Line line) {
   }
 
   /**
-   * Acquires a resource, exclusively even if the argument says shared, as the original does.
-   * Without a lockspace no owner can be known to be dead, so a lease that another host owns is
-   * refused with -241.
+   * Acquires a resource, exclusively even if the argument says shared, as the original sanlock
+   * command does. Without a lockspace no owner can be known to be dead, so a lease that another
+   * host owns is refused with -241.
    */
   void acquire() throws LeaseException {
     if (line.longNumber('i') < 1) {
-      // The original becomes owner 0 then, which no host can ever free.
+      // The original sanlock command makes host 0 the owner then, and no host can ever free the
+      // lease.
       throw ErrorCode.EINVAL.fault("there is no host id 0");
     }
     WireResource wire = resource();
@@ -135,9 +138,9 @@ record DirectLeases(Line line) {
   }
 
   /**
-   * Checks the leader record and never writes, as the original does. It acts as host 0
-   * (docs/spec/ondisk.md 11.12): it succeeds without a change if some host wrote the lease last,
-   * and fails with RELEASE_OWNER if no host ever wrote it.
+   * Checks the leader record and never writes, as the original sanlock command does. It acts as
+   * host 0 (docs/spec/ondisk.md 11.12): it succeeds without a change if some host wrote the lease
+   * last, and fails with RELEASE_OWNER if no host ever wrote it.
    */
   void release() throws LeaseException {
     ResourceLocation where = DirectActions.location(resource());

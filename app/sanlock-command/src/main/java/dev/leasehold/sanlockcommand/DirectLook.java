@@ -18,7 +18,7 @@ import java.io.PrintStream;
 import java.lang.foreign.MemorySegment;
 import java.util.Optional;
 
-/** {@code direct dump} and {@code next_free}: they go through a device, area by area. */
+/** {@code sanlock direct dump} and {@code next_free}, which scan a file or device area by area. */
 final class DirectLook {
   private static final long MIB = 1 << 20;
   private static final int AREAS = 1024;
@@ -65,7 +65,7 @@ final class DirectLook {
     }
   }
 
-  /** The sizes of the first lease that is found. */
+  /** Returns the sector and align size of the first lease that is found. */
   private Optional<Geometry> recorded(DirectDisk disk) {
     for (int k = 0; k < AREAS && (size == 0 || k * MIB < size); k++) {
       Optional<LeaderRecord> leader = disk.leaderAt(offset + k * MIB);
@@ -184,7 +184,7 @@ final class DirectLook {
     if (detail == 0) {
       return;
     }
-    // As far as the header says, and no further than the area goes.
+    // Print as many entries as the header states, but none beyond the end of the area.
     long end = Math.min(geometry.alignSize(), geometry.sectorSize() + entries * RindexEntry.SIZE);
     for (long at = geometry.sectorSize(); at + RindexEntry.SIZE <= end; at += RindexEntry.SIZE) {
       RindexEntry entry = RindexEntry.decode(area, at);

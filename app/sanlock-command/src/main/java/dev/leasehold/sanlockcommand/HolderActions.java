@@ -25,7 +25,9 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
   private static final int NO_PID = -1;
   private static final int EINVAL = -22;
 
-  /** Whom the action is for: a process, or else a connection. */
+  /**
+   * The holder that the action is for: the client id of {@code -C}, or else the pid of {@code -p}.
+   */
   private int target() {
     return line.has('C') ? line.number('C', 0) : line.number('p', NO_PID);
   }
@@ -116,7 +118,10 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
     return reply.result();
   }
 
-  /** Prints the debug output in which the original parses the state string and formats it again. */
+  /**
+   * Prints the debug output in which the original sanlock command parses the state string and
+   * formats it again.
+   */
   private void parsed(String state) {
     List<String> resources = state.isEmpty() ? List.of() : List.of(state.split("(?<!\\\\) ", -1));
     out.println();
@@ -147,9 +152,9 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
   }
 
   /**
-   * Runs programs one after the other as long as they succeed. A shell takes the place of this
-   * process for that: it and whatever it starts have the connection, so the leases are held until
-   * all of them have ended, also if the daemon kills the shell because it has lost the leases.
+   * Runs programs one after the other as long as they succeed. This process executes a shell for
+   * that. The shell and its children inherit the connection to the daemon, so the leases are held
+   * until all of them have ended, even if the daemon kills the shell because the leases are lost.
    */
   private int spawn() {
     if (line.programs().isEmpty()) {
@@ -179,7 +184,8 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
   }
 
   /**
-   * Registers, acquires, and has the program take over this process and its connection.
+   * Registers with the daemon, acquires the leases, and executes the program, which inherits the
+   * connection.
    *
    * @param lines where the progress lines are printed
    * @return the result code, if the program was not executed
@@ -217,7 +223,7 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
     return 0;
   }
 
-  @SuppressWarnings("SystemOut") // the original prints this to standard error
+  @SuppressWarnings("SystemOut") // sanlock's command prints this to standard error
   private static void execute(List<String> program) {
     if (program.isEmpty()) {
       while (true) {

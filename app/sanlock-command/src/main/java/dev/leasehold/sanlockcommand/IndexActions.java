@@ -13,7 +13,7 @@ import dev.leasehold.sanlock.wire.WirePart;
 /** The actions on resource indexes (docs/spec/wire.md 7.2). */
 record IndexActions(Line line, SafeOutput out, Worker worker) {
 
-  /** Who carries out the commands: a daemon, or this very process. */
+  /** Carries out the index commands: either a daemon, or this process. */
   @FunctionalInterface
   interface Worker {
     WireMessage ask(WireCommand command, int flags, WirePart... parts);

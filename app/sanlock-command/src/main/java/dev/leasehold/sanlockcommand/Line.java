@@ -23,8 +23,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A command line of the original: a dash and one letter, and the value as the next word
- * (docs/spec/wire.md 7.1). It does not change once it is read.
+ * A parsed command line in the syntax of the original {@code sanlock} command: each option is a
+ * dash and one letter, and its value is the next word (docs/spec/wire.md 7.1). It does not change
+ * after it is parsed.
  */
 final class Line {
 
@@ -69,7 +70,7 @@ final class Line {
   }
 
   /**
-   * Reads the words behind {@code sanlock}.
+   * Parses the arguments after {@code sanlock}.
    *
    * @param words at least one, and more than only {@code client} or {@code direct}
    * @param out receives a message for each argument that is skipped
@@ -99,7 +100,7 @@ final class Line {
     }
   }
 
-  /** Takes one option; returns where the next one is. */
+  /** Parses the option at index {@code at}, and returns the index of the next option. */
   private int takeOption(List<String> words, int at, Consumer<String> out) throws UsageException {
     String word = words.get(at);
     if (word.length() != 2 || word.charAt(0) != '-') {
@@ -127,7 +128,10 @@ final class Line {
     return at + 2;
   }
 
-  /** The rest of the line is the program; {@code spawn} has several, and says how long each is. */
+  /**
+   * Parses the program after {@code -c}, and returns the index after it. The program is the rest of
+   * the line, except for {@code spawn}, where each program is preceded by its number of words.
+   */
   private int takeProgram(List<String> words, int at) throws UsageException {
     if (!action.equals("spawn")) {
       programs.add(words.subList(at, words.size()));
@@ -181,7 +185,7 @@ final class Line {
     return action;
   }
 
-  /** What {@code dump} and {@code next_free} look at. */
+  /** The argument {@code PATH[:OFFSET[:SIZE]]} of {@code dump} and {@code next_free}. */
   Optional<String> target() {
     return target;
   }
@@ -196,7 +200,10 @@ final class Line {
     return resources;
   }
 
-  /** What follows each {@code -c}: one for {@code command}, any number for {@code spawn}. */
+  /**
+   * The program and arguments after each {@code -c}. {@code command} has one program, and {@code
+   * spawn} may have several.
+   */
   List<List<String>> programs() {
     return programs;
   }
@@ -215,7 +222,7 @@ final class Line {
     return has('D');
   }
 
-  /** The last value of a letter. */
+  /** The value of an option; the last value if the option was repeated. */
   Optional<String> text(char letter) {
     return Optional.ofNullable(options.get(letter));
   }
@@ -270,7 +277,9 @@ final class Line {
     return resources().stream().findFirst();
   }
 
-  /** Where the lockspace is, or else the first copy of the resource. */
+  /**
+   * The path and offset of the lockspace of {@code -s}, or else of the first disk of {@code -r}.
+   */
   Optional<WireDisk> place() {
     return hasLockspacePath()
         ? Optional.of(lockspace().disk())
@@ -287,7 +296,7 @@ final class Line {
     return text('e').map(WireEntry::parse).orElse(WireEntry.NONE);
   }
 
-  /** The bits of {@code -Z} and {@code -A}. */
+  /** The flag bits for the sector size of {@code -Z} and the align size of {@code -A}. */
   int sizeBits() {
     return Flags.ofSizes(sectorSize(), alignSize());
   }

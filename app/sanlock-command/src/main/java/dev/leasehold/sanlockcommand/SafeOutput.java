@@ -5,8 +5,8 @@ import dev.leasehold.console.Printable;
 import java.io.PrintStream;
 
 /**
- * Where actions print. Names and paths come from disks and from other users: what could move the
- * cursor of a terminal, or look like another line, is printed as an escape.
+ * The output stream of the actions. Names and paths come from disks and from other users, so
+ * characters that could move the cursor of a terminal or fake another line are printed as escapes.
  */
 final class SafeOutput extends PrintStream {
   SafeOutput(PrintStream out) {

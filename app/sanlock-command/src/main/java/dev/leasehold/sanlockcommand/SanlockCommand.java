@@ -8,7 +8,7 @@ import java.util.Map;
 
 /**
  * {@code leasehold sanlock …}, also under the name {@code sanlock}. It parses its arguments itself,
- * because their syntax is that of the original.
+ * because their syntax is that of the original sanlock command.
  */
 public final class SanlockCommand {
   /** The name of the command. */

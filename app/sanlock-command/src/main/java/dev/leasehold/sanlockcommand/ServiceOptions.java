@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The options that the original's unit takes from a file of variables: {@code sanlock_opts} of
- * {@code /etc/default/sanlock} on Debian, {@code SANLOCKOPTS} of {@code /etc/sysconfig/sanlock} on
- * RPM systems. Our unit reads the same files.
+ * The daemon options that sanlock's systemd unit takes from an environment file: {@code
+ * sanlock_opts} of {@code /etc/default/sanlock} on Debian, {@code SANLOCKOPTS} of {@code
+ * /etc/sysconfig/sanlock} on RPM systems. Our unit reads the same files.
  */
 public final class ServiceOptions {
   private static final String DEBIAN = "sanlock_opts";

@@ -54,7 +54,9 @@ record StatusReport(Line line, SafeOutput out, Caller caller) {
     left.removeIf(which);
   }
 
-  /** Whether a resource is of this client, or in this lockspace. */
+  /**
+   * Whether a resource belongs to {@code head}, which is the record of a client or of a lockspace.
+   */
   private static boolean isOf(WireState resource, WireState head) {
     return head.type() == WireState.CLIENT
         ? resource.data32() == head.data32()

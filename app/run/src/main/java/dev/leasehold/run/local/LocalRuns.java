@@ -27,8 +27,8 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * The runs of all users of this machine: for each a file that says what it uses, and that the
- * kernel keeps locked while a process of it lives
+ * The registry of the runs of all users of this machine. Each run has a file that lists its disks,
+ * and that the kernel keeps locked while a process of the run lives
  * (docs/decisions/0067-a-run-on-one-machine-is-a-lock.md).
  */
 public final class LocalRuns {
@@ -89,7 +89,7 @@ public final class LocalRuns {
       Supplier<List<RunRecord>> look = () -> runs.stream().map(RunRecord::withNewDisks).toList();
       if (scan.isStranger(ofUser.getKey())) {
         scan.requireTime();
-        all.addAll(Briefly.look(look, runs)); // a stranger may name paths on storage that hangs
+        all.addAll(Briefly.look(look, runs)); // another user may name paths on storage that hangs
       } else {
         all.addAll(look.get());
       }
@@ -97,7 +97,7 @@ public final class LocalRuns {
     return all;
   }
 
-  /** The living runs by their users. */
+  /** Returns the live runs by user id, and removes the records that are no longer needed. */
   private static Map<Integer, List<RunRecord>> living(RecordFiles scan) throws Failure {
     List<RecordFiles.Entry> entries = scan.read(_ -> true);
     Set<Path> dead = new HashSet<>();

@@ -27,7 +27,7 @@ import java.util.stream.Collectors;
 /**
  * Finds the processes of a run whose keeper was killed: its command, and every process that has the
  * run's mark in its environment, which children inherit. A process that clears its environment, or
- * that may not be looked at (it runs as another user, or with privileges of its own), is not found.
+ * that may not be inspected (it runs as another user, or with privileges of its own), is not found.
  *
  * <p>This search reads the environment of every process on the host, so any user can make it slow.
  * It is only the fallback for {@link RunProcesses}.
@@ -43,7 +43,10 @@ public final class MarkedProcesses {
 
   private static final int SECRET_BYTES = 16;
 
-  /** No run makes a longer mark, and longer values of other users must not fill the memory. */
+  /**
+   * The length limit of a mark. No run makes a longer mark, and longer values in other users'
+   * processes must not fill the memory.
+   */
   private static final int LONGEST_MARK = 256;
 
   private static final long PAUSE_MILLIS = 50;
@@ -107,9 +110,9 @@ public final class MarkedProcesses {
   }
 
   /**
-   * Those of the given owner names whose runs may still have a process with their mark. One search
-   * serves all runs. Other users can make a search slow, so all names are returned if the search
-   * does not finish within {@link Briefly#LIMIT}.
+   * Returns those of the given owner names whose runs may still have a process with their mark. One
+   * search serves all runs. Other users can make a search slow, so all names are returned if the
+   * search does not finish within {@link Briefly#LIMIT}.
    */
   Set<String> ownersWithProcesses(Set<String> owners) {
     if (owners.isEmpty()) {

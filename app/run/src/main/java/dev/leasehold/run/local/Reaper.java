@@ -24,7 +24,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Gives back the leases of runs of this machine that died without doing so, once it is certain that
+ * Releases the leases of runs of this machine that died without doing so, once it is certain that
  * they and their commands are gone (docs/decisions/0005-run-hosts-and-local-journal.md).
  */
 public final class Reaper {

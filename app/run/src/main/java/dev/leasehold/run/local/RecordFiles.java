@@ -103,7 +103,7 @@ final class RecordFiles {
 
   private Optional<Entry> read(Path file, int user) throws IOException, Failure {
     byte[] bytes = InheritedLock.read(file, user, (int) (QUOTA - used.getOrDefault(user, 0L)));
-    // A disk that was made may have a name in another character set.
+    // The name of a disk that the command created may be in another character set.
     Optional<RunRecord> run = RunRecordText.decode(new String(bytes, StandardCharsets.UTF_8));
     if (isStranger(user)) {
       long disks = run.map(record -> record.disks().size()).orElse(0);
@@ -136,7 +136,7 @@ final class RecordFiles {
           }
         }
       } catch (NoSuchFileException e) {
-        // Nobody can have made a file there.
+        // The directory does not exist, so it has no records.
       } catch (IOException | DirectoryIteratorException e) {
         throw new Failure(
             ExitCode.IO_ERROR, "runs of this machine cannot be inspected: " + Reason.of(e), e);

@@ -20,8 +20,9 @@ import java.util.Set;
 
 /**
  * Lists the processes of a run by following the kernel's lists of children down from the run's
- * keeper (keeper.sh). No other process is looked at, so other users cannot slow that down
- * (docs/decisions/0084-a-subreaper-keeps-the-processes-of-a-run.md). guard.sh does the same.
+ * keeper (keeper.sh). No other process is examined, so other users cannot slow the search down
+ * (docs/decisions/0084-a-subreaper-keeps-the-processes-of-a-run.md). guard.sh searches in the same
+ * way.
  *
  * <p>A list may miss a process that is just being started or orphaned. Only the end of the keeper
  * proves that none is left.
@@ -76,8 +77,8 @@ public final class RunProcesses {
   }
 
   /**
-   * The command and the descendants of the command and of another process. Keepers and guards are
-   * left out, and so is what they run for themselves.
+   * Finds the command, its descendants, and the descendants of {@code ancestor}. Keepers and guards
+   * are left out, and so is what they run for themselves.
    *
    * @param ancestor the keeper, or the supervisor if the keeper was killed; it may have ended
    * @param spared pids that are left out; their descendants are not
@@ -102,7 +103,10 @@ public final class RunProcesses {
       this.spared = spared;
     }
 
-    /** A failure does not end the walk: whichever process can be found can be ended. */
+    /**
+     * Runs one step. A failure does not end the walk, so that every process that can be found can
+     * be ended.
+     */
     void attempt(Runnable step) {
       try {
         step.run();
@@ -151,7 +155,10 @@ public final class RunProcesses {
       return new Found(alive, doubt);
     }
 
-    /** Before a process is pinned, its pid may have gone to a process that is not of the run. */
+    /**
+     * Visits a process if its parent belongs to the run. Its pid may have been reused by an
+     * unrelated process before the handle was opened.
+     */
     private void visitIfChild(Handle process) {
       if (parents.contains(ProcFile.parent(process.id().pid()))) {
         visit(process);

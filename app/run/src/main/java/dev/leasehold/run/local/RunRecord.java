@@ -11,7 +11,8 @@ import java.util.Optional;
 /**
  * The record that a run keeps about itself, which all users can read.
  *
- * @param supervisor the process that holds the leases, or the command itself
+ * @param supervisor the {@code leasehold run} process, which for a run without leases becomes the
+ *     command
  * @param owner the host name in the run's delta lease, which is unique to this run
  * @param leaseDirectory the {@link LocalRuns#realPath} of the lease directory; empty if there is
  *     none

@@ -160,7 +160,10 @@ final class RunRecordText {
     return new ProcessId(pid, Long.parseLong(text.substring(space + 1)));
   }
 
-  /** The disk with the device and the inode of its line "made DEVICE INODE PATH", if it has one. */
+  /**
+   * Returns the disk with the device and inode from its line "made DEVICE INODE PATH", or unchanged
+   * if there is no such line.
+   */
   private static Disk seen(Disk disk, Map<String, String[]> made) {
     String[] words = made.get(disk.path());
     return words == null ? disk : disk.madeAs(Long.parseLong(words[1]), Long.parseLong(words[2]));

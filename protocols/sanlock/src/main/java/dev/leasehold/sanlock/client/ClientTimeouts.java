@@ -8,9 +8,10 @@ import java.time.Duration;
  * How long a client waits for the daemon.
  *
  * @param connect the wait until the daemon accepts the connection
- * @param answer for commands that are answered at once or after a few I/Os of the daemon
- * @param decision for commands that wait for other hosts or for storage. With default times a dead
- *     owner is waited for up to 140 s, and joins may take as long.
+ * @param answer the wait for the reply to commands that are answered at once or after a few I/Os of
+ *     the daemon
+ * @param decision the wait for the reply to commands that wait for other hosts or for storage. With
+ *     default times a dead owner is waited for up to 140 s, and joins may take as long.
  */
 public record ClientTimeouts(Duration connect, Duration answer, Duration decision) {
 

@@ -11,9 +11,9 @@ import java.time.Duration;
 import java.util.Arrays;
 
 /**
- * One connection to a daemon, with a deadline on every wait. What was received stays until it is
- * {@link #consume}d, so that a message whose end was not waited for can be read again from its
- * start. Not thread-safe, but {@link #close} may be called by anybody.
+ * One connection to a daemon, with a deadline on every wait. Received bytes are kept until {@link
+ * #consume}, so that a message can be read again from its start after a timeout. Not thread-safe,
+ * but any thread may call {@link #close}.
  */
 final class Connection implements ByteSource, AutoCloseable {
   private static final UnixSockets SOCKETS = new UnixSockets();
@@ -28,7 +28,7 @@ final class Connection implements ByteSource, AutoCloseable {
   /**
    * Connects to the daemon's socket.
    *
-   * @throws IOException if nobody listens there, or the queue stays full
+   * @throws IOException if no daemon listens there, or its queue of connections stays full
    */
   Connection(Path socket, Duration limit) throws IOException {
     this.stream = SOCKETS.connect(socket, limit);

@@ -34,13 +34,14 @@ public interface HolderClient {
   }
 
   /**
-   * Acquires all of these leases or none; returns when that is decided.
+   * Acquires all of these leases or none, and returns when that is decided.
    *
-   * @param resources at most 8
-   * @param flags the flags of the command
-   * @param ownerName what the holder calls itself from now on, at most 48 bytes
-   * @throws SanlockException among others ACQUIRE_IDLIVE held by a live host, EEXIST held on this
-   *     host, EAGAIN being released here or shared, ENOSPC lockspace not joined
+   * @param resources at most 8 resources
+   * @param flags the {@link Flags} of ACQUIRE
+   * @param ownerName the holder's name from now on, at most 48 bytes
+   * @throws SanlockException with ACQUIRE_IDLIVE if a live host holds a lease, EEXIST if this host
+   *     holds it, EAGAIN if it is shared or being released here, ENOSPC if the lockspace is not
+   *     joined, or another code
    */
   default void acquire(List<WireResource> resources, int flags, String ownerName)
       throws IOException, SanlockException {
@@ -49,9 +50,10 @@ public interface HolderClient {
   }
 
   /**
-   * Releases these leases. The holder has lost them whatever the result.
+   * Releases these leases. The holder no longer has them, whatever the result.
    *
-   * @throws SanlockException EPERM one was not held; I/O codes: the release goes on
+   * @throws SanlockException with EPERM if one of the leases was not held, or with the code of an
+   *     I/O error, after which the daemon continues the release
    */
   default void release(List<WireResource> resources) throws IOException, SanlockException {
     List<WireResource> named = resources.stream().map(WireResource::withoutDisks).toList();
@@ -64,9 +66,9 @@ public interface HolderClient {
   }
 
   /**
-   * The leases that the holder has.
+   * Returns the holder's leases as sanlock's state string.
    *
-   * @return for example {@code LS1:RA:/dev/vg/leases:1048576:3}; empty for none
+   * @return for example {@code LS1:RA:/dev/vg/leases:1048576:3}; empty if it has no leases
    */
   default String inquire() throws IOException, SanlockException {
     WireMessage reply = ask(WireCommand.INQUIRE, 0, 0, List.of());

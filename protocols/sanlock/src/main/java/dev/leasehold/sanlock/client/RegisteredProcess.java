@@ -13,14 +13,14 @@ import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * This very process as a registered holder. Its leases last as long as its connection: until {@link
- * #close}, or the end of the process.
+ * The current process as a registered holder. Its leases last as long as its connection: until
+ * {@link #close}, or the end of the process.
  *
  * <p>If the lockspace of a lease fails, the daemon stops this process. Thread-safe: calls from
- * several threads go one after the other.
+ * several threads run one after the other.
  *
- * <p>After a {@link SocketTimeoutException} the registration and its leases are still there, and it
- * is not known what becomes of the command; the next call first waits for its late answer.
+ * <p>After a {@link SocketTimeoutException} the registration and its leases still exist, and the
+ * outcome of the command is unknown. The next call first waits for the late reply.
  */
 public final class RegisteredProcess implements HolderClient, AutoCloseable {
   private final Connection connection;
@@ -58,7 +58,7 @@ public final class RegisteredProcess implements HolderClient, AutoCloseable {
       owed = Optional.empty();
       return reply;
     } catch (SocketTimeoutException e) {
-      // The answer is read from its start when it is there.
+      // The next call reads the late reply from its start.
       connection.rewind();
       throw e;
     }

@@ -18,8 +18,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * A client of a sanlock daemon, the C one or ours. Holds no resources of its own: every call makes
- * a connection, except those of a {@link RegisteredProcess}, which is to be closed. Thread-safe.
+ * A client of the sanlock socket, for sanlock's daemon or Leasehold's. It keeps nothing open: every
+ * call makes a new connection. Only a {@link RegisteredProcess} keeps its connection, and must be
+ * closed. Thread-safe.
  */
 public final class SanlockClient {
   private static final String DEFAULT_RUN_DIR = "/run/sanlock";
@@ -33,12 +34,12 @@ public final class SanlockClient {
     this.timeouts = timeouts;
   }
 
-  /** A client of the daemon that listens there, with the default timeouts. */
+  /** Returns a client of the daemon that listens on {@code socket}, with the default timeouts. */
   public static SanlockClient at(Path socket) {
     return new SanlockClient(socket, ClientTimeouts.DEFAULT);
   }
 
-  /** A client of the daemon of this host, or of the one that SANLOCK_RUN_DIR leads to. */
+  /** Returns a client of this host's daemon, whose socket is in SANLOCK_RUN_DIR or /run/sanlock. */
   public static SanlockClient of(Map<String, String> environment) {
     return at(Path.of(environment.getOrDefault("SANLOCK_RUN_DIR", DEFAULT_RUN_DIR), SOCKET));
   }
@@ -108,33 +109,35 @@ public final class SanlockClient {
     return ask(command, 0, 0, 0, List.of(WireLockspace.named(lockspace))).all(kind);
   }
 
-  /** The lockspaces that the daemon has joined, joins or leaves. */
+  /** Returns the lockspaces that the daemon has joined, is joining or is leaving. */
   public List<WireLockspace> lockspaces() throws IOException, SanlockException {
     return ask(WireCommand.GET_LOCKSPACES, 0, 0, 0, List.of()).all(WireLockspace.class);
   }
 
   /**
-   * The hosts of a joined lockspace that have a lease.
+   * Returns the hosts of a joined lockspace that have a host lease.
    *
-   * @throws SanlockException ENOENT not joined; EAGAIN not read yet
+   * @throws SanlockException with ENOENT if the lockspace is not joined, or EAGAIN if the daemon
+   *     has not read its hosts yet
    */
   public List<WireHost> hosts(Name lockspace) throws IOException, SanlockException {
     return list(WireCommand.GET_HOSTS, lockspace, WireHost.class);
   }
 
   /**
-   * What the daemon says of itself, its connections, lockspaces and resources at one moment.
+   * Returns the daemon's state records: of itself, its connections, its lockspaces and its
+   * resources, in that order.
    *
-   * @param last type of the last records that are wanted; 0 for all
+   * @param last the {@link WireState} type of the last records that are wanted; 0 for all
    */
   public List<WireState> status(int last) throws IOException, SanlockException {
     return ask(WireCommand.STATUS, 0, last, 0, List.of()).all(WireState.class);
   }
 
   /**
-   * A record for each host of a lockspace that was ever seen, by its host id.
+   * Returns a state record for each host that the daemon has ever seen in a lockspace, by host id.
    *
-   * @throws SanlockException ENOSPC unknown lockspace
+   * @throws SanlockException with ENOSPC if the lockspace is unknown
    */
   public Map<Integer, WireState> hostStatus(Name lockspace) throws IOException, SanlockException {
     Map<Integer, WireState> hosts = new TreeMap<>();
@@ -144,9 +147,9 @@ public final class SanlockClient {
   }
 
   /**
-   * A record for each of the last renewals of a lockspace, oldest first.
+   * Returns a state record for each recent renewal in a lockspace, oldest first.
    *
-   * @throws SanlockException ENOSPC unknown lockspace
+   * @throws SanlockException with ENOSPC if the lockspace is unknown
    */
   public List<WireState> renewals(Name lockspace) throws IOException, SanlockException {
     return list(WireCommand.RENEWAL, lockspace, WireState.class);

@@ -33,7 +33,9 @@ public final class SanlockException extends Exception {
     return "sanlock " + command + ": " + sentence;
   }
 
-  /** The result, negative: a negated errno, or one of sanlock's own below -200. */
+  /**
+   * Returns the result code, which is a negated errno, or one of sanlock's own codes below -200.
+   */
   public int number() {
     return number;
   }

@@ -7,9 +7,9 @@ import java.util.List;
 /** The outcome of a command: what is sent, and what becomes of the connection. */
 sealed interface Answer {
 
-  /** The pieces are sent in order. */
+  /** A reply whose pieces are sent in order. */
   record Reply(List<? extends WirePart> pieces) implements Answer {
-    /** Nothing is sent. */
+    /** No reply is sent. */
     static final Reply SILENCE = new Reply(List.of());
 
     Reply(WirePart piece) {

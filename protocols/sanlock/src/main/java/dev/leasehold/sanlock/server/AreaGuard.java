@@ -34,8 +34,8 @@ record AreaGuard(LeaseManager manager) implements AreaCheck {
   private static final long LARGEST = 8 << 20;
 
   /**
-   * The faults which prove that nobody can be using an area. After any other fault, of the storage
-   * or of this host, the area may be in use, and the write might still succeed.
+   * The errors which prove that there is no area that a host could be using. After any other error,
+   * of the storage or of this host, the area may be in use, and the write might still succeed.
    */
   private static final Set<ErrorCode> NOTHING =
       EnumSet.of(
@@ -64,7 +64,8 @@ record AreaGuard(LeaseManager manager) implements AreaCheck {
   }
 
   /**
-   * Checks the area at {@code at}. It overlaps the new one only if it is longer than {@code reach}.
+   * Checks the area at byte offset {@code at}. It overlaps the new area only if it is longer than
+   * {@code reach} bytes.
    */
   private void checkArea(BlockStore store, long at, long reach) throws LeaseException {
     Optional<Geometry> lockspace = unlessNothing(() -> DeltaRecords.probe(store, at, 0, timeout()));
@@ -163,7 +164,7 @@ record AreaGuard(LeaseManager manager) implements AreaCheck {
 
   private boolean mayLive(Name space, LeaseOwners.Owner owner) {
     if (manager.lockspaces().find(space).isEmpty()) {
-      return true; // nobody has watched that host
+      return true; // this host has not joined the lockspace, so it knows no heartbeats
     }
     try {
       return manager.lockspaces().hosts(space, OptionalLong.of(owner.hostId())).stream()

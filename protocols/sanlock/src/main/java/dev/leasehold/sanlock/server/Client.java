@@ -11,8 +11,9 @@ import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * One connection: what is known of it, and how it is written to. If it is registered it is the
- * target of tied commands: one at a time, from whatever connection (docs/spec/wire.md 1.6).
+ * The state of one client connection, and the writing to it. A registered connection is the target
+ * of the commands that concern a holder. They may arrive on any connection, and run one at a time
+ * (docs/spec/wire.md 1.6).
  */
 final class Client {
   private final int slot;
@@ -85,9 +86,9 @@ final class Client {
   }
 
   /**
-   * Begins a command, to be ended with {@link #release}.
+   * Begins a command for this holder, which must be ended with {@link #release}.
    *
-   * @return false if one is running, or the connection has ended
+   * @return false if another command is running, or the connection has ended
    */
   synchronized boolean claim(int command) {
     if (!idle()) {
@@ -132,8 +133,8 @@ final class Client {
   }
 
   /**
-   * Whether the pid is appended to the kill program: once a client has asked for that, it stays on
-   * (4.3).
+   * Whether the pid is appended to the arguments of the kill program. Once a client has asked for
+   * that, it stays on (docs/spec/wire.md 4.3).
    */
   synchronized boolean appendPid(boolean wanted) {
     appendPid |= wanted;
@@ -184,7 +185,10 @@ final class Client {
     event = true;
   }
 
-  /** How long the client has sent nothing; -1 if it is not idle or may not be closed. */
+  /**
+   * How long the client has sent nothing, in nanoseconds; -1 if it is not idle or may not be
+   * closed.
+   */
   long idleNanos(long now) {
     return working || event || registered() ? -1 : now - idleSince;
   }
@@ -196,9 +200,9 @@ final class Client {
   }
 
   /**
-   * Sends bytes, in as many pieces as the reader likes.
+   * Sends all bytes. Only a client that is not registered has a time limit for reading them.
    *
-   * @throws IOException if it is gone, or did not read in time
+   * @throws IOException if the client is gone, or did not read in time
    */
   void send(byte[] bytes) throws IOException {
     writing.lock();
@@ -239,13 +243,13 @@ final class Client {
     connection.close();
   }
 
-  /** Ends the connection because the daemon stops: its holder, if it has one, is not given up. */
+  /** Ends the connection because the daemon is stopping. A registered client keeps its leases. */
   void disconnectForGood() {
     stopping = true;
     connection.close();
   }
 
-  /** Whether the daemon stops. */
+  /** Whether the connection was closed because the daemon is stopping. */
   boolean stopping() {
     return stopping;
   }

@@ -45,7 +45,7 @@ final class ClientTable {
       if (closed) {
         throw new IOException(who + "the daemon is stopping");
       }
-      // A client never evicts one that has more rights.
+      // A read-only client never evicts an operator's connection.
       boolean operator = operators.test(peer);
       List<Client> rivals =
           clients.values().stream().filter(one -> operator || !operators.test(one.peer())).toList();

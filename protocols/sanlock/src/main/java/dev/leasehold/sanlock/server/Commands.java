@@ -32,8 +32,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * How each command is carried out, and what the server checks first (wire.md 1.6, 3). Root and
- * operators may give every command, everybody else only the read-only ones.
+ * How each command is carried out, and what the server checks first (docs/spec/wire.md 1.6, 3).
+ * Root and operators may give every command, and other users only the read-only commands.
  */
 final class Commands {
   /** The read-only commands: they change nothing, and open no file that the client names. */
@@ -68,7 +68,7 @@ final class Commands {
     LAST
   }
 
-  /** Carries out one command; the code of what it throws becomes the result. */
+  /** Carries out one command. If it throws, the exception's code becomes the result. */
   @FunctionalInterface
   private interface Handler {
     Answer answer(Call call) throws LeaseException;
@@ -182,9 +182,9 @@ final class Commands {
     boolean denied = e.code() == ErrorCode.EPERM;
     boolean usual =
         switch (command) {
-          case READ_LOCKSPACE -> denied; // "leasehold status" of every user
+          case READ_LOCKSPACE -> denied; // "leasehold status" tries this for every user
           case READ_RESOURCE -> e.code() == ErrorCode.LEADER_MAGIC; // lvmlockd seeks a free area
-          case REGISTER -> denied; // the next command is refused, too
+          case REGISTER -> denied; // the next command is refused and logged, too
           default -> false;
         };
     // A lookup that finds nothing is not worth logging.
@@ -193,12 +193,15 @@ final class Commands {
     System.Logger.Level level = denied ? WARNING : INFO;
     context.say(usual || !client.isNewRefusal(words) ? DEBUG : level, client, words);
     return switch (command) {
-      case REGISTER, SHUTDOWN -> Answer.Reply.SILENCE; // their clients read no answer
+      case REGISTER, SHUTDOWN -> Answer.Reply.SILENCE; // clients read no reply to these commands
       default -> errorReply(command, request, e.code());
     };
   }
 
-  /** Some replies have their body on errors too: it echoes the request (wire.md 4.17, 4.26). */
+  /**
+   * Builds the reply for an error. Some commands reply with a body even then, which echoes the
+   * request (docs/spec/wire.md 4.17, 4.26).
+   */
   private static Answer errorReply(WireCommand command, WireMessage request, ErrorCode code) {
     List<WireResource> resources = request.all(WireResource.class);
     WireResource resource =
@@ -248,8 +251,8 @@ final class Commands {
   }
 
   /**
-   * Describes how the holder has the leases that the command names. Empty if the holder is ending,
-   * and then the command fails.
+   * Describes the modes in which the holder has the leases that the command names. The result is
+   * empty if the holder is ending, and then the command fails.
    */
   private String memo(WireCommand command, Call call) {
     HolderId holder = call.target().holder();
@@ -299,7 +302,10 @@ final class Commands {
         "another command is running for process " + target.pid() + ", or it is being forgotten");
   }
 
-  /** Answers a request whose body makes no sense: the server's own checks come first (1.6). */
+  /**
+   * Answers a request with a malformed body. The server's own checks of rights and target come
+   * first (docs/spec/wire.md 1.6).
+   */
   Answer refusal(WireCommand command, Client client, Header header, MalformedRequest malformed) {
     WireMessage request = new WireMessage(header, malformed.resource().stream().toList());
     try {

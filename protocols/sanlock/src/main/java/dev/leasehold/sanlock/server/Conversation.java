@@ -72,7 +72,7 @@ final class Conversation implements Runnable {
       return Next.END;
     }
     if (Flags.has(client.restrictions(), Flags.RESTRICT_ALL)) {
-      // Whatever comes is dropped, without a reply (4.2).
+      // A restricted connection's messages are dropped without a reply (docs/spec/wire.md 4.2).
       return Next.LISTEN;
     }
     Header header = Header.decode(bytes.get(), 0);
@@ -94,7 +94,7 @@ final class Conversation implements Runnable {
 
   /**
    * Answers an unknown command with an error. sanlock sends no answer, so a newer client would wait
-   * for ever (1.5).
+   * for ever (docs/spec/wire.md 1.5).
    */
   private Next unknownCommand(Header header, MessageSource source) throws IOException {
     drain(source, header.statedBody());
@@ -140,7 +140,7 @@ final class Conversation implements Runnable {
       drain(source, e.unread());
       return sent(commands.refusal(command, client, header, e), command);
     } catch (EOFException e) {
-      // The client has said that no more comes, but it may still listen (1.5).
+      // The client has shut down its sending side, but may still read (docs/spec/wire.md 1.5).
       client.send(WireMessage.result(header, ErrorCode.ENOTCONN.number()).encode());
       return Next.END;
     }
@@ -189,15 +189,16 @@ final class Conversation implements Runnable {
   }
 
   /**
-   * Closes the connection after a last command, unless it is registered: its leases would end with
-   * it (1.3).
+   * Closes the connection after a command of the kind {@code LAST}, unless it is registered,
+   * because its leases would end with it (docs/spec/wire.md 1.3).
    */
   private Next farewell() {
     return client.registered() ? Next.LISTEN : Next.END;
   }
 
   /**
-   * Cleans up after the connection. If it was registered, its holder ends too (algorithms.md 5.3).
+   * Cleans up after the connection. If it was registered, its holder ends too
+   * (docs/spec/algorithms.md 5.3).
    */
   private void end() {
     client.connection().close();

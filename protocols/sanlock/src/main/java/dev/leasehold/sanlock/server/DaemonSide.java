@@ -10,7 +10,7 @@ import dev.leasehold.ondisk.LeaseException;
 import java.util.List;
 import java.util.Map;
 
-/** What the server needs to know of the daemon it belongs to, and tells it. Thread-safe. */
+/** The server's interface to the daemon that it belongs to. Implementations must be thread-safe. */
 public interface DaemonSide {
 
   /**
@@ -41,20 +41,21 @@ public interface DaemonSide {
   /** Called when a connection is registered. If it is kept open, a later daemon can resume it. */
   default void registered(HolderId holder, StreamConnection connection) {}
 
-  /** A registered connection has ended. */
+  /** Called when a registered connection has ended. */
   default void unregistered(HolderId holder) {}
 
   /**
-   * A registered process gives up all commands on its connection, as a guest's process does just
-   * before it becomes QEMU. The process waits for the reply. May block, and may acquire leases.
+   * Called when a registered process forbids all further commands on its connection (RESTRICT), as
+   * a guest's process does just before it becomes QEMU. The process waits for the reply. This
+   * method may block, and may acquire leases.
    *
    * @throws LeaseException whose code becomes the result of the RESTRICT
    */
   default void beforeExec(HolderId holder, int pid) throws LeaseException {}
 
   /**
-   * Whether an ACQUIRE for such a process is granted the leases that the process has already, for
-   * example from {@link #beforeExec}. Otherwise it is refused with EEXIST.
+   * Whether an ACQUIRE for a process that has restricted its connection is granted leases that the
+   * process already has, for example from {@link #beforeExec}. Otherwise it is refused with EEXIST.
    */
   default boolean mayRepeat(int pid, List<ResourceId> leases) {
     return false;
@@ -71,15 +72,17 @@ public interface DaemonSide {
   }
 
   /**
-   * Whether that runner can run the program now. May take seconds, and is asked in the background.
+   * Whether the wrapper from {@link #runner} can run the program now. This may take seconds, and is
+   * called in the background.
    */
   default boolean canRun(List<String> runner, String program) {
     return true;
   }
 
   /**
-   * A client has ended the engine: every lockspace is gone, the process is to exit. Called after
-   * the client has its reply, and once more if a second one has asked for it, too.
+   * Called when a client has shut the engine down: every lockspace is gone, and the process must
+   * exit. It is called after the client has its reply, once for each client that asked for the
+   * shutdown.
    */
   void engineEnded();
 }

@@ -76,7 +76,8 @@ record DiskCommands(ServerContext context) {
         wanted.isPresent()
             ? wanted.get()
             : context.indexes().defaultGeometry(where.disks().getFirst().path());
-    // libsanlock sends num_hosts in the field that is meant for the maximum of hosts (4.16).
+    // libsanlock sends num_hosts in the field that is meant for the maximum of hosts
+    // (docs/spec/wire.md 4.16).
     long numHosts = Integer.toUnsignedLong(call.header().data());
     boolean clear = call.has(Flags.WRITE_CLEAR);
     context.leases().writeResource(where, geometry, numHosts, clear, context.guard());

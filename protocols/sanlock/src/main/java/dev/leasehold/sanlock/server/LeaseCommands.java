@@ -48,8 +48,8 @@ record LeaseCommands(ServerContext context) {
   private static final String NOT_HELD = "-";
 
   /**
-   * The modes that a memo can name. An older version wrote other words; its command counts as not
-   * done.
+   * The modes that a {@link #memo} can name. An older version wrote other words, and a command with
+   * such a memo counts as not done.
    */
   private static final Set<String> MODES =
       Set.of(HoldMode.EXCLUSIVE.name(), HoldMode.SHARED.name());
@@ -80,7 +80,10 @@ record LeaseCommands(ServerContext context) {
     return call.reply(refusal.get().code().number(), data2, owner);
   }
 
-  /** The first other host that has the lease, as its record tells now, and its name. */
+  /**
+   * Returns the first other host that the lease's records now name as an owner, and its name; empty
+   * if none is known.
+   */
   private List<? extends WirePart> otherHost(Refusal refusal) {
     boolean heldHere = refusal.code() == ErrorCode.EEXIST || refusal.code() == ErrorCode.EBUSY;
     if (!refusal.code().isInUse() || heldHere || refusal.lease().isEmpty()) {
@@ -111,7 +114,7 @@ record LeaseCommands(ServerContext context) {
         Octets.of(host.map(HostView::ownerName).orElse(Name.EMPTY).bytes()));
   }
 
-  /** Acquires for the target; the refusal if it did not work. */
+  /** Acquires the leases for the call's target, and returns the refusal if that fails. */
   private Optional<Refusal> acquired(Call call) throws LeaseException {
     Client target = call.target();
     Name name = call.request().first(WireOptions.class).ownerName();
@@ -169,7 +172,8 @@ record LeaseCommands(ServerContext context) {
       return call.done();
     }
     if (leases.stream().anyMatch(LeaseCommands::hasSpace)) {
-      // Nobody could read the string back. One meaningless byte follows, as from sanlock (4.7).
+      // A state string with spaces in names or paths could not be parsed. As in sanlock, the reply
+      // has one meaningless byte instead (docs/spec/wire.md 4.7).
       return call.reply(ErrorCode.ELIBSCN.number(), leases.size(), List.of(Octets.of(new byte[1])));
     }
     return call.with(leases.size(), List.of(Octets.of(state(leases) + "\0")));
@@ -199,10 +203,10 @@ record LeaseCommands(ServerContext context) {
   }
 
   /**
-   * Whether a command of a holder was carried out, by the leases that it had before and has now. A
-   * lease that was lost meanwhile must not make it look so.
+   * Whether a holder's command took effect, judged by the leases that the holder had before it and
+   * has now. A lease that was lost meanwhile must not make the command look successful.
    *
-   * @param before as {@link #memo} gave them
+   * @param before the earlier leases, as {@link #memo} described them
    */
   static boolean tookEffect(int command, String before, List<GrantedLease> now) {
     Map<String, String> has = new HashMap<>();
@@ -253,7 +257,8 @@ record LeaseCommands(ServerContext context) {
       throw ErrorCode.EINVAL.fault("the program's path is not in UTF-8");
     }
     String program = wanted.path().toString();
-    // Bytes beyond ASCII end the arguments, so ISO 8859-1 is enough to preserve them (4.3).
+    // Bytes beyond ASCII end the arguments, so ISO 8859-1 is enough to preserve them
+    // (docs/spec/wire.md 4.3).
     String text = new String(wanted.arguments().bytes(), StandardCharsets.ISO_8859_1);
     boolean appendPid = target.appendPid(call.has(Flags.KILLPATH_PID));
     List<String> runner = context.daemon().runner(call.client().peer(), program);
@@ -308,7 +313,7 @@ record LeaseCommands(ServerContext context) {
     int wanted = call.header().data2();
     boolean whole = wanted == 0 || Integer.compareUnsigned(wanted, RequestReader.MAX_VALUE) > 0;
     byte[] sector = context.leases().getLvb(LeaseTerms.id(call.resource()), 0);
-    // sanlock reads beyond the value if more than a sector is wanted; we do not.
+    // sanlock reads beyond the value if more than a sector is requested; we do not.
     int length = whole ? sector.length : Math.min(wanted, sector.length);
     return call.with(0, List.of(Octets.of(sector, 0, length)));
   }

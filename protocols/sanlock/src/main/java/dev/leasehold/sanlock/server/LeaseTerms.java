@@ -24,8 +24,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What the structures of a request mean to the engine, and which are refused (docs/spec/wire.md
- * 4.4).
+ * Converts the structures of a request to the engine's types, and refuses invalid ones
+ * (docs/spec/wire.md 4.4).
  */
 final class LeaseTerms {
   /**
@@ -45,10 +45,10 @@ final class LeaseTerms {
   }
 
   /**
-   * Where a lease is.
+   * Returns the location of a lease.
    *
-   * @throws LeaseException ERANGE without disks; EINVAL for a path that cannot be used; ENOENT for
-   *     an empty one
+   * @throws LeaseException with ERANGE if it has no disks, EINVAL if a path cannot be used, or
+   *     ENOENT if a path is empty
    */
   static ResourceLocation location(WireResource resource) throws LeaseException {
     List<DiskLocation> disks = new ArrayList<>();
@@ -95,7 +95,7 @@ final class LeaseTerms {
       request = request.wantingLver(resource.lver());
     }
     if (Flags.has(flags, Flags.RES_NUM_HOSTS) && resource.data32() != 0) {
-      // More than an int holds is more than any lease has room for.
+      // An unsigned count beyond the range of an int is too large for any lease anyway.
       int hosts = resource.data32() < 0 ? Integer.MAX_VALUE : resource.data32();
       request = request.settingNumHosts(hosts);
     }
@@ -108,10 +108,10 @@ final class LeaseTerms {
   }
 
   /**
-   * The sizes that flags ask for.
+   * Returns the sector and align size that the flags ask for.
    *
-   * @return empty if they leave it to the device
-   * @throws LeaseException EPERM for one size without the other, or a pair that does not exist
+   * @return empty if the flags have no sizes, so that the device's defaults apply
+   * @throws LeaseException with EPERM if only one size is given, or the combination does not exist
    */
   static Optional<Geometry> wantedSizes(int flags) throws LeaseException {
     if ((flags & Flags.SIZE_BITS) == 0) {
@@ -133,8 +133,8 @@ final class LeaseTerms {
   }
 
   /**
-   * Refuses flags that we do not know where ignoring them could cost a lease: a newer client means
-   * something by them.
+   * Refuses unknown flags. A newer client means something by them, and ignoring that could cost a
+   * lease.
    *
    * @param unknown the bits that are not known; 0 passes
    * @param kind the kind of thing that has the flags, for the message
@@ -159,7 +159,7 @@ final class LeaseTerms {
     requireKnown(resource.flags() & ~Flags.RES_BITS, "resource", resource.name());
   }
 
-  /** Refuses an io timeout that no record has room for. */
+  /** Refuses an io timeout below {@code least} seconds, or above the 255 that a record can hold. */
   static void requireIoTimeout(int seconds, int least) throws LeaseException {
     if (seconds < least || seconds > 255) {
       throw ErrorCode.EINVAL.fault(

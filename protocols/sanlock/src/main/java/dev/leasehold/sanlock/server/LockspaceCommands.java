@@ -26,7 +26,10 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Lockspaces: add, remove, inquire, list, hosts, events to them (docs/spec/wire.md 4.9 – 4.20). */
+/**
+ * The commands on lockspaces: add, remove, inquire, list, read their hosts, and send host events
+ * (docs/spec/wire.md 4.9 – 4.20).
+ */
 record LockspaceCommands(ServerContext context) {
   /** SET_CONFIG: the io timeout is in data2. */
   private static final int IO_TIMEOUT = 16;
@@ -161,7 +164,7 @@ record LockspaceCommands(ServerContext context) {
 
   /**
    * Throws EAGAIN until this host has seen its own renewal. sanlock knows no hosts before that
-   * (4.13), while we may have read the area during the join.
+   * (docs/spec/wire.md 4.13), while we may have read the area during the join.
    */
   private void checkSeen(LockspaceView view) throws LeaseException {
     Name name = view.spec().name();
@@ -221,7 +224,7 @@ record LockspaceCommands(ServerContext context) {
 
   /**
    * Refuses a lockspace with another host id than ours: the caller may have mixed up this host and
-   * the fenced one.
+   * the fenced host.
    */
   private void requireOwn(WireLockspace lockspace) throws LeaseException {
     Optional<LockspaceView> joined = context.lockspaces().find(lockspace.name());

@@ -26,10 +26,10 @@ final class MessageSource implements ByteSource {
   }
 
   /**
-   * Waits for the first bytes as long as it takes, then for the rest.
+   * Reads the first {@code count} bytes of a message. The wait for the first byte has no limit.
    *
-   * @return empty if the stream ends before, also in the middle
-   * @throws SocketTimeoutException if the rest did not come in time
+   * @return empty if the stream ends before all have arrived
+   * @throws SocketTimeoutException if the remaining bytes did not arrive in time
    */
   Optional<byte[]> first(int count) throws IOException {
     byte[] bytes = new byte[count];

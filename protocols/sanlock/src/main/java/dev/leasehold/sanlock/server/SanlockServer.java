@@ -29,9 +29,9 @@ import java.util.function.Consumer;
 /**
  * The sanlock server: accepts connections and serves each on a thread of its own.
  *
- * <p>Registered clients are holders of the engine with the life of their connection. Closing the
- * server closes its connections but gives up no lease: what becomes of the holders is decided by
- * the owner of the engine ({@link LeaseManager#close}).
+ * <p>Registered clients are holders in the engine for as long as their connections last. Closing
+ * the server closes its connections but gives up no lease: what becomes of the holders is decided
+ * by the owner of the engine ({@link LeaseManager#close}).
  */
 public final class SanlockServer implements AutoCloseable {
   private static final Duration PAUSE = Duration.ofMillis(20);
@@ -49,7 +49,7 @@ public final class SanlockServer implements AutoCloseable {
    */
   private static final int ENDING_THREADS = 100;
 
-  /** The limit for all clients together that are neither root nor operators. */
+  /** The rate limit that all clients share which are neither root nor operators. */
   private static final int MESSAGES_PER_SECOND = 200;
 
   private static final int STACK_BYTES = 256 << 10;
@@ -94,7 +94,7 @@ public final class SanlockServer implements AutoCloseable {
     context.manager().addListener(context.memory());
     Consumer<String> trouble = words -> context.daemon().say(ERROR, words);
     AcceptLoop loop = new AcceptLoop(listener, this::admit, trouble);
-    ownThread().name("sanlock listener").start(loop); // it closes what it refuses
+    ownThread().name("sanlock listener").start(loop); // closing a refused connection can block
   }
 
   /**
@@ -207,7 +207,10 @@ public final class SanlockServer implements AutoCloseable {
     return context.clients().size();
   }
 
-  /** Accepts no more and closes every connection; the holders stay as they are. Idempotent. */
+  /**
+   * Stops accepting connections, and closes the open ones. The holders keep their leases.
+   * Idempotent.
+   */
   @Override
   public void close() {
     context.clients().close();

@@ -14,7 +14,7 @@ import java.util.concurrent.Semaphore;
  * @param linesOfOthers the rate-limited log for read-only clients
  * @param longAnswers limits the long answers to those clients that are under way at once: each may
  *     have a MiB that nobody reads
- * @param messagesOfOthers the budget that all clients share who are no operators
+ * @param messagesOfOthers the rate limit that all read-only clients share
  */
 record ServerContext(
     LeaseManager manager,

@@ -4,19 +4,20 @@ package dev.leasehold.sanlock.server;
 import java.time.Duration;
 
 /**
- * What one client can take of the daemon at most.
+ * The limits on the connections, time and input of clients.
  *
  * <p>A registered connection is never closed by the daemon, because its leases go with it
- * (docs/spec/wire.md 1.3): the limits on time do not concern it. Nobody else waits for it.
+ * (docs/spec/wire.md 1.3): the time limits do not apply to it, and no other client waits for it.
  *
- * @param connections open at once; when all are taken, the longest idle one without a registration
- *     makes room, or else the new one is closed
+ * @param connections how many connections may be open at once; at the limit, the unregistered
+ *     connection that has been idle longest is closed, or else the new connection is refused
  * @param others how many of the connections may belong to read-only clients
- * @param idle how long a connection without a registration must have sent nothing to make room
+ * @param idle how long a connection without a registration must have sent nothing before it may be
+ *     closed to make room
  * @param messageTime how long a message may take from its first byte to its last
  * @param replyTime how long a client may take to read a reply
  * @param badHeaders how many invalid headers are dropped before the connection is closed
- * @param drain bytes that are read and dropped at most, to find the next header
+ * @param drain the most bytes that are read and dropped to find the next header
  */
 public record ServerLimits(
     int connections,

@@ -33,7 +33,8 @@ record SessionCommands(ServerContext context) {
     int pid = client.peer().pid();
     try {
       HolderId holder = context.leases().register(pid, Lifetime.CONNECTION, HolderLabel.NONE);
-      // If the process that connected still lives now, the pid was its own when it was looked up.
+      // If the process that connected is still alive, its pid had not been reused when the engine
+      // looked it up.
       if (client.peerEnded()) {
         context.leases().unregister(holder);
         return refused(client, "process " + pid + " has ended");
@@ -66,7 +67,10 @@ record SessionCommands(ServerContext context) {
     return call.done();
   }
 
-  /** This may take minutes. If the daemon is killed meanwhile, the next daemon answers EAGAIN. */
+  /**
+   * Calls {@link DaemonSide#beforeExec}, which may take minutes. If the daemon is killed meanwhile,
+   * the next daemon answers EAGAIN.
+   */
   private void beforeExec(Client client) throws LeaseException {
     context.leases().remember(client.holder(), WireCommand.RESTRICT.number() + " ");
     try {
@@ -95,7 +99,10 @@ record SessionCommands(ServerContext context) {
     return new Answer.Reply(Header.request(WireCommand.VERSION, 0, 0, 0, VERSION));
   }
 
-  /** Ends the daemon if it may; nothing is answered, and the client does not wait for it. */
+  /**
+   * Shuts the daemon down, unless it has a lockspace and the shutdown is not forced. No reply is
+   * sent, and the client does not wait.
+   */
   Answer shutdown(Call call) {
     Runnable work =
         () -> {
@@ -111,9 +118,9 @@ record SessionCommands(ServerContext context) {
   }
 
   /**
-   * Ends the daemon and answers when every lockspace is gone.
+   * Shuts the daemon down, and replies when every lockspace is gone.
    *
-   * @throws LeaseException EBUSY if there is one and it is not forced
+   * @throws LeaseException with EBUSY if there is a lockspace and the shutdown is not forced
    */
   Answer shutdownAndWait(Call call) throws LeaseException {
     end(call, ", and waits");

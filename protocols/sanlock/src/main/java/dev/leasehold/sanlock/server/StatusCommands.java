@@ -53,7 +53,8 @@ record StatusCommands(ServerContext context) {
             .collect(Collectors.toMap(HolderSnapshot::id, one -> one));
     List<WireState> states = new ArrayList<>(List.of(daemon()));
     if (last != WireState.DAEMON) {
-      // Readers expect these two; we have no such connections.
+      // Parsers of sanlock's status expect its helper and listener, although we have no such
+      // connections.
       states.add(WireState.of(WireState.CLIENT, NOBODY, 0, Name.of("helper"), "ci=0" + IDLE));
       states.add(WireState.of(WireState.CLIENT, NOBODY, 0, Name.of("listener"), "ci=1" + IDLE));
       context.clients().all().forEach(client -> states.add(client(client, holders)));
@@ -67,12 +68,14 @@ record StatusCommands(ServerContext context) {
     return stream(call.header().reply(0), states.stream());
   }
 
-  /** A header and records, one after the other; their end is the end of the stream. */
+  /**
+   * Builds a reply of a header followed by records. The client reads records until the stream ends.
+   */
   private static Answer stream(Header header, Stream<WireState> states) {
     return new Answer.Reply(Stream.<WirePart>concat(Stream.of(header), states).toList());
   }
 
-  /** The record of the daemon itself, word for word in sanlock's order (4.21). */
+  /** The record of the daemon itself, word for word in sanlock's order (docs/spec/wire.md 4.21). */
   private WireState daemon() {
     Name name = context.manager().config().hostName();
     long now = context.daemon().monotonicSeconds();
@@ -275,7 +278,10 @@ record StatusCommands(ServerContext context) {
         .state(WireState.RENEWAL, 0, record.timestamp(), Name.EMPTY);
   }
 
-  /** The length in the header stays that of the request (4.24). */
+  /**
+   * Answers LOG_DUMP. As in sanlock, the reply's header keeps the length of the request
+   * (docs/spec/wire.md 4.24).
+   */
   Answer log(Call call) {
     Octets text = Octets.of(context.daemon().log());
     Header asked = call.header();

@@ -19,7 +19,10 @@ import java.util.Set;
  * process held an orphan. Nothing depends on them. Thread-safe.
  */
 final class StatusMemory implements LeaseListener {
-  /** A daemon runs for months and sees many disks; those granted longest ago are forgotten. */
+  /**
+   * How many last holders are remembered. A daemon runs for months and sees many disks, so the
+   * oldest grants are forgotten.
+   */
   static final int MOST_HOLDERS = 4096;
 
   private final Map<LockspaceSpec, Long> joined = new HashMap<>();
@@ -57,7 +60,7 @@ final class StatusMemory implements LeaseListener {
     return holders.getOrDefault(resource, 0);
   }
 
-  /** Forgets the resources that are known no more. */
+  /** Forgets the last holders of all resources except these. */
   synchronized void keepOnly(Set<ResourceId> resources) {
     holders.keySet().retainAll(resources);
   }

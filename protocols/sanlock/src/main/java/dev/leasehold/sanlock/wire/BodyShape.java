@@ -2,8 +2,8 @@
 package dev.leasehold.sanlock.wire;
 
 /**
- * What follows the header of a request: it goes by the command, never by the stated length
- * (docs/spec/wire.md 1.4 and 3).
+ * The kind of body that follows the header of a request. It depends on the command, and never on
+ * the length that the header states (docs/spec/wire.md 1.4 and 3).
  */
 public enum BodyShape {
   /** Nothing. */

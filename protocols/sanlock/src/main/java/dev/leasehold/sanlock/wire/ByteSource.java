@@ -8,10 +8,10 @@ import java.io.IOException;
 public interface ByteSource {
 
   /**
-   * Takes exactly so many bytes.
+   * Reads exactly {@code count} bytes.
    *
-   * @throws EOFException if the stream ends before
-   * @throws IOException if they do not come
+   * @throws EOFException if the stream ends first
+   * @throws IOException if the read fails or times out
    */
   byte[] take(int count) throws IOException;
 }

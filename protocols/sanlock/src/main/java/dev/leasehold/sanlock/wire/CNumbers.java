@@ -38,7 +38,7 @@ public final class CNumbers {
         .orElse(0L);
   }
 
-  /** A number of bytes, or of MiB with an M behind it. */
+  /** Parses a number of bytes, or a number of MiB with the suffix M, and returns bytes. */
   public static long bytes(String text) {
     return atoll(text) * (text.matches("(?s)[0-9]+M.*") ? 1 << 20 : 1);
   }
@@ -57,7 +57,10 @@ public final class CNumbers {
         .orElse(0L);
   }
 
-  /** Like printf where every number is an unsigned one; each stands for a {@code %s}. */
+  /**
+   * Formats numbers as unsigned, like printf with %llu. The format has a {@code %s} for each
+   * number.
+   */
   public static String print(String format, long... numbers) {
     return format.formatted(LongStream.of(numbers).mapToObj(Long::toUnsignedString).toArray());
   }

@@ -25,7 +25,7 @@ public final class Escapes {
     return ESCAPED_OR_SPECIAL.matcher(path).replaceAll("\\\\$1$2");
   }
 
-  /** A path from a text: every backslash is deleted. */
+  /** Unescapes a path by deleting every backslash. */
   public static String imported(String text) {
     return text.replace("\\", "");
   }
@@ -78,7 +78,7 @@ public final class Escapes {
     return Arrays.copyOf(bytes, Math.min(bytes.length, most));
   }
 
-  /** Bytes of a text in UTF-8. */
+  /** Returns the length of a text in bytes of UTF-8. */
   public static int size(String text) {
     return text.getBytes(StandardCharsets.UTF_8).length;
   }

@@ -2,7 +2,8 @@
 package dev.leasehold.sanlock.wire;
 
 /**
- * What the daemon sends on an event connection by itself: 80 bytes (docs/spec/wire.md 4.19).
+ * The unsolicited message that the daemon sends on an event connection: 80 bytes (docs/spec/wire.md
+ * 4.19).
  *
  * @param header command 1, length 80
  * @param event the event as the other host sent it; the host id is our own

@@ -2,8 +2,8 @@
 package dev.leasehold.sanlock.wire;
 
 /**
- * Bits of the flag fields (docs/spec/wire.md 2, docs/spec/sanlock-5.md 5.1). Bits that are not here
- * are refused by whatever writes to the storage, and ignored by all else.
+ * Bits of the flag fields (docs/spec/wire.md 2, docs/spec/sanlock-5.md 5.1). Other bits are refused
+ * by the commands that write to the storage, and ignored by all other commands.
  */
 public final class Flags {
   private static final int MIB_SHIFT = 20;
@@ -99,7 +99,9 @@ public final class Flags {
   /** ADD, REM: reply at once. */
   public static final int ASYNC = 0x1;
 
-  /** ADD: do not wait after writing the record. We wait all the same: slower, and safe. */
+  /**
+   * ADD: do not wait after writing the record. Leasehold waits anyway, which is slower but safe.
+   */
   public static final int ADD_NODELAY = 0x2;
 
   /** ADD: join without a watchdog. We keep our watchdog, which does no harm. */

@@ -6,8 +6,8 @@ import java.io.IOException;
 /**
  * The 32 bytes before every message in either direction (docs/spec/wire.md 1.2).
  *
- * @param magic {@link #MAGIC}, or it is no header
- * @param version of the protocol; only the high 16 bits matter
+ * @param magic {@link #MAGIC} in a valid header
+ * @param version the version of the protocol; only the high 16 bits matter
  * @param command number of a {@link WireCommand}; copied into the reply
  * @param flags of the command; copied into the reply
  * @param length bytes of the whole message as its sender states it, which is not always true
@@ -36,7 +36,7 @@ public record Header(
 
   private static final int MAJOR = 0xFFFF0000;
 
-  /** A request with so many bytes of body. */
+  /** Returns the header of a request whose body has {@code body} bytes. */
   public static Header request(WireCommand command, int flags, int body, int data, int data2) {
     return new Header(MAGIC, VERSION, command.number(), flags, SIZE + body, 0, data, data2);
   }
@@ -77,13 +77,17 @@ public record Header(
   }
 
   /**
-   * Whether the sender's protocol is newer than ours, major version 0, in a way that matters (1.5).
+   * Whether the sender's protocol is newer than ours, major version 0, in a way that matters
+   * (docs/spec/wire.md 1.5).
    */
   public boolean isTooNew() {
     return (version & MAJOR) != 0;
   }
 
-  /** How many bytes follow the header according to its sender; 0 if that makes no sense. */
+  /**
+   * How many bytes follow the header according to its sender; 0 if the stated length is less than a
+   * header.
+   */
   public long statedBody() {
     return Math.max(0, Integer.toUnsignedLong(length) - SIZE);
   }

@@ -54,7 +54,10 @@ final class Layout {
     return Octets.of(raw);
   }
 
-  /** What stands before the NUL in a field, or all of it if it has none. */
+  /**
+   * Reads a text field of {@code field} bytes, and returns the bytes before its NUL, or all if it
+   * has none.
+   */
   Octets text(int field) {
     byte[] raw = octets(field).bytes();
     int end = 0;

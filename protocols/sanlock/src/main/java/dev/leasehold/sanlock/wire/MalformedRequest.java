@@ -5,7 +5,9 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import java.util.Optional;
 
-/** A body that cannot be read to its end, because it says something impossible. */
+/**
+ * A request whose body cannot be read to its end, because it states an impossible count or length.
+ */
 public final class MalformedRequest extends LeaseException {
   private static final long serialVersionUID = 1L;
 
@@ -13,9 +15,11 @@ public final class MalformedRequest extends LeaseException {
   private final transient Optional<WireResource> resource;
 
   /**
-   * @param code what the client is told
-   * @param unread bytes that are still to come, as far as the stated length can be believed
-   * @param resource what was read, where the reply echoes it
+   * Creates the exception.
+   *
+   * @param code the result code for the client
+   * @param unread how many bytes are still to come, as far as the stated length can be believed
+   * @param resource the resource that was read, if the reply must echo it
    */
   MalformedRequest(ErrorCode code, String message, long unread, Optional<WireResource> resource) {
     super(code, message);

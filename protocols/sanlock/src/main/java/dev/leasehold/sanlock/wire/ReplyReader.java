@@ -8,9 +8,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 
-/** Reads the reply to a request as its command has it (docs/spec/wire.md 4). */
+/** Reads the reply to a request, whose layout depends on the command (docs/spec/wire.md 4). */
 public final class ReplyReader {
-  /** The most bytes that a reply may have before it is taken for nonsense. */
+  /** The most bytes that the body of a reply may have. A longer reply is rejected as corrupt. */
   public static final int MAX_BODY = 64 << 20;
 
   private final Header header;
@@ -48,7 +48,7 @@ public final class ReplyReader {
         Layout in = take(WireLockspace.SIZE + WireHost.SIZE);
         yield List.of(WireLockspace.read(in), WireHost.read(in));
       }
-      // Who has the lease, and what that host calls itself.
+      // The host that owns the lease, and its name.
       case ACQUIRE2 ->
           stated() == 0
               ? List.of()

@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Reads the body of a request as its command demands it (docs/spec/wire.md 1.4, 4). At most 34 KiB
- * are read for a body that is accepted, except for long RELEASE lists.
+ * Reads the body of a request, whose layout depends on the command (docs/spec/wire.md 1.4, 4). At
+ * most 34 KiB are read for a body that is accepted, except for long RELEASE lists.
  */
 public final class RequestReader {
   /** The most resources of one ACQUIRE. */
@@ -34,9 +34,10 @@ public final class RequestReader {
   /**
    * Reads the body that follows a header.
    *
-   * @throws MalformedRequest E2BIG too many resources or too long a value; ERANGE a resource with a
-   *     wrong number of disks; EINVAL too short a length for a value
-   * @throws IOException of the source; an EOFException if the body is not complete
+   * @throws MalformedRequest with E2BIG for too many resources or too long a value, ERANGE for a
+   *     resource with a wrong number of disks, or EINVAL if the stated length leaves no room for a
+   *     value
+   * @throws IOException if the source fails; an EOFException if the body is incomplete
    */
   public static WireMessage read(WireCommand command, Header header, ByteSource source)
       throws MalformedRequest, IOException {
@@ -77,7 +78,7 @@ public final class RequestReader {
   private List<WireResource> release() throws MalformedRequest, IOException {
     int flags = header.flags();
     if (Flags.has(flags, Flags.RELEASE_ALL)) {
-      // The library may send the list although nobody needs it.
+      // libsanlock may send the list of resources although RELEASE_ALL does not need it.
       long sent = Math.min(header.statedBody(), Integer.toUnsignedLong(header.data()) * 128);
       check(sent, (long) MAX_RELEASE * WireResource.SIZE, " bytes");
       for (long left = sent; left > 0; left -= WireResource.SIZE) {

@@ -21,7 +21,8 @@ public final class ResourceText {
   /**
    * Parses a resource.
    *
-   * @throws TextFault -6 too short; -2 more than four disks; -1 otherwise
+   * @throws TextFault with code -6 if the text is too short, -2 if it has more than four disks, and
+   *     -1 for any other error
    */
   public static WireResource parse(String text) throws TextFault {
     require(Escapes.size(text) >= SHORTEST, TOO_SHORT);

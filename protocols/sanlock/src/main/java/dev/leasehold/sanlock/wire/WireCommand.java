@@ -8,8 +8,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The commands, with their numbers and what follows the header (docs/spec/wire.md 3). 35 to 40 are
- * gone in sanlock 5, 41 to 44 are new there (docs/spec/sanlock-5.md 5.2).
+ * The commands, with their numbers and what follows the header (docs/spec/wire.md 3). sanlock 5 has
+ * removed the commands 35 to 40, and added 41 to 44 (docs/spec/sanlock-5.md 5.2).
  */
 public enum WireCommand {
   REGISTER(1, BodyShape.NONE),
@@ -65,7 +65,7 @@ public enum WireCommand {
   private final BodyShape shape;
   private final int knownFlags;
 
-  /** A command that changes nothing on the storage: to ignore a flag does no harm. */
+  /** Creates a command that writes nothing to the storage, so that unknown flags may be ignored. */
   WireCommand(int number, BodyShape shape) {
     this(number, shape, -1);
   }

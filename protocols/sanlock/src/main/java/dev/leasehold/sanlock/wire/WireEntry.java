@@ -20,7 +20,7 @@ public record WireEntry(Name name, long offset, int flags, int unused) implement
     return new WireEntry(name, offset, 0, 0);
   }
 
-  /** Reads {@code NAME}, {@code NAME:OFFSET} or {@code :OFFSET} (6.5). */
+  /** Reads {@code NAME}, {@code NAME:OFFSET} or {@code :OFFSET} (docs/spec/wire.md 6.5). */
   public static WireEntry parse(String text) {
     String[] parts = text.split(":", 2);
     return of(Escapes.name(parts[0]), parts.length > 1 ? CNumbers.bytes(parts[1]) : 0);

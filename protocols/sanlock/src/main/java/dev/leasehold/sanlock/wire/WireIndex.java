@@ -18,12 +18,12 @@ public record WireIndex(int flags, int maxResources, long unused, Name lockspace
   /** Bytes of the structure. */
   public static final int SIZE = 1104;
 
-  /** An index that exists. */
+  /** Returns the structure that names an existing index. */
   public static WireIndex of(Name lockspace, WireDisk disk) {
     return new WireIndex(0, 0, 0, lockspace, disk);
   }
 
-  /** Reads {@code LS:PATH:OFFSET} (6.5). What is missing is empty or 0. */
+  /** Reads {@code LS:PATH:OFFSET} (docs/spec/wire.md 6.5). What is missing is empty or 0. */
   public static WireIndex parse(String text) {
     List<String> parts = Escapes.fields(text, 4);
     return of(

@@ -24,8 +24,8 @@ public record WireLockspace(Name name, long hostId, int flags, WireDisk disk) im
   }
 
   /**
-   * Reads {@code NAME:HOST_ID:PATH:OFFSET} (6.1). There are no errors: what is missing is empty or
-   * 0.
+   * Reads {@code NAME:HOST_ID:PATH:OFFSET} (docs/spec/wire.md 6.1). There are no errors: what is
+   * missing is empty or 0.
    */
   public static WireLockspace parse(String text) {
     // A fifth part and what follows it is ignored.

@@ -50,7 +50,7 @@ public record WireMessage(Header header, List<? extends WirePart> parts) impleme
   /**
    * The first structure of a kind.
    *
-   * @throws IllegalStateException if there is none, which the command excludes
+   * @throws IllegalStateException if the message has no such structure
    */
   public <T extends WirePart> T first(Class<T> kind) {
     return all(kind).stream()

@@ -13,8 +13,8 @@ import java.util.List;
  * @param data32 ACQUIRE with NUM_HOSTS: the new num_hosts
  * @param unused not used
  * @param flags {@link Flags}
- * @param diskCount as the structure says; where disks follow it is their number
- * @param disks what follows, if disks do
+ * @param diskCount the number of disks that the structure states
+ * @param disks the disks that follow the structure; empty in messages without disks
  */
 public record WireResource(
     Name lockspace,

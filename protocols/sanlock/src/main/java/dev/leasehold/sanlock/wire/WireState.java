@@ -13,12 +13,12 @@ import java.util.Optional;
  *
  * @param type 1 daemon, 2 client, 3 lockspace, 4 resource, 5 host, 6 renewal
  * @param flags 0
- * @param data32 by type
- * @param data64 by type
- * @param name by type
+ * @param data32 a number whose meaning depends on the type
+ * @param data64 a number whose meaning depends on the type
+ * @param name a name whose meaning depends on the type
  * @param text {@code key=value}, separated by spaces; without its NUL
- * @param lockspace of type 3
- * @param resource of type 4
+ * @param lockspace present in a record of type 3
+ * @param resource present in a record of type 4
  */
 public record WireState(
     int type,
@@ -76,7 +76,7 @@ public record WireState(
    * Reads one record.
    *
    * @param first its first {@link #SIZE} bytes
-   * @throws IOException of the source, or if it makes no sense
+   * @throws IOException if the source fails, or the record states an impossible length or count
    */
   public static WireState read(byte[] first, ByteSource source) throws IOException {
     Layout in = Layout.reading(first, 0);

@@ -12,7 +12,7 @@ public sealed interface LockCall {
   /** ACQUIRE: the file is made and removed with the lock. */
   int AUTOCREATE = 2;
 
-  /** The flag bits; 0 for a procedure without. */
+  /** The flag bits of the call; 0 for a procedure that has no flags. */
   default int flags() {
     return 0;
   }

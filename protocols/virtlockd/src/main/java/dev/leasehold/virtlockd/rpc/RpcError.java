@@ -5,11 +5,11 @@ import java.nio.charset.StandardCharsets;
 
 /**
  * The payload of a reply with status {@link RpcHeader#ERROR} (docs/spec/libvirt-lockd.md 4).
- * libvirt shows {@code message} as it is; the numbers only classify. What else the structure may
- * have is never sent.
+ * libvirt shows {@code message} as it is; the numbers only classify. The other fields of libvirt's
+ * structure are never sent.
  *
  * @param code libvirt's error code
- * @param domain which part of libvirt says it
+ * @param domain the part of libvirt that the error is attributed to
  * @param prefix the start of the message, which names the kind of error as virtlockd does
  * @param errno of a system call that failed, else {@link #NONE}
  */
@@ -32,7 +32,7 @@ public record RpcError(int code, int domain, String prefix, String text, int err
   /** The code for an operation that is not valid in the current state. */
   public static final int OPERATION_INVALID = 55;
 
-  /** The code for a resource that somebody else holds. */
+  /** The code for a resource that another owner holds. */
   public static final int RESOURCE_BUSY = 87;
 
   private static final int DOMAIN_RPC = 7;
@@ -45,7 +45,9 @@ public record RpcError(int code, int domain, String prefix, String text, int err
 
   private static final int ABSENT = 0;
 
-  /** Room for any sentence, far below what the protocol allows. */
+  /**
+   * The longest text in bytes that is sent unshortened, which is far below the protocol's limit.
+   */
   private static final int MAX_MESSAGE = 4096;
 
   private static RpcError of(int code, int domain, String prefix, String text) {

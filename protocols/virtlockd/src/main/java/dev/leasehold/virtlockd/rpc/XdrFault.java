@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.virtlockd.rpc;
 
-/** Bytes that are not what the protocol says they should be. */
+/** Thrown when the received bytes violate the protocol. */
 public final class XdrFault extends Exception {
   private static final long serialVersionUID = 1L;
 

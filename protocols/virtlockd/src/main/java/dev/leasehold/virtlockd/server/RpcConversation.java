@@ -21,8 +21,8 @@ import java.util.Optional;
 
 /**
  * What happens on one connection until its end: messages are read, carried out and answered one
- * after the other (docs/spec/libvirt-lockd.md 2). The end of a connection means nothing: a guest's
- * leases end with its process.
+ * after the other (docs/spec/libvirt-lockd.md 2). The end of a connection releases nothing: a
+ * guest's leases end with its process.
  */
 record RpcConversation(StreamConnection connection, PeerProcess peer, Calls calls, Log log) {
   private static final Duration REPLY_LIMIT = Duration.ofSeconds(30);

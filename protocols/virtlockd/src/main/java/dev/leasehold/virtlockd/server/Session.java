@@ -11,9 +11,9 @@ import dev.leasehold.virtlockd.rpc.RpcError;
 import java.util.Optional;
 
 /**
- * What one connection has said about itself, and what its calls do (docs/spec/libvirt-lockd.md 6),
- * also where that differs from virtlockd (its section 10; docs/guide/libvirt.md). Used by one
- * thread.
+ * The state of one connection, and the effect of its calls (docs/spec/libvirt-lockd.md 6). The
+ * differences from virtlockd are in docs/spec/libvirt-lockd.md 10 and docs/guide/libvirt.md. Not
+ * thread-safe.
  */
 final class Session implements RpcConversation.Calls {
   static final int EIO = 5;
@@ -91,8 +91,8 @@ final class Session implements RpcConversation.Calls {
   }
 
   /**
-   * Only a guest's new process restricts its connection, just before it becomes QEMU. An error here
-   * ends the start before QEMU has opened anything.
+   * Handles RESTRICT, which only a guest's new process sends, just before it becomes QEMU. An error
+   * here ends the start before QEMU has opened anything.
    */
   private Optional<RpcError> restrict(Guest owner) throws LeaseFailure {
     restricted = true;
@@ -124,7 +124,10 @@ final class Session implements RpcConversation.Calls {
         : SUCCESS;
   }
 
-  /** A {@code <lease>} element comes as {@code FILE/LOCKSPACE}, a disk with an empty path. */
+  /**
+   * Converts the arguments of a call to the wanted lease. For a {@code <lease>} element the path is
+   * {@code FILE/LOCKSPACE}, and for a disk it is empty.
+   */
   private static Wanted wanted(Guest owner, String path, String name, boolean shared) {
     if (path.isEmpty()) {
       return new Wanted.Disk(name, shared);

@@ -117,7 +117,7 @@ public final class VirtlockdServer implements AutoCloseable {
             .formatted(peer.pid(), peer.uid(), reason));
   }
 
-  /** Accepts no more and closes every connection. Idempotent. */
+  /** Stops accepting connections, and closes the open ones. Idempotent. */
   @Override
   public void close() {
     closed = true;
