@@ -44,9 +44,9 @@ record DirectLeases(Line line) {
 
   /**
    * Performs one of the three actions on a host id. {@code acquire_id} acquires it, which takes at
-   * least two io timeouts; a name given by {@code -e} is trusted to be this host's alone. {@code
-   * renew_id} writes the record as a renewal would, whoever had it last and even if it was
-   * released. {@code release_id} frees it.
+   * least two io timeouts; a record under the name of {@code -e} is taken over without waiting for
+   * its expiry. {@code renew_id} writes the record as a renewal would, whoever had it last and even
+   * if it was released. {@code release_id} frees it.
    */
   void changeHostId() throws LeaseException {
     WireLockspace wire = line.lockspace();

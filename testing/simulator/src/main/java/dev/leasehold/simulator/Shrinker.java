@@ -10,8 +10,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Makes a failing run small: takes away one fault after the other as long as the same invariant
- * still fails, and cuts the run at the failing event.
+ * Minimises a failing run: removes one fault after the other as long as the same invariant still
+ * fails, and cuts the run at the failing event.
  */
 final class Shrinker {
 

@@ -17,10 +17,14 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** {@code ./leasehold simulate}, in a source tree only: it is no part of what is installed. */
+/**
+ * The command {@code ./leasehold simulate}. It exists only in a source tree, and is not installed.
+ */
 public final class SimulateCommand implements Command {
 
-  /** Of the timeline; what is far away from the failure rarely explains it. */
+  /**
+   * How many of the timeline's last lines are printed. Earlier events rarely explain the failure.
+   */
   private static final int TOLD_LINES = 2000;
 
   /** Runs the command and ends the process with its exit code. */

@@ -10,15 +10,15 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * What to simulate.
+ * The options of a simulation.
  *
- * @param seed of the first run; a fresh one is taken if there is none
- * @param seeds how many runs; empty to go on until {@code seconds} are over
- * @param seconds of real time after which no further run begins; empty for no limit. Together with
- *     empty {@code seeds} this is "for ever"
- * @param hosts machines in the cluster, 1 to 20
- * @param minutes of simulated time in which things go wrong, in each run
- * @param faults that are allowed; each seed picks from them
+ * @param seed the seed of the first run; empty for a random seed
+ * @param seeds the number of runs; empty to continue until {@code seconds} are over
+ * @param seconds the real time after which no further run begins; empty for no limit. If {@code
+ *     seeds} is empty too, only a violation ends the simulation
+ * @param hosts the number of machines in the cluster, 1 to 20
+ * @param minutes the simulated time during which each run injects faults
+ * @param faults the allowed faults, from which each seed picks some
  */
 public record SimulateOptions(
     OptionalLong seed,
@@ -31,7 +31,7 @@ public record SimulateOptions(
   private static final String ALL = "all";
   private static final String NONE = "none";
 
-  /** One run of a fresh seed: three hosts, twenty minutes, every fault. */
+  /** One run with a random seed: three hosts, twenty minutes, and every fault allowed. */
   public static final SimulateOptions DEFAULT =
       new SimulateOptions(
           OptionalLong.empty(),
@@ -57,11 +57,11 @@ public record SimulateOptions(
   }
 
   /**
-   * The faults that a list of names stands for: {@code all}, {@code none}, names separated by
-   * commas, or names with a minus sign each, for all but these. Case and the difference between
-   * minus and underscore inside a name do not matter.
+   * Parses a list of faults: {@code all}, {@code none}, or names separated by commas. If each name
+   * has a minus sign before it, the list means all faults except these. Case does not matter, and a
+   * minus sign inside a name equals an underscore.
    *
-   * @return empty if there is a {@link #wrongFault}
+   * @return empty if the list has a {@link #wrongFault}
    */
   public static Optional<Set<Fault>> faults(String names) {
     if (wrongFault(names).isPresent()) {
@@ -78,8 +78,8 @@ public record SimulateOptions(
   }
 
   /**
-   * The first part of such a list that is not the name of a fault, or that is without a minus sign
-   * among others with one or the other way round: nobody can tell what is meant by that.
+   * Returns the first invalid part of a list for {@link #faults(String)}: an unknown name, or a
+   * name that mixes the forms with and without a minus sign.
    */
   public static Optional<String> wrongFault(String names) {
     boolean allBut = allBut(names);

@@ -8,27 +8,30 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** Runs seeds until one shows a violation, or there have been enough. */
+/**
+ * Runs one seed after the other until a run violates an invariant, or a limit of the options is
+ * reached.
+ */
 public final class Simulation {
 
   private Simulation() {}
 
-  /** Told how far it is. */
+  /** A listener for the progress of a simulation. */
   @FunctionalInterface
   public interface Progress {
-    /** Says nothing. */
+    /** A listener that ignores the progress. */
     Progress SILENT = (seeds, report) -> {};
 
     /**
-     * A run has ended.
+     * Called after each run.
      *
-     * @param seeds so far
-     * @param report so far
+     * @param seeds the number of runs so far
+     * @param report the totals so far
      */
     void ran(long seeds, SimulationReport report);
   }
 
-  /** Simulates. */
+  /** Runs the simulation on the calling thread, and returns its totals and its first violation. */
   public static SimulationReport run(SimulateOptions options, Progress progress) {
     long first = options.seed().orElseGet(Simulation::freshSeed);
     Sum sum = new Sum(first);
@@ -51,7 +54,7 @@ public final class Simulation {
     }
   }
 
-  /** A seed that nobody has chosen, small enough to be typed. */
+  /** Returns a random seed that is short enough to be typed. */
   public static long freshSeed() {
     return new SecureRandom().nextLong(1_000_000_000L);
   }

@@ -6,19 +6,20 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What came of simulating.
+ * The totals of a simulation.
  *
- * @param firstSeed of the first run; the others had the seeds that follow
- * @param seeds how many runs there were
- * @param hostSeconds simulated seconds times hosts
- * @param realNanos it took
- * @param events of all runs
- * @param grants leases granted
- * @param lateWrites that landed after their issuer had given up waiting
- * @param excused overlaps with a holder whose whole machine had been suspended
- * @param stoppedForNothing guests that were stopped although nothing was wrong with their host
- * @param faults how many runs had each fault
- * @param failure the first violation, if there was one; it ended the simulation
+ * @param firstSeed the seed of the first run; the other runs had the seeds that follow it
+ * @param seeds the number of runs
+ * @param hostSeconds the simulated seconds, multiplied by the number of hosts
+ * @param realNanos the real time that the simulation took
+ * @param events the number of events in all runs
+ * @param grants the number of leases that were granted
+ * @param lateWrites the number of writes that landed after their issuer had given up waiting
+ * @param excused the number of overlaps with a holder that could not have been stopped yet, for
+ *     example because its whole machine was suspended
+ * @param stoppedForNothing the number of guests that were stopped although their host was healthy
+ * @param faults the number of runs that had each fault
+ * @param failure the first violation, which ended the simulation; empty if there was none
  */
 public record SimulationReport(
     long firstSeed,
@@ -36,16 +37,16 @@ public record SimulationReport(
   private static final double SECONDS_PER_YEAR = 365.25 * 86_400;
 
   /**
-   * A violation, made as small as could be found.
+   * A violation, in the smallest run that the shrinker found for it.
    *
-   * @param seed that shows it
-   * @param hosts machines of that run
-   * @param minutes of simulated time in which things went wrong
-   * @param faults that it needs, for {@code --faults}
-   * @param events length of the failing prefix
-   * @param invariant which one
-   * @param message what was seen
-   * @param timeline host by host, for people: a heading, then every event of the failing prefix
+   * @param seed the seed of that run
+   * @param hosts the number of machines in that run
+   * @param minutes the simulated time during which faults were injected
+   * @param faults the faults that the violation needs, as the value for {@code --faults}
+   * @param events the number of events up to the violation
+   * @param invariant the name of the violated invariant
+   * @param message a description of the violation
+   * @param timeline a heading, then one line for each event up to the violation
    */
   public record Failure(
       long seed,
@@ -63,9 +64,10 @@ public record SimulationReport(
     }
 
     /**
-     * What a person needs to know first, which is also said last: what is between may be long.
+     * Formats the violation for a person. The summary comes before and after the timeline, which
+     * may be long.
      *
-     * @param lines how many of the timeline's last lines are told
+     * @param lines how many of the timeline's last lines are included
      */
     public String told(int lines) {
       String summary =
@@ -80,13 +82,13 @@ public record SimulationReport(
       return text.append("\n\n").append(summary).toString();
     }
 
-    /** Without the timeline, which is long. */
+    /** Returns a summary without the timeline, which is long. */
     @Override
     public String toString() {
       return "VIOLATION of " + invariant + ": " + command();
     }
 
-    /** The command that shows it again. */
+    /** Returns the command line that reproduces the violation. */
     public String command() {
       return "leasehold simulate --seed "
           + seed
@@ -99,17 +101,17 @@ public record SimulationReport(
     }
   }
 
-  /** Simulated host-seconds per second. */
+  /** Returns the simulated host-seconds per second of real time. */
   public double speed() {
     return hostSeconds * 1e9 / Math.max(1, realNanos);
   }
 
-  /** Simulated host-years. */
+  /** Returns the simulated time of all hosts together, in years. */
   public double hostYears() {
     return hostSeconds / SECONDS_PER_YEAR;
   }
 
-  /** One line. */
+  /** Returns the outcome and the totals as one line. */
   public String verdict() {
     String what =
         failure

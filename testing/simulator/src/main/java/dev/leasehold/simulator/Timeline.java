@@ -6,14 +6,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** The story of a run for people: one line an event, one column a host. */
+/** Formats the events of a run for a person, with one line per event and one column per host. */
 final class Timeline {
 
   private static final int INDENT = 4;
 
   private Timeline() {}
 
-  /** The heading, then a line for each event. */
+  /** Returns the heading, and then a line for each event. */
   static List<String> write(List<Trace.Line> lines, int hosts) {
     List<String> text = new ArrayList<>(lines.size() + 1);
     text.add(heading(hosts));

@@ -3,7 +3,10 @@ package dev.leasehold.simulator.chost;
 
 import java.io.Serial;
 
-/** A result of the original: a negative number (docs/spec/algorithms.md A). */
+/**
+ * An error result of the modelled sanlock daemon, which is a negative number
+ * (docs/spec/algorithms.md A).
+ */
 public final class CFault extends Exception {
 
   @Serial private static final long serialVersionUID = 1L;
@@ -17,7 +20,7 @@ public final class CFault extends Exception {
     this.result = result;
   }
 
-  /** The number. */
+  /** Returns sanlock's result code, which is negative. */
   public int result() {
     return result;
   }

@@ -20,8 +20,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A simulated host that runs the original's rules: docs/spec/algorithms.md 2 to 5, weaknesses
- * included, except for the ways in which the original kills itself.
+ * A model of sanlock's C daemon. It follows docs/spec/algorithms.md 2 to 5, including the
+ * weaknesses, except for the bugs by which that daemon kills itself.
  */
 public final class CHost implements Node {
 
@@ -37,7 +37,10 @@ public final class CHost implements Node {
   private @Nullable CSpace latest;
   private int commands;
 
-  /** Lists of 3.7. */
+  /**
+   * The list on which the daemon keeps a resource: being added, held, or being removed
+   * (docs/spec/algorithms.md 3.7).
+   */
   private enum Stage {
     ADD,
     HELD,
@@ -52,11 +55,9 @@ public final class CHost implements Node {
   }
 
   /**
-   * A daemon that has just started.
+   * Creates a daemon that has just started.
    *
-   * @param settings its configuration
-   * @param seat where it runs
-   * @param storage the shared storage
+   * @param seat the machine and process in which the daemon runs
    * @param watchdog the machine's watchdog
    */
   public CHost(CSettings settings, Seat seat, SimStorage storage, Watchdog watchdog) {
@@ -132,7 +133,7 @@ public final class CHost implements Node {
     return new NodeException(fault.result(), "result " + fault.result());
   }
 
-  /** The main loop's check of a joined lockspace (4.3). */
+  /** The main loop's check of a joined lockspace (docs/spec/algorithms.md 4.3). */
   private void check(CSpace joined) {
     long lastStep = -1;
     int steps = 0;
@@ -142,7 +143,8 @@ public final class CHost implements Node {
             .allMatch(lease -> lease.holders.stream().noneMatch(Connection::alive))) {
           joined.disarm();
           joined.stop = true;
-          // A release that goes on stays on its list, and keeps the next acquisition off (3.5).
+          // A release that is still being retried stays on its list, and blocks the next
+          // acquisition (docs/spec/algorithms.md 3.5).
           leases.values().removeIf(lease -> lease.stage != Stage.REM);
           space = null;
           return;
@@ -179,7 +181,10 @@ public final class CHost implements Node {
     return new CPaxos(settings, seat, tasks, storage, now, resource, memory);
   }
 
-  /** The resource thread's tries to complete a release (3.5, 3.6). */
+  /**
+   * Retries a release in the background, as sanlock's resource thread does (docs/spec/algorithms.md
+   * 3.5, 3.6).
+   */
   private void releaseLater(String resource, Lease lease, boolean retract, boolean tryAtOnce) {
     tasks.start(
         "release " + resource,
@@ -333,11 +338,14 @@ public final class CHost implements Node {
       try {
         release(resource);
       } catch (NodeException e) {
-        // goes on in the background, or not at all
+        // The release is retried in the background, or is given up.
       }
     }
 
-    /** Takes this holder off; whether that frees the lease. */
+    /**
+     * Removes this connection from the holders of a lease, and returns whether it was the last
+     * holder.
+     */
     private boolean lastHolder(String resource, Lease lease) {
       lease.holders.remove(this);
       if (!lease.holders.isEmpty()) {

@@ -3,10 +3,13 @@ package dev.leasehold.simulator.chost;
 
 import java.util.Arrays;
 
-/** What the C daemon remembers of the other hosts, from its renewal reads (4.4). */
+/**
+ * What the C daemon remembers of the other hosts, from its renewal reads (docs/spec/algorithms.md
+ * 4.4).
+ */
 final class CHostStatus {
 
-  /** One host. */
+  /** The last record that was seen of one host, and when it was seen. */
   static final class Seen {
     long firstCheck;
     long lastCheck;

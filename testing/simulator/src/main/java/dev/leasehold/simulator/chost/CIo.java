@@ -10,7 +10,10 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.time.Duration;
 
-/** One open file of the C daemon: a timed-out transfer is -202 and forgotten (0.4). */
+/**
+ * One open file of the C daemon. A transfer that times out fails with -202 and is then forgotten
+ * (docs/spec/algorithms.md 0.4).
+ */
 final class CIo implements AutoCloseable {
 
   private final BlockStore store;

@@ -6,7 +6,7 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
-/** The 200 bytes of a leader record, kept as they are (docs/spec/ondisk.md 4). */
+/** A leader record, kept as its 200 raw bytes (docs/spec/ondisk.md 4). */
 final class CLeader {
 
   static final int DELTA = 0x12212010;
@@ -41,7 +41,10 @@ final class CLeader {
     return Arrays.copyOf(raw, unit);
   }
 
-  /** 0, or the error of the first check that fails (2.1, 3.1). */
+  /**
+   * Verifies the record, and returns 0 or the error code of the first check that fails
+   * (docs/spec/algorithms.md 2.1, 3.1).
+   */
   int verify(int magic, int major, String space, String resource, long hostId) {
     if (in.getInt(0) != magic) {
       return -223;
@@ -65,7 +68,7 @@ final class CLeader {
     return Arrays.equals(raw, other.raw);
   }
 
-  /** Whether owner, generation and owner's name are the same (2.3). */
+  /** Whether owner, generation and owner's name are the same (docs/spec/algorithms.md 2.3). */
   boolean sameOwner(CLeader other) {
     return Arrays.equals(raw, 32, 48, other.raw, 32, 48)
         && Arrays.equals(raw, 104, 152, other.raw, 104, 152);

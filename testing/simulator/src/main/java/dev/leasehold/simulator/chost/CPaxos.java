@@ -10,7 +10,10 @@ import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
-/** One acquisition or release of a lease by the C daemon (3.1 to 3.7), step by step. */
+/**
+ * One acquisition or release of a lease by the C daemon (docs/spec/algorithms.md 3.1 to 3.7), step
+ * by step.
+ */
 final class CPaxos implements AutoCloseable {
 
   private final CSettings settings;
@@ -65,7 +68,10 @@ final class CPaxos implements AutoCloseable {
     io.close();
   }
 
-  /** The acquire core (3.2) and what follows it in either mode (3.7). */
+  /**
+   * The acquire core (docs/spec/algorithms.md 3.2) and what follows it in either mode
+   * (docs/spec/algorithms.md 3.7).
+   */
   void acquire(boolean shared) throws CFault {
     core(shared);
     memory.acquired = true;
@@ -119,8 +125,8 @@ final class CPaxos implements AutoCloseable {
 
   private boolean sharerAlive(long host, long gen) {
     CHostStatus.Seen seen = space.status.of(host);
-    // Kinder than the original, which takes a sharer that has just joined anew for dead as long as
-    // it has not seen that (docs/internals/simulator.md).
+    // This is safer than sanlock, which takes a sharer that has just rejoined for dead until it has
+    // read that sharer's new generation (docs/internals/simulator.md).
     if (seen.lastCheck == 0 || seen.generation < gen) {
       return true;
     }
@@ -138,7 +144,10 @@ final class CPaxos implements AutoCloseable {
     }
   }
 
-  /** From RESTART on; false for RESTART. */
+  /**
+   * Runs the acquisition from its step RESTART on (docs/spec/algorithms.md 3.2). Returns false if
+   * it must restart.
+   */
   private boolean attempt(boolean shared) throws CFault {
     sharers.clear();
     byte[] area = io.read(0, 1 << 20, n);
@@ -182,7 +191,10 @@ final class CPaxos implements AutoCloseable {
     }
   }
 
-  /** Waits for a silent owner; false for RESTART, -243 if it is alive. */
+  /**
+   * Waits until the lease's owner is known to be dead. Returns false if the acquisition must
+   * restart, and throws -243 if the owner is alive.
+   */
   private boolean ownerGone(CLeader cur) throws CFault {
     CHostStatus.Seen status = space.status.of(cur.owner());
     boolean known =
@@ -225,7 +237,7 @@ final class CPaxos implements AutoCloseable {
     }
   }
 
-  /** One ballot (3.3); false for "abort". */
+  /** Runs one ballot, and returns false if it is aborted (docs/spec/algorithms.md 3.3). */
   private boolean ballot(long next, long mbal, int hosts) throws CFault {
     CDblock mine = new CDblock(mbal, 0, 0, 0, 0, next, false, -1);
     write211(mine);
@@ -291,7 +303,7 @@ final class CPaxos implements AutoCloseable {
     }
   }
 
-  /** Release of what is held (3.5). */
+  /** Releases the held lease (docs/spec/algorithms.md 3.5). */
   void release() throws CFault {
     if (memory.shared) {
       writeDblock(memory.dblock.asReleased());
@@ -300,14 +312,14 @@ final class CPaxos implements AutoCloseable {
     try {
       writeDblock(memory.dblock.asReleased());
     } catch (CFault ignored) {
-      // as the original
+      // sanlock ignores this error too, and still frees the leader record.
     }
     releaseLeader(memory.leader);
   }
 
-  /** After a partly failed acquire (3.6). */
+  /** Undoes an acquisition that has partly failed (docs/spec/algorithms.md 3.6). */
   void retract() throws CFault {
-    // An empty dblock, although a contender may still need ours: the original's own rule.
+    // Like sanlock, this may write an empty dblock although a contender still needs ours.
     writeDblock((memory.acquired ? memory.dblock : CDblock.NONE).asReleased());
     releaseLeader(memory.leader.lver() == 0 ? readLeader() : memory.leader);
   }

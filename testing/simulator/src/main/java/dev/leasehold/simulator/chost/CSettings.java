@@ -2,12 +2,11 @@
 package dev.leasehold.simulator.chost;
 
 /**
- * How one C daemon is configured.
+ * The configuration of one modelled C daemon.
  *
- * @param hostId its host id
- * @param hostName its name, another one at every start
- * @param ioTimeout N in seconds
- * @param watchdogFire W in seconds
- * @param grace g in seconds
+ * @param hostName the daemon's name, which is new at every start
+ * @param ioTimeout the io timeout (N) in seconds
+ * @param watchdogFire the watchdog timeout (W) in seconds
+ * @param grace the seconds between SIGTERM and SIGKILL when the leases are lost
  */
 public record CSettings(long hostId, String hostName, int ioTimeout, int watchdogFire, int grace) {}

@@ -9,7 +9,10 @@ import dev.leasehold.simulator.node.Node;
 import java.time.Duration;
 import java.util.Arrays;
 
-/** One joined lockspace of the C daemon: its delta lease (2) and its renewal thread (2.3). */
+/**
+ * One joined lockspace of the C daemon, with its delta lease and its renewal thread
+ * (docs/spec/algorithms.md 2).
+ */
 final class CSpace {
 
   private final CSettings settings;
@@ -41,7 +44,7 @@ final class CSpace {
     this.last = last;
   }
 
-  /** Acquires the host id (2.2) and arms the watchdog (6.3). */
+  /** Acquires the host id and arms the watchdog (docs/spec/algorithms.md 2.2, 6.3). */
   static CSpace join(
       CSettings settings, Seat seat, SimTasks tasks, SimStorage storage, Watchdog watchdog)
       throws CFault {
@@ -118,7 +121,7 @@ final class CSpace {
     return seat.clock().monotonicSeconds();
   }
 
-  /** A fresh look at another host's delta record (3.2). */
+  /** Reads another host's delta record from the disk (docs/spec/algorithms.md 3.2). */
   CLeader readHost(SimStorage storage, long host) throws CFault {
     try (CIo own = CIo.open(storage, Node.AREA, settings.ioTimeout())) {
       return verified(own.read((host - 1) * unit, unit, settings.ioTimeout()));
@@ -174,7 +177,7 @@ final class CSpace {
       int result = fault.result();
       corrupt |= result <= -223 && result >= -261;
     } catch (Watchdog.WatchdogException e) {
-      // logged only (6.3)
+      // sanlock only logs this error (docs/spec/algorithms.md 6.3).
     }
   }
 
@@ -184,16 +187,16 @@ final class CSpace {
       free.timestamp(0);
       io.write((settings.hostId() - 1) * unit, free.sector(unit), settings.ioTimeout());
     } catch (CFault fault) {
-      // others wait host_dead (2.4)
+      // Other hosts then wait until this host counts as dead (docs/spec/algorithms.md 2.4).
     }
   }
 
-  /** Nobody uses it any more. */
+  /** Disarms the watchdog, once no holder uses the lockspace any more. */
   void disarm() {
     try {
       test.clear();
     } catch (Watchdog.WatchdogException e) {
-      // logged only
+      // sanlock only logs this error.
     }
   }
 }

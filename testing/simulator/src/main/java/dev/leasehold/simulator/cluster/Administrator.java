@@ -7,8 +7,8 @@ import dev.leasehold.simulator.node.Node;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Mends what no host can mend by itself, damaged sectors and host ids given twice: resets every
- * machine, makes lockspace and leases anew, and gives each machine a host id of its own.
+ * Repairs what hosts cannot repair by themselves: damaged sectors and duplicate host ids. It resets
+ * every machine, recreates the lockspace and the leases, and gives each machine a unique host id.
  */
 final class Administrator {
 
@@ -19,13 +19,13 @@ final class Administrator {
 
   static void mend(World world) {
     world.machines().forEach(machine -> machine.crash(WHY));
-    // By then nothing of theirs is in flight any more.
+    // By then no write of the reset machines is in flight any more.
     world.scheduler().after(Machine.ORPHANS_LAND_WITHIN + SECOND, () -> makeAnew(world));
   }
 
   /**
-   * Removes what a cleanup cleared and then did not remove, as every later one does. Nobody can
-   * hold such a file.
+   * Removes the lease files that a cleanup has cleared but not unlinked, as every later cleanup
+   * would. No host can hold such a lease.
    */
   static void removeLeftovers(World world) {
     for (String resource : world.resources()) {
@@ -44,7 +44,7 @@ final class Administrator {
     world.format();
     for (Machine machine : world.machines()) {
       machine.giveIdOfItsOwn();
-      // One that was booting has the old files open.
+      // A machine that was booting during the first reset has the old files open.
       machine.crash(WHY);
     }
   }

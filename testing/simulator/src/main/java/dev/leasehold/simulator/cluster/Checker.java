@@ -18,7 +18,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 
-/** The invariants. Told of every grant, end, membership and landed sector, at that very moment. */
+/**
+ * Checks the invariants of a run. It is told at once of every grant, every end of a hold, every
+ * join and every sector that is written.
+ */
 final class Checker implements SimDisk.Monitor {
 
   private static final int PAXOS = 0x06152010;
@@ -36,10 +39,12 @@ final class Checker implements SimDisk.Monitor {
   private long excused;
   private long stoppedForNothing;
 
-  /** The time in which a disk has one exclusive holder, or sharers. */
+  /**
+   * A numbered span of time in which a disk has either one exclusive holder or a group of sharers.
+   */
   private record Period(long number, boolean shared) {}
 
-  /** A process that works on a disk, and the period of the disk in which it does. */
+  /** One process's use of a disk, with the number of the {@link Period} that it belongs to. */
   record Use(
       String resource,
       Machine machine,
@@ -47,16 +52,16 @@ final class Checker implements SimDisk.Monitor {
       boolean shared,
       long since,
       long period) {
-    /** Daemons hold leases only to remove their files. */
+    /** Whether this use is a cleanup. A daemon itself holds a lease only to remove its file. */
     boolean cleanup() {
       return process.name().equals("daemon");
     }
   }
 
-  /** An ownership that has been on the disk. */
+  /** An ownership that a record on the disk has shown at some time. */
   private record Owned(long host, long generation, long lver, boolean shared) {}
 
-  /** A daemon that was told that it is a member. */
+  /** A daemon whose join of the lockspace has succeeded. */
   private record Member(Machine machine, Node node, long generation) {}
 
   Checker(Scheduler scheduler, SimDisk disk) {
@@ -68,22 +73,25 @@ final class Checker implements SimDisk.Monitor {
     return grants;
   }
 
-  /** Leases that went from one host id to another without having been released. */
+  /** The number of leases that passed from one host id to another without a release. */
   long takeovers() {
     return takeovers;
   }
 
-  /** Overlaps with a holder whose whole machine had been suspended. */
+  /**
+   * The number of overlaps with a holder that could not have been stopped yet ({@link
+   * Machine#mayNotKnowYet}).
+   */
   long excused() {
     return excused;
   }
 
-  /** Guests that were stopped by their daemon although nothing was wrong with their host. */
+  /** The number of guests that their daemon stopped although their host was healthy. */
   long stoppedForNothing() {
     return stoppedForNothing;
   }
 
-  /** A daemon begins to stop a guest. */
+  /** Called when a daemon begins to stop a guest. Checks whether it has a reason. */
   void stopped(Machine machine, SimProcess process) {
     ClusterPlan plan = machine.world().plan();
     if (plan.statesTerms()
@@ -164,7 +172,7 @@ final class Checker implements SimDisk.Monitor {
     return periods.getOrDefault(grant.resource(), new Period(1, grant.shared()));
   }
 
-  /** The period that this grant begins, or belongs to. */
+  /** Returns the period that this grant begins or, for another sharer, joins. */
   private Period period(Grant grant) {
     return periods.merge(
         grant.resource(),
@@ -187,13 +195,16 @@ final class Checker implements SimDisk.Monitor {
     return found;
   }
 
-  /** Something that was written in this use lands on the disk. */
+  /**
+   * Called when a guest's write reaches the disk. Fails the run if a later holder has already
+   * written there.
+   */
   void wrote(Use use) {
     Use last = lastWriter.get(use.resource);
     if (last == null || use.period >= last.period) {
       lastWriter.put(use.resource, use);
     } else if (last.process == use.process) {
-      return; // from before its own conversion: the guest knows what it has written
+      return; // the write is from before the guest's own conversion, so it does no harm
     } else if (isAsleep(use)) {
       excused++;
     } else {
@@ -245,7 +256,10 @@ final class Checker implements SimDisk.Monitor {
     return use.machine.mayNotKnowYet(use.process, use.since);
   }
 
-  /** A new file can be made and held from now on, so nobody but a cleanup may hold this one. */
+  /**
+   * Checks that only a cleanup holds a lease whose file is removed, because a new file can be
+   * created and acquired from now on.
+   */
   @Override
   public void unlinked(String path) {
     String resource = path.substring(path.lastIndexOf('/') + 1);
@@ -262,12 +276,12 @@ final class Checker implements SimDisk.Monitor {
     }
   }
 
-  /** The process stops working on the disk, before it gives the lease back. */
+  /** Records that a process has stopped using a disk. Called before the lease is released. */
   void ended(SimProcess process, String resource) {
     uses.getOrDefault(resource, new ArrayList<>()).removeIf(use -> use.process == process);
   }
 
-  /** The process reckons with the shared mode from now on. */
+  /** Records that a process uses a disk as a sharer from now on. */
   void downgraded(SimProcess process, String resource) {
     uses.getOrDefault(resource, new ArrayList<>())
         .replaceAll(
@@ -292,7 +306,7 @@ final class Checker implements SimDisk.Monitor {
     return all.stream().anyMatch(use -> use.process == process);
   }
 
-  /** What a refused client must not be taken to hold. */
+  /** Checks that the daemon keeps none of the leases that it has just refused to a client. */
   void refused(Machine machine, SimProcess process, List<String> wanted, Node.Client client) {
     List<String> held = client.held();
     for (String resource : wanted) {

@@ -14,18 +14,18 @@ import java.util.Set;
 /**
  * Everything that a seed decides about a cluster before it starts.
  *
- * @param seed of the run
- * @param unit sector size
- * @param watchdogFire W in seconds
- * @param watchdog whether machines have watchdogs
- * @param hosts the machines
- * @param resources how many leases there are
- * @param numHosts room for host ids in leases that exist from the start
- * @param preformatted how many of them exist from the start
- * @param busySeconds how long things go wrong
- * @param pace mean pause of a host between two commands, in seconds
- * @param faults which there are, and how often: 1 is typical
- * @param autoIds whether hosts look for a host id at each join
+ * @param seed the seed of the run
+ * @param unit the sector size in bytes
+ * @param watchdogFire the watchdog timeout (W) in seconds
+ * @param watchdog whether the machines have watchdogs
+ * @param hosts the configuration of each machine
+ * @param resources the number of leases
+ * @param numHosts the num_hosts of the leases that exist from the start; 0 for the maximum
+ * @param preformatted how many leases exist from the start
+ * @param busySeconds how long faults are injected
+ * @param pace the mean pause of a host between two commands, in seconds
+ * @param faults the faults of the run with their rates, where 1 is typical
+ * @param autoIds whether hosts choose a host id at each join
  */
 record ClusterPlan(
     long seed,
@@ -41,7 +41,7 @@ record ClusterPlan(
     Map<Fault, Double> faults,
     boolean autoIds) {
 
-  /** Of the machine for which leases have no room at first. */
+  /** The host id of the machine for which the leases have no room at first. */
   private static final long HIGH_HOST_ID = 12;
 
   private static final int LITTLE_ROOM = 8;
@@ -50,8 +50,7 @@ record ClusterPlan(
   private static final List<Integer> FIRES = List.of(60, 60, 30, 10);
 
   /**
-   * Faults that nothing can make harmless without a watchdog (safety rule 3 of
-   * docs/internals/design.md).
+   * The faults that only a watchdog can make harmless (safety rule 3 of docs/internals/design.md).
    */
   private static final Set<Fault> NEED_WATCHDOG =
       EnumSet.of(Fault.DAEMON_PAUSE, Fault.UNKILLABLE_GUEST, Fault.SUSPEND, Fault.VM_SAVE);
@@ -64,26 +63,32 @@ record ClusterPlan(
           Fault.JOURNAL_TORN,
           Fault.JOURNAL_FULL);
 
-  /** Faults that mean something only where hosts state outage terms. */
+  /**
+   * The faults that have an effect only if hosts publish outage terms
+   * (docs/internals/outage-design.md).
+   */
   private static final Set<Fault> NEED_TERMS =
       EnumSet.range(Fault.RESTART_IN_OUTAGE, Fault.FORMAT_CHANGE);
 
-  /** Whether the lockspace begins in Leasehold's format, and its hosts state outage terms. */
+  /** Whether the lockspace begins in Leasehold's format, and its hosts publish outage terms. */
   boolean statesTerms() {
     return has(Fault.OUTAGE_TERMS) || has(Fault.COMMON_OUTAGE);
   }
 
-  /** The longest outage that the hosts are to survive, in seconds; 0 if they state no terms. */
+  /**
+   * The longest outage that the hosts are to survive, in seconds; 0 if they publish no outage
+   * terms.
+   */
   long tolerance() {
     return statesTerms() ? 2 * hostDead() : 0;
   }
 
-  /** The room that guests make in leases, if they do; 0 for none. */
+  /** The num_hosts to which guests raise a lease when they acquire it; 0 if they never do. */
   int raisedRoom() {
     return has(Fault.RAISED_NUM_HOSTS) ? 16 : 0;
   }
 
-  /** Of lockspace and leases. */
+  /** The on-disk format of the lockspace and the leases. */
   LeaseFormat format() {
     if (has(Fault.COMPARE_AND_WRITE)) {
       return LeaseFormat.COMPARE_AND_WRITE;
@@ -104,14 +109,14 @@ record ClusterPlan(
     return faults.getOrDefault(fault, 0.0);
   }
 
-  /** Nanoseconds before this machine is there for the first time. */
+  /** How many nanoseconds the first boot of a machine is delayed. */
   long startsLate(int lane) {
     Dice dice = Dice.named(seed, "late start " + lane);
     boolean late = has(Fault.LATE_START) && lane > 1 && dice.chance(0.6);
     return late ? dice.between(0, busySeconds * 800_000_000L) : 0;
   }
 
-  /** Whether a daemon of this machine goes on with what the killed one before it had. */
+  /** Whether a daemon of this machine resumes the leases of its killed predecessor. */
   boolean resumes(HostPlan host) {
     return !host.original()
         && !host.tied()
@@ -126,7 +131,10 @@ record ClusterPlan(
     return hosts.stream().mapToInt(HostPlan::ioTimeout).min().orElse(1);
   }
 
-  /** 8N + W of the slowest host. */
+  /**
+   * The seconds after which the host with the longest io timeout counts as dead: 8 io timeouts plus
+   * the watchdog timeout.
+   */
   long hostDead() {
     return 8L * longestTimeout() + watchdogFire;
   }
@@ -136,8 +144,8 @@ record ClusterPlan(
     long seed = order.seed();
     Map<Fault, Double> faults = new EnumMap<>(Fault.class);
     for (Fault fault : Fault.values()) {
-      // Drawn for every fault, so that taking one away leaves the others as they are.
-      // The later ones have dice of their own, so that seeds mean what they did before them.
+      // Numbers are drawn for every fault, so that removing one fault leaves the others unchanged.
+      // Faults that were added later have their own dice, so that older seeds keep their meaning.
       boolean later = fault.compareTo(Fault.CLEANUP) >= 0;
       String name = fault.name().toLowerCase(Locale.ROOT);
       Dice own = later ? Dice.named(seed, name + " plan") : dice;
@@ -156,17 +164,17 @@ record ClusterPlan(
     Dice dice = Dice.named(seed, "plan");
     Map<Fault, Double> faults = pick(order, dice);
     if (faults.containsKey(Fault.C_HOSTS)) {
-      // The original makes no lease files, so there would soon be none
+      // sanlock creates no lease files, so a cleanup would soon leave none
       // (docs/internals/simulator.md).
       faults.remove(Fault.CLEANUP);
-      faults.remove(Fault.NEW_FORMAT); // the modelled version cannot read it
+      faults.remove(Fault.NEW_FORMAT); // the modelled sanlock cannot read this format
       faults.remove(Fault.COMPARE_AND_WRITE);
-      // Nor does it survive that a late write takes room away again (docs/internals/safety.md).
+      // sanlock is not safe if a late write lowers num_hosts again (docs/internals/safety.md).
       faults.remove(Fault.RAISED_NUM_HOSTS);
-      // Nor late writes of daemons that are gone: they set a leader record back, and it uses a
-      // version twice (docs/internals/simulator.md).
+      // sanlock is not safe against late writes of dead daemons either: they set a leader record
+      // back, and sanlock then grants one lver twice (docs/internals/simulator.md).
       faults.keySet().removeAll(NOT_WITH_ORIGINALS);
-      faults.remove(Fault.OUTAGE_TERMS); // it refuses Leasehold's format
+      faults.remove(Fault.OUTAGE_TERMS); // sanlock refuses Leasehold's format
       faults.remove(Fault.COMMON_OUTAGE);
     }
     if (!faults.containsKey(Fault.OUTAGE_TERMS) && !faults.containsKey(Fault.COMMON_OUTAGE)) {
@@ -220,10 +228,11 @@ record ClusterPlan(
   }
 
   /**
-   * What the first two machines have in common by mistake.
+   * The host id or name that the first two machines share by mistake.
    *
-   * @param ioTimeout of both if they have one host id: a late write of one can hide the other's
-   *     record, and with it how long that one may be silent (docs/internals/simulator.md)
+   * @param ioTimeout the io timeout of both machines if they share a host id. It must be equal,
+   *     because a late write of one machine can hide the other's record, and with it the other's io
+   *     timeout (docs/internals/simulator.md)
    */
   private record Twins(boolean sameId, boolean sameName, int ioTimeout) {
 
@@ -265,8 +274,8 @@ record ClusterPlan(
     if (!faults.containsKey(Fault.MIXED_TIMEOUTS)) {
       return common;
     }
-    // The original takes shared holders for dead by what it saw last: one whose own lease is good
-    // for longer than another host may be silent clears live ones (docs/internals/simulator.md).
+    // sanlock judges sharers by its last renewal read. If its own lease stays valid for longer than
+    // another host needs to count as dead, it clears live sharers (docs/internals/simulator.md).
     boolean originals = faults.containsKey(Fault.C_HOSTS);
     return originals ? (own > 5 ? 10 : 5) : own;
   }

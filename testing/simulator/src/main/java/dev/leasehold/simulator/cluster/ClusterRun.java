@@ -20,8 +20,8 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 
 /**
- * One run of one seed: a time in which things go wrong, a time in which they are mended, and the
- * question whether everything works again.
+ * One run of one seed. It injects faults for a while, ends and repairs them, and then checks that
+ * every host can acquire every lease again.
  */
 public final class ClusterRun {
 
@@ -30,15 +30,15 @@ public final class ClusterRun {
   private ClusterRun() {}
 
   /**
-   * What to run.
+   * The parameters of one run.
    *
-   * @param seed decides everything else
-   * @param hosts machines, 1 to 20
-   * @param busySeconds how long things go wrong
-   * @param faults allowed ones
-   * @param every whether there are all of those, not just those that the seed picks
-   * @param ioTimeout N in seconds; 0 for what the seed picks
-   * @param eventBudget to stop after so many events
+   * @param seed the seed, which decides everything else
+   * @param hosts the number of machines, 1 to 20
+   * @param busySeconds how long faults are injected
+   * @param faults the allowed faults
+   * @param every whether the run has all allowed faults, and not only those that the seed picks
+   * @param ioTimeout the io timeout (N) in seconds; 0 lets the seed pick it
+   * @param eventBudget the number of events after which the run stops
    * @param recording whether to keep the timeline
    */
   public record Order(
@@ -56,7 +56,9 @@ public final class ClusterRun {
       faults = Set.copyOf(faults);
     }
 
-    /** What the seed picks of all faults, three hosts, twenty minutes. */
+    /**
+     * Returns an order for three hosts and twenty minutes, in which the seed picks from all faults.
+     */
     public static Order of(long seed) {
       return new Order(seed, 3, 1200, EnumSet.allOf(Fault.class), false, 0, Long.MAX_VALUE, false);
     }
@@ -66,53 +68,54 @@ public final class ClusterRun {
       return ClusterPlan.pick(this, Dice.named(seed, "plan")).keySet();
     }
 
-    /** The same with other faults allowed. */
+    /** Returns a copy with other allowed faults. */
     public Order withFaults(Set<Fault> allowed) {
       return new Order(seed, hosts, busySeconds, allowed, every, ioTimeout, eventBudget, recording);
     }
 
-    /** The same with all of the allowed faults, whatever the seed picks. */
+    /** Returns a copy that has all allowed faults, whatever the seed picks. */
     public Order withEveryFault() {
       return new Order(seed, hosts, busySeconds, faults, true, ioTimeout, eventBudget, recording);
     }
 
-    /** The same with a cluster of another size, for another time. */
+    /** Returns a copy with another number of machines and another duration of the faults. */
     public Order withSize(int machines, long seconds) {
       return new Order(seed, machines, seconds, faults, every, ioTimeout, eventBudget, recording);
     }
 
-    /** The same with an io timeout. */
+    /** Returns a copy with a fixed io timeout. */
     public Order withIoTimeout(int seconds) {
       return new Order(seed, hosts, busySeconds, faults, every, seconds, eventBudget, recording);
     }
 
-    /** The same with another seed. */
+    /** Returns a copy with another seed. */
     public Order withSeed(long other) {
       return new Order(other, hosts, busySeconds, faults, every, ioTimeout, eventBudget, recording);
     }
 
-    /** The same, ended after so many events, with the timeline kept. */
+    /** Returns a copy that keeps the timeline, and stops after {@code events} events. */
     public Order recorded(long events) {
       return new Order(seed, hosts, busySeconds, faults, every, ioTimeout, events, true);
     }
   }
 
   /**
-   * What came of it.
+   * The outcome of one run.
    *
-   * @param hash of the event log
-   * @param violation if an invariant did not hold
-   * @param events of the run
-   * @param switches of tasks
-   * @param nanos simulated
-   * @param grants leases granted
-   * @param lateWrites that landed after their issuer had given up
-   * @param excused overlaps with a holder whose machine had been suspended
-   * @param stoppedForNothing guests that were stopped although nothing was wrong with their host
-   * @param faults that the seed picked, with their rates
-   * @param counts what went wrong how often
-   * @param refusals by code
-   * @param lines the timeline, if kept
+   * @param hash the hash of the event log
+   * @param violation the invariant that did not hold; empty if all held
+   * @param events the number of events
+   * @param switches the number of switches between tasks
+   * @param nanos the simulated duration
+   * @param grants the number of leases that were granted
+   * @param lateWrites the number of writes that landed after their issuer had given up waiting
+   * @param excused the number of overlaps with a holder that could not have been stopped yet, for
+   *     example because its whole machine was suspended
+   * @param stoppedForNothing the number of guests that were stopped although their host was healthy
+   * @param faults the faults that the seed picked, with their rates
+   * @param counts how often each fault and each notable event occurred
+   * @param refusals the number of refusals by result code
+   * @param lines the timeline; empty unless it was recorded
    */
   public record Result(
       Order order,
@@ -182,16 +185,16 @@ public final class ClusterRun {
 
   /**
    * Whether leases may be lost until an administrator steps in: if a sector was damaged, or if two
-   * machines wrote to one host's record, since the older one's late write can set its generation
-   * back (docs/internals/simulator.md).
+   * machines wrote to one host's record, since a late write of the earlier machine can set the
+   * record's generation back (docs/internals/simulator.md).
    */
   private static boolean needsMending(ClusterPlan plan, Nemesis nemesis) {
     return nemesis.damaged() || plan.twinIds();
   }
 
   /**
-   * Lets the cluster come to rest. With outage terms the longest time for that is most of a run, so
-   * there it is enough that all machines have been members for a while.
+   * Runs the cluster without faults until it is stable. With outage terms the worst case would take
+   * most of the run, so there it is enough that all machines have been members for a while.
    *
    * @return false if the run has ended meanwhile
    */
@@ -200,7 +203,7 @@ public final class ClusterRun {
     Scheduler scheduler = world.scheduler();
     long latest = scheduler.now() + longestSettling(plan) * SECOND;
     long step = plan.statesTerms() ? 10 * SECOND : latest;
-    // A host id that nobody has taken again counts as dead only after its long time.
+    // An abandoned host id counts as dead only after the outage tolerance has passed too.
     long rest =
         plan.hostDead() + 4L * plan.longestTimeout() + (plan.autoIds() ? plan.tolerance() : 0);
     long restingSince = scheduler.now();
@@ -216,18 +219,24 @@ public final class ClusterRun {
     return true;
   }
 
-  /** Whether a join has left its record, whose leases count as good for the longest time. */
+  /**
+   * Whether an unfinished join has left its claim in the lockspace. A claim takes the longest time
+   * to count as dead.
+   */
   private static boolean hasClaim(World world) {
     SimFile area = world.disk().find(Node.AREA).orElseThrow();
-    // Hosts that look for a host id take the lowest one that is free.
+    // Hosts with automatic ids take the lowest free id, so the first sectors are enough.
     return IntStream.range(0, 4 * world.machines().size())
         .mapToObj(sector -> LeaderRecord.decode(MemorySegment.ofArray(area.sector(sector)), 0))
         .anyMatch(record -> record.isClaim() && !record.isFree());
   }
 
-  /** Long enough for every reset, reboot, join and death that is under way. */
+  /**
+   * The seconds that suffice for every reset, reboot and join to finish, and for every dead host to
+   * expire.
+   */
   private static long longestSettling(ClusterPlan plan) {
-    // A host that looks for a host id may wait for one claim after the other, and lose each race.
+    // A host with an automatic id may wait for one claim after the other, and lose each race.
     long claims = plan.autoIds() ? plan.hosts().size() : 1;
     long forClaims = plan.statesTerms() ? claims * (OutageTerms.LONGEST + 2 * plan.hostDead()) : 0;
     return forClaims
@@ -239,7 +248,7 @@ public final class ClusterRun {
 
   private static void endGuests(World world) {
     for (Machine machine : world.machines()) {
-      // The original never retries a release that failed (algorithms.md 8, item 12).
+      // sanlock never retries a release that failed (docs/spec/algorithms.md 8, item 12).
       boolean reset = machine.plan().original();
       for (SimProcess process : machine.processes().all()) {
         if (!process.name().equals("daemon")) {

@@ -7,18 +7,18 @@ import dev.leasehold.simulator.kernel.Dice;
 import java.util.function.Predicate;
 
 /**
- * An outage of the storage that no guest may suffer from: all hosts lose it, for no longer than the
- * tolerance, at a time when each of them says that it would survive that. An outage may be
- * announced, and then there is no network either. In the middle of it a daemon may be restarted, or
- * a host may be rebooted in order.
+ * A storage outage that every guest must survive. All hosts lose the storage for no longer than the
+ * tolerance, at a time when each reports that it would survive an outage. If the outage is
+ * announced, the network fails too. During the outage a daemon may be restarted, or a host may be
+ * rebooted cleanly.
  */
 final class CommonOutage {
   private static final long SECOND = 1_000_000_000L;
 
-  /** The hosts have their storage back at most so many seconds apart. */
+  /** The most seconds between the first and the last host getting the storage back. */
   private static final long RECONNECT = 150;
 
-  /** A transfer that hung ends at most so many seconds after the storage is back. */
+  /** The most seconds that a hung transfer takes to end after the storage is back. */
   private static final long SLOWEST_RELEASE = 20;
 
   private final World world;
@@ -68,17 +68,19 @@ final class CommonOutage {
     }
   }
 
-  /** Returns after how many nanoseconds all hosts have the storage again. */
+  /** Begins the outage, and returns after how many nanoseconds all hosts have the storage again. */
   private long begin() {
     ClusterPlan plan = world.plan();
     long io = plan.shortestTimeout() * SECOND;
     long longest = plan.tolerance() * SECOND;
     long shortest = dice.between(io, longest);
-    // Else it is not an outage for all, but one of the host that comes back last.
+    // A short outage must end for all hosts together, or it would be an outage of only the host
+    // that recovers last.
     boolean isFeltByAll = shortest > 8L * plan.longestTimeout() * SECOND;
     long spread = isFeltByAll ? Math.min(RECONNECT * SECOND, longest - shortest) : 0;
     DiskFaults.Outage how = dice.chance(0.7) ? DiskFaults.Outage.HANGS : DiskFaults.Outage.FAILS;
-    // The outage lasts until the last transfer has ended. The long time has some room for that.
+    // The outage lasts until the last transfer has ended. The time that hosts wait for each other
+    // has some slack for that.
     long latest = longest + 4 * io - SLOWEST_RELEASE * SECOND;
     for (Machine machine : world.machines()) {
       long nanos = Math.min(latest, shortest + dice.between(0, spread + 1));

@@ -5,7 +5,10 @@ import java.util.Collections;
 import java.util.EnumSet;
 import java.util.Set;
 
-/** What can go wrong. A seed picks which of the allowed ones a run has, and how often. */
+/**
+ * The faults that the simulator can inject. A seed picks which of the allowed faults a run has, and
+ * how often they occur.
+ */
 public enum Fault {
   /** Transfers that take up to one and a half timeouts. */
   SLOW_IO(false),
@@ -13,21 +16,21 @@ public enum Fault {
   FAILED_IO(false),
   /** Transfers that time out and later still land, out of order with others. */
   LATE_IO(false),
-  /** Transfers that hang until the storage lets go of them. */
+  /** Transfers that hang until the storage is told to release them. */
   STUCK_IO(false),
-  /** One host's path to the storage is gone for a while. */
+  /** One host loses its path to the storage for a while. */
   PATH_LOSS(true),
-  /** Every host's path is gone for a while. */
+  /** Every host loses its path to the storage for a while. */
   STORAGE_LOSS(true),
   /** A machine is reset and boots again. */
   CRASH(true),
   /** A daemon is killed and started again while its holders run. */
   DAEMON_KILL(true),
-  /** A daemon stands still: SIGSTOP, a long garbage collection. */
+  /** A daemon is paused, as by SIGSTOP or a long garbage collection. */
   DAEMON_PAUSE(true),
   /** A machine is suspended with everything on it, its watchdog too, and wakes again. */
   SUSPEND(true),
-  /** A process is killed. */
+  /** A guest's process is killed. */
   GUEST_KILL(true),
   /** The wall clock jumps. */
   CLOCK_JUMP(true),
@@ -37,19 +40,19 @@ public enum Fault {
   LATE_WATCHDOG(false),
   /** Holders that ignore SIGTERM. */
   STUBBORN_GUEST(false),
-  /** Holders that nothing but a reset ends. */
+  /** Holders that hang in the kernel, so that only a reset ends them. */
   UNKILLABLE_GUEST(false),
-  /** Random bytes on a sector. */
+  /** A sector is overwritten with random bytes. */
   GARBAGE(true),
   /** An older content of a host's sector in the lockspace comes back. */
   STALE_SECTOR(true),
   /** Two machines are configured with one host id. */
   TWIN_ID(false),
-  /** Two machines are configured with one host name, most of them with one host id too. */
+  /** Two machines are configured with the same host name, and usually with the same host id too. */
   TWIN_NAME(false),
   /** Hosts with different io timeouts. */
   MIXED_TIMEOUTS(false),
-  /** Some hosts follow the original's rules exactly. */
+  /** Some hosts run the model of sanlock's C daemon. */
   C_HOSTS(false),
   /** Hosts leave the lockspace and join again while guests run. */
   LEAVE(true),
@@ -61,55 +64,65 @@ public enum Fault {
   LATE_GUEST_WRITES(false),
   /** One host's path to the guests' disks hangs, the one to the leases does not. */
   DATA_PATH_LOSS(true),
-  /** A machine is a virtual one, is saved and goes on later; no clock of its own counts that. */
+  /**
+   * A virtual machine is saved and later restored, and none of its clocks counts the time between.
+   */
   VM_SAVE(true),
-  /** Some machines are there for the first time when the others have long been at work. */
+  /** Some machines boot for the first time long after the others. */
   LATE_START(false),
-  /** Guests make room for more hosts in leases, which one host needs. */
+  /** Guests raise the num_hosts of leases, which one host with a high host id depends on. */
   RAISED_NUM_HOSTS(false),
   /** Lockspace and leases have the format of sanlock 5. */
   NEW_FORMAT(false),
-  /** Somebody says that a machine is off, which may be wrong. */
+  /** An administrator confirms a machine as fenced, which may be wrong. */
   FENCED(true),
   /** Leader records are written with the storage's COMPARE AND WRITE. */
   COMPARE_AND_WRITE(false),
   /**
-   * A daemon that has ended stays away for long: somebody stopped it, or its configuration is
-   * wrong.
+   * A daemon that has exited is not restarted for a long time, as if it were stopped or
+   * misconfigured.
    */
   DAEMON_AWAY(false),
   /**
-   * One host's writes to the leases hang for a while, its reads do not; a restart may meet that.
+   * One host's writes to the leases hang for a while, but its reads do not. Its daemon may be
+   * restarted meanwhile.
    */
   WRITES_HANG(true),
-  /** One host loses the mount of the lease directory for a while; what it has open it keeps. */
+  /**
+   * One host loses the mount of the lease directory for a while, but keeps the files that it has
+   * open.
+   */
   MOUNT_LOSS(true),
-  /** Some machines' daemons do not find the journal of the one before them. */
+  /** The daemons of some machines do not find their predecessor's journal. */
   JOURNAL_LOST(false),
-  /** A daemon is killed while it writes to its journal: part of the note is there. */
+  /**
+   * A daemon is killed while it writes to its journal, so that only part of the entry is written.
+   */
   JOURNAL_TORN(true),
-  /** The disk on which a daemon notes who has leases is full for a while. */
+  /** The disk of a daemon's journal is full for a while. */
   JOURNAL_FULL(true),
   /** The lockspace has Leasehold's format, and hosts prolong their leases by promises. */
   OUTAGE_TERMS(false),
-  /** The same, and all hosts lose the storage for no longer than they tolerate. */
+  /**
+   * Like {@link #OUTAGE_TERMS}, and all hosts lose the storage for no longer than they tolerate.
+   */
   COMMON_OUTAGE(true),
-  /** A daemon is restarted quickly in the middle of such an outage. */
+  /** A daemon is restarted quickly during a {@link #COMMON_OUTAGE}. */
   RESTART_IN_OUTAGE(false),
-  /** A host is rebooted in order in the middle of such an outage. */
+  /** A host is rebooted cleanly during a {@link #COMMON_OUTAGE}. */
   REBOOT_IN_OUTAGE(false),
-  /** Hosts state the short time of a fast failover. */
+  /** Hosts publish the short timeout of fast failover. */
   FAST_FAILOVER(false),
   /** Messages between hosts are lost, delayed and repeated. */
   NETWORK_FAULTS(false),
-  /** The messages of one host do not reach another one for a while. */
+  /** The messages of one host do not reach another host for a while. */
   PARTITION(true),
   /** An outage is announced, or its announcement ends. */
   ANNOUNCEMENT(true),
   /** The administrator asks for the other format of the lockspace. */
   FORMAT_CHANGE(true);
 
-  /** With these faults alone no guest may be stopped, but those of a host that is rebooted. */
+  /** The faults that must not cause any guest to be stopped, except on a host that is rebooted. */
   public static final Set<Fault> HARMLESS =
       Collections.unmodifiableSet(
           EnumSet.of(
@@ -129,7 +142,7 @@ public enum Fault {
     this.episode = episode;
   }
 
-  /** Whether it happens at moments, not all the time. */
+  /** Whether the fault strikes at single moments, as opposed to being present for the whole run. */
   boolean episode() {
     return episode;
   }

@@ -21,7 +21,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
-/** Somebody says on one machine that another one is off, as with {@code leasehold fenced}. */
+/**
+ * An administrator who confirms on one machine that another machine is fenced, as with {@code
+ * leasehold fenced}.
+ */
 final class Fencing {
   private static final Name SPACE = Name.of(Node.SPACE);
 
@@ -30,9 +33,11 @@ final class Fencing {
   private final Storage storage;
 
   /**
-   * @param machine where it is said
-   * @param seat of its daemon
-   * @param storage as that sees it
+   * Creates the command.
+   *
+   * @param machine the machine on which the command runs
+   * @param seat the seat of that machine's daemon
+   * @param storage the storage as that daemon sees it
    */
   Fencing(Machine machine, Seat seat, Storage storage) {
     this.machine = machine;
@@ -41,9 +46,9 @@ final class Fencing {
   }
 
   /**
-   * Says it of the host that another machine was last.
+   * Confirms another machine as fenced.
    *
-   * @param host that machine's host id and name
+   * @param host the host id and name with which that machine joined last
    */
   void say(Machine other, Machine.Identity host) {
     machine.say("somebody says that " + other + " is off, host id " + host.hostId());
@@ -71,7 +76,7 @@ final class Fencing {
     } catch (LeaseException e) {
       machine.say("not fenced: " + e.code() + " " + e.getMessage());
       if (e.code() == ErrorCode.AIO_TIMEOUT) {
-        other.wasFenced(); // what set the record free may have landed all the same
+        other.wasFenced(); // the write that frees the record may have landed anyway
       }
     }
   }

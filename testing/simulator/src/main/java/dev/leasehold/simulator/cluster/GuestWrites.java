@@ -13,19 +13,24 @@ import java.util.function.Predicate;
 /**
  * What guests write to the disks that their leases protect. While a host's path hangs, the writes
  * stay in its kernel; they land some seconds after it is back, whether the guest still lives or
- * not. Only a reset of the host ends them for certain.
+ * not. Only a reset of the host discards them for certain.
  */
 final class GuestWrites {
 
-  /** Counted when the writes of a guest cannot be cut off. */
+  /** The name of the counter for guests whose writes could not be cut off. */
   static final String NOT_CUT_OFF = "not cut off";
 
   private static final long SECOND = 1_000_000_000L;
 
-  /** A client of a network file system that was cut off takes so long to try again. */
+  /**
+   * The longest time, in nanoseconds, that a network file system's client takes to retry a write
+   * after its path is back.
+   */
   private static final long LONGEST_RETRY = 30 * SECOND;
 
-  /** Cutting a storage off takes so long, if it works at all. */
+  /**
+   * The longest time, in nanoseconds, that cutting off a guest's writes takes, if it works at all.
+   */
   private static final long LONGEST_CUT = 4 * SECOND;
 
   private final World world;
@@ -45,7 +50,7 @@ final class GuestWrites {
     this.outliveGuests = world.plan().has(Fault.LATE_GUEST_WRITES);
   }
 
-  /** The guest holds one more disk, and writes to it at once. */
+  /** Called when a guest has acquired another disk. The guest writes to it at once. */
   void begin(Machine machine, SimProcess process) {
     if (!process.alive() || process.name().equals("daemon")) {
       return;
@@ -94,7 +99,7 @@ final class GuestWrites {
     return pathsDown.contains(lane) || world.disk().pathHangs(lane);
   }
 
-  /** Whether something that it wrote to this disk has not landed. */
+  /** Whether a write of the process to this disk has not landed yet. */
   boolean inFlight(SimProcess process, String resource) {
     return held.stream()
         .anyMatch(write -> write.process() == process && write.use().resource().equals(resource));
@@ -109,7 +114,10 @@ final class GuestWrites {
     return held.stream().anyMatch(write -> write.machine() == machine);
   }
 
-  /** What a daemon sees of it that knows the disks, and not who wrote. */
+  /**
+   * Returns a machine's pending writes as a daemon sees them that knows the disks, but not the
+   * writers.
+   */
   SimProcesses.Unwritten of(Machine machine) {
     return new SimProcesses.Unwritten() {
       @Override
@@ -130,18 +138,18 @@ final class GuestWrites {
     };
   }
 
-  /** Only the path to the guests' disks hangs. */
+  /** Makes a machine's path to the guests' disks hang. Its path to the leases still works. */
   void losePath(Machine machine) {
     pathsDown.add(machine.plan().lane());
   }
 
-  /** It works again, unless the path to all of the storage hangs. */
+  /** Restores a machine's path to the guests' disks, unless its path to all storage hangs. */
   void regainPath(Machine machine) {
     pathsDown.remove(machine.plan().lane());
     pathIsBack(machine);
   }
 
-  /** What hung lands, each when its host's client tries again. */
+  /** Schedules a retry for each write that hung on this machine. */
   void pathIsBack(Machine machine) {
     for (Write write : held) {
       if (write.machine() == machine) {
@@ -170,7 +178,8 @@ final class GuestWrites {
 
   private void ended(Machine machine, SimProcess process) {
     writers.remove(process);
-    // The original gives a lease back all the same (docs/internals/simulator.md).
+    // sanlock releases a lease without waiting for the guest's writes, so they are dropped
+    // (docs/internals/simulator.md).
     if (!outliveGuests || machine.plan().original()) {
       drop(process);
     }
@@ -180,17 +189,17 @@ final class GuestWrites {
     held.removeIf(write -> write.process() == process);
   }
 
-  /** The machine was reset, and its kernel with all that it had not sent yet. */
+  /** Discards the pending writes of a machine that was reset. */
   void reset(Machine machine) {
     drop(machine, _ -> true);
   }
 
-  /** What was written there in some uses does not count any more. */
+  /** Discards those pending writes of a machine that belong to the selected uses. */
   void drop(Machine machine, Predicate<Checker.Use> uses) {
     held.removeIf(write -> write.machine() == machine && uses.test(write.use()));
   }
 
-  /** What the daemon's port sees of it. */
+  /** The pending writes of one process, as the daemon's process port sees them. */
   private final class Left implements SimProcess.PendingWrites {
     private final Machine machine;
     private final SimProcess process;
@@ -212,7 +221,8 @@ final class GuestWrites {
         return;
       }
       asked = true;
-      // Without a watchdog nothing else could help (docs/internals/simulator.md).
+      // A cut fails only where there is a watchdog, because nothing else could stop the writes then
+      // (docs/internals/simulator.md).
       if (world.plan().watchdog() && dice.chance(0.3)) {
         world.count(NOT_CUT_OFF);
         machine.say("what " + process.name() + " wrote cannot be cut off");

@@ -2,18 +2,18 @@
 package dev.leasehold.simulator.cluster;
 
 /**
- * How one machine is configured.
+ * The configuration of one machine.
  *
- * @param lane its number, from 1
- * @param hostId the host id its daemon joins with
- * @param hostName its daemon's name; empty for another one at every start
- * @param original whether it follows the original's rules
- * @param ioTimeout N in seconds
- * @param grace g in seconds
- * @param driftPpm how much its clocks are off
+ * @param lane the machine's number, from 1
+ * @param hostId the host id that its daemon joins with
+ * @param hostName its daemon's name; empty for a new name at every start
+ * @param original whether it runs the model of sanlock's C daemon
+ * @param ioTimeout the io timeout (N) in seconds
+ * @param grace the seconds between SIGTERM and SIGKILL when the leases are lost
+ * @param driftPpm how much faster than true time its clocks run, in parts per million
  * @param tied whether its guests end with their daemon, as under {@code leasehold run}
- * @param connections whether registrations end with a connection, not with the process
- * @param killPath whether guests name a kill program
+ * @param connections whether registrations end with a connection, and not with the process
+ * @param killPath whether its guests name a kill program
  * @param twin whether another machine has the same host id
  */
 record HostPlan(
@@ -29,12 +29,12 @@ record HostPlan(
     boolean killPath,
     boolean twin) {
 
-  /** The same, no longer with another machine's host id. */
+  /** Returns a copy that no longer shares its host id with another machine. */
   HostPlan withIdOfItsOwn() {
     return withId(twin ? lane : hostId);
   }
 
-  /** The same with a host id that no other machine has. */
+  /** Returns a copy with the host id {@code other}, which no other machine may have. */
   HostPlan withId(long other) {
     return new HostPlan(
         lane,
@@ -50,7 +50,7 @@ record HostPlan(
         false);
   }
 
-  /** Whether its daemons have one name, start after start, that no other machine has. */
+  /** Whether the machine's daemons keep one name across restarts, which no other machine has. */
   boolean ownName() {
     return !hostName.isEmpty() && !hostName.equals(TWIN_NAME);
   }

@@ -20,18 +20,26 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** One machine: it boots, runs a daemon and guests, and goes down in every way there is. */
+/**
+ * One simulated machine. It boots, runs a daemon and guests, and can be crashed, paused, suspended
+ * or cut off from the storage.
+ */
 final class Machine {
 
   private static final long SECOND = 1_000_000_000L;
 
-  /** What a machine that was reset left in flight lands within this time, or never. */
+  /**
+   * The writes that a machine had in flight at its reset land within this many nanoseconds, or
+   * never.
+   */
   static final long ORPHANS_LAND_WITHIN = 8 * SECOND;
 
-  /** Seconds from the moment at which a daemon knows that a lease is lost to its holder's end. */
+  /**
+   * The most seconds between a daemon's learning that a lease is lost and the end of its holder.
+   */
   private static final long KILLED_WITHIN = 5;
 
-  /** A machine needs longer than that to boot. */
+  /** The shortest time that a boot takes, in nanoseconds. */
   private static final long FASTEST_BOOT = 12 * SECOND;
 
   private final World world;
@@ -55,9 +63,9 @@ final class Machine {
   private long aloneSince;
 
   /**
-   * What a killed daemon has left to the next one: the journal, its name, its open connections.
+   * What a killed daemon leaves to its successor: the journal, its name and its open connections.
    *
-   * @param servedSince when the first of the daemons was started that went on from one another
+   * @param servedSince when the first daemon of the current chain of resuming daemons was started
    */
   record Legacy(Resumption left, String name, long servedSince) {}
 
@@ -70,7 +78,7 @@ final class Machine {
   /**
    * A running daemon process.
    *
-   * @param name with which it signs
+   * @param name the name that it writes into its delta lease
    * @param process its entry in the process table
    */
   record Daemon(
@@ -81,7 +89,7 @@ final class Machine {
       SimProcess process,
       Operator operator) {}
 
-  /** As whom it joined last. */
+  /** The host id and name with which a machine joined last. */
   record Identity(long hostId, String name) {}
 
   Machine(World world, HostPlan plan) {
@@ -97,7 +105,7 @@ final class Machine {
     return plan;
   }
 
-  /** From the next start of its daemon on, it has a host id of its own. */
+  /** Gives the machine a unique host id, from the next start of its daemon on. */
   void giveIdOfItsOwn() {
     plan = plan.withIdOfItsOwn();
   }
@@ -127,10 +135,10 @@ final class Machine {
   }
 
   /**
-   * Whether a holder may still be at work although others have its lease by now, since nobody could
-   * have ended it yet: the machine stands still, or has woken so short a time ago; or somebody has
-   * just replaced the lockspace. Nothing on this side of the storage can do better
-   * (docs/internals/simulator.md).
+   * Whether a holder may still run although another host has its lease, because it could not have
+   * been stopped yet. That is so while the machine is suspended, and shortly after it has woken,
+   * the lockspace was replaced, or the machine was wrongly confirmed as fenced. No host can prevent
+   * such an overlap (docs/internals/simulator.md).
    */
   boolean mayNotKnowYet(SimProcess holder, long since) {
     return suspended()
@@ -139,13 +147,16 @@ final class Machine {
         || isRecent(fencedAt, hostLease(), holder, since);
   }
 
-  /** Whether others may have its host id by now and no clock of its own tells it. */
+  /**
+   * Whether another host may have taken this machine's host id while none of the machine's clocks
+   * shows that its lease has expired.
+   */
   boolean mayNotKnowOfItsLoss() {
     return suspended()
         || (clockMissed && world.scheduler().now() - lastWake <= hostLease() * SECOND);
   }
 
-  /** It has joined. */
+  /** Records the host id with which the daemon has joined. */
   void joinedAs(long hostId) {
     Daemon now = daemon;
     identity = now == null ? identity : new Identity(hostId, now.name());
@@ -156,8 +167,9 @@ final class Machine {
   }
 
   /**
-   * Its leases were set free because somebody said that it is off. If it is not, and gets no answer
-   * from the storage or has no daemon that asks, it cannot know (docs/internals/safety.md).
+   * Records that this machine's leases were freed because it was confirmed as fenced. If it is
+   * still running, it cannot learn that while its storage does not answer or it has no daemon
+   * (docs/internals/safety.md).
    */
   void wasFenced() {
     if (up && (daemon == null || !healthy())) {
@@ -165,14 +177,14 @@ final class Machine {
     }
   }
 
-  /** In seconds. */
+  /** The longest time in seconds that this machine's host lease stays valid without a renewal. */
   private long hostLease() {
     return 8L * plan.ioTimeout() + world.plan().tolerance();
   }
 
   /**
-   * Whether an event that it notices within so many seconds was too short a time ago. Until then it
-   * grants leases, too.
+   * Whether an event is so recent that the holder need not have been stopped yet. The daemon
+   * notices the event within {@code noticed} seconds, and may still grant leases until then.
    */
   private boolean isRecent(long event, long noticed, SimProcess holder, long since) {
     Daemon now = daemon;
@@ -209,8 +221,8 @@ final class Machine {
   }
 
   /**
-   * Transfers of a daemon: its end does not end them. Who asks for them sees what is under way from
-   * this machine to the storage, be it of that daemon or of one before it.
+   * The transfers that a daemon leaves in flight when it ends. The port reports all such transfers
+   * of the machine, whether they are of that daemon or of a predecessor.
    */
   private record InFlight(SimDisk disk, int lane) implements SimProcess.PendingWrites {
     @Override
@@ -235,7 +247,7 @@ final class Machine {
       return;
     }
     if (world.scheduler().now() - aloneSince > 4L * plan.ioTimeout() * SECOND) {
-      trouble(); // nobody has renewed for too long
+      trouble(); // no daemon has renewed the host lease for too long
     }
     starts++;
     SimProcess process = processes.start("daemon", SimProcess.Temper.MEEK);
@@ -258,7 +270,7 @@ final class Machine {
     say("daemon " + starts + " started as " + name);
     world.scheduler().start(group, "operator " + plan.lane(), operator::run);
     process.whenItEnds(() -> world.checker().processEnded(process));
-    // A daemon that embeds its holders may be told to end itself: that is then its end.
+    // A daemon that is itself a holder may be told to end its own process, which counts as a kill.
     process.whenItEnds(() -> daemonEnded(process));
   }
 
@@ -269,7 +281,7 @@ final class Machine {
     }
   }
 
-  /** The daemon is gone at once; what it has in flight goes on, and its holders run on. */
+  /** Kills the daemon at once. Its transfers stay in flight, and its holders keep running. */
   void killDaemon() {
     Fault away = Fault.DAEMON_AWAY;
     killDaemon(
@@ -278,14 +290,14 @@ final class Machine {
             : dice.between(SECOND / 10, 20 * SECOND));
   }
 
-  /** The same; the next one is started so much later. */
+  /** Kills the daemon, and starts its successor {@code away} nanoseconds later. */
   void killDaemon(long away) {
     Daemon gone = daemon;
     if (gone == null) {
       return;
     }
     daemon = null;
-    isShuttingDown = false; // the task that would have switched the machine off is gone
+    isShuttingDown = false; // the task that would have powered the machine off is gone
     say("daemon killed");
     aloneSince = world.scheduler().now();
     Optional<Resumption> noted = gone.node().left();
@@ -305,7 +317,9 @@ final class Machine {
       }
     }
     if (!world.plan().watchdog()) {
-      world.writes().reset(this); // nobody is left who could hold them back: not guaranteed
+      // Without a watchdog, Leasehold gives no guarantee for the guests' pending writes, so they
+      // are dropped.
+      world.writes().reset(this);
       noted.ifPresent(this::guard);
     }
     int boot = boots;
@@ -313,8 +327,8 @@ final class Machine {
   }
 
   /**
-   * A process of its own ends who has leases of a daemon that is gone when these are lost, unless
-   * another daemon has read the journal by then.
+   * Simulates the guard process. It kills the holders of a dead daemon when their leases expire,
+   * unless another daemon has read the journal by then.
    */
   private void guard(Resumption left) {
     if (left.lockspaces().isEmpty()) {
@@ -341,7 +355,8 @@ final class Machine {
         process.signal(9);
       }
     }
-    // Nobody holds back what they wrote, nor what others did that ended before: not guaranteed.
+    // Leasehold gives no guarantee for the pending writes of these holders, or of holders that
+    // ended earlier, so they are dropped.
     world.writes().drop(this, this::isUncaredFor);
   }
 
@@ -349,7 +364,7 @@ final class Machine {
     return daemon == null || use.since() < servedSince;
   }
 
-  /** The daemon is killed in the middle of its next note. */
+  /** Kills the daemon in the middle of its next journal entry. */
   void killInNote() {
     Daemon now = daemon;
     if (now != null) {
@@ -365,7 +380,7 @@ final class Machine {
     }
   }
 
-  /** There is no room for notes of who has leases. */
+  /** Makes the journal's disk full for {@code nanos} nanoseconds. */
   void fillJournal(long nanos, BooleanSupplier refuses) {
     long number = ++fillings;
     say("the journal's disk is full");
@@ -397,12 +412,15 @@ final class Machine {
     }
   }
 
-  /** A killed process is gone, and another one started, only when its last transfer has ended. */
+  /**
+   * Starts the next daemon. A killed process is gone only when its last transfer has ended, so this
+   * may wait for that.
+   */
   private void startAfter(SimStorage storage, int boot) {
     if (boot != boots) {
       return;
     }
-    // One that goes on knows what to do about that, and is started at once, as on a file server.
+    // A daemon that resumes copes with its predecessor's transfers, so it is started at once.
     boolean waits = legacy == null && world.disk().inFlight(storage);
     if (suspended() || waits) {
       world.scheduler().after(SECOND, () -> startAfter(storage, boot));
@@ -411,7 +429,10 @@ final class Machine {
     }
   }
 
-  /** Reset: nothing survives but what is on its way to the disk. It boots again. */
+  /**
+   * Resets the machine, which then boots again. Only writes that are on their way to the disk
+   * survive.
+   */
   void crash(String why) {
     if (!up) {
       return;
@@ -448,7 +469,7 @@ final class Machine {
             });
   }
 
-  /** Its daemon leaves the lockspace, which stops its guests, and then it boots again. */
+  /** Reboots the machine cleanly: its daemon first leaves the lockspace, which stops its guests. */
   void rebootInOrder() {
     Daemon now = daemon;
     if (now != null && now.operator().joined() && !isShuttingDown) {
@@ -478,7 +499,8 @@ final class Machine {
   }
 
   /**
-   * The inequality of algorithms.md 1.3 has no room for drift: what drift takes, the timer gives.
+   * How many nanoseconds earlier the watchdog fires to make up for clock drift, for which the
+   * inequality of docs/spec/algorithms.md 1.3 has no room.
    */
   private long driftAllowance() {
     if (!world.plan().has(Fault.DRIFT)) {
@@ -487,27 +509,31 @@ final class Machine {
     return world.plan().hostDead() * 1_200_000L;
   }
 
-  /** What the daemon before this one has left, until this one has gone on with it. */
+  /**
+   * What the previous daemon has left; null if there is nothing, or the current daemon has resumed
+   * it.
+   */
   @Nullable Legacy legacy() {
     return legacy;
   }
 
   /**
-   * The daemon has gone on with it, or cannot.
+   * Records that the daemon has resumed its predecessor's state, or has failed to.
    *
-   * @param inTime whether whoever has leases from before is under its care
+   * @param inTime whether the daemon now supervises the holders from before the restart
    */
   void tookOver(boolean inTime) {
     legacy = null;
     servedSince = inTime ? servedSince : world.scheduler().now();
   }
 
-  // ---- standing still ----
+  // ---- pauses and suspension ----
 
   void pauseDaemon(long nanos) {
     Daemon now = daemon;
     if (now == null || now.seat().group().paused() || suspended() || plan.original()) {
-      // After a pause the original believes what it saw before it (docs/internals/simulator.md).
+      // sanlock is never paused, because afterwards it trusts what it read before the pause
+      // (docs/internals/simulator.md).
       return;
     }
     trouble();
@@ -549,7 +575,10 @@ final class Machine {
     sleep(nanos);
   }
 
-  /** The machine is a virtual one: its hypervisor saves it, and none of its clocks notices. */
+  /**
+   * Saves the machine as a hypervisor would, so that none of its clocks counts the time until it is
+   * restored.
+   */
   void save(long nanos) {
     if (!up || suspended() || plan.original()) {
       return;
@@ -593,7 +622,7 @@ final class Machine {
 
   // ---- guests that are stopped ----
 
-  /** Something happens to it for which it may have to stop guests. */
+  /** Records that something has happened to this machine that may justify stopping its guests. */
   void trouble() {
     lastTrouble = world.scheduler().now();
   }
@@ -611,7 +640,7 @@ final class Machine {
         && world.scheduler().now() - since > quiet * SECOND;
   }
 
-  // ---- its path to the storage ----
+  // ---- the path to the storage ----
 
   void losePath(DiskFaults.Outage outage, long nanos) {
     trouble();
@@ -629,7 +658,10 @@ final class Machine {
     }
   }
 
-  /** Names of lease files lead to a directory of its own from now on. */
+  /**
+   * Unmounts the lease directory for {@code nanos} nanoseconds. Meanwhile its paths lead to a local
+   * directory.
+   */
   void loseMount(long nanos) {
     trouble();
     say("the lease directory is not mounted");

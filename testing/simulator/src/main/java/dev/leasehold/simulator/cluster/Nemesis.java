@@ -15,7 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Makes things go wrong, as the plan has it. */
+/** Injects the faults of the run's plan. */
 final class Nemesis {
 
   private static final long SECOND = 1_000_000_000L;
@@ -58,7 +58,7 @@ final class Nemesis {
     }
   }
 
-  /** Everything works from now on, as far as this can be brought about. */
+  /** Ends all faults. Damaged sectors stay damaged. */
   void stop() {
     stopped = true;
     world.faults().rates(DiskFaults.Rates.HEALTHY);
@@ -75,7 +75,10 @@ final class Nemesis {
     world.disk().letGo();
   }
 
-  /** Whether a sector was damaged: some leases may be lost until somebody repairs them. */
+  /**
+   * Whether a sector was damaged. Some leases may then be unusable until the {@link Administrator}
+   * repairs them.
+   */
   boolean damaged() {
     return damaged;
   }
@@ -155,7 +158,10 @@ final class Nemesis {
     return d.chance(0.7) ? DiskFaults.Outage.HANGS : DiskFaults.Outage.FAILS;
   }
 
-  /** From a blink to longer than any timeout, often near one of them. */
+  /**
+   * Draws the duration of a fault in nanoseconds, from half a second to longer than any timeout,
+   * and often close to a timeout.
+   */
   private long howLong(Dice d) {
     int n = plan.longestTimeout();
     long seconds =
@@ -170,14 +176,17 @@ final class Nemesis {
     return d.between(seconds * SECOND / 2, seconds * SECOND * 5 / 4);
   }
 
-  /** Nothing happens on a machine that is suspended. */
+  /** Kills a machine's daemon, unless the machine is suspended. */
   private static void killDaemon(Machine machine) {
     if (!machine.suspended()) {
       machine.killDaemon();
     }
   }
 
-  /** Mostly somebody who has looked: then it is off. */
+  /**
+   * Confirms a machine as fenced. Usually its power really is cut first, but sometimes the
+   * confirmation is wrong.
+   */
   private void fence(Machine machine, Dice d) {
     Machine says = d.pick(world.machines());
     Machine.Identity host = machine.identity();
@@ -207,7 +216,7 @@ final class Nemesis {
     if (file == null) {
       return;
     }
-    // Only what carries a checksum: nothing can tell a damaged mode block from a true one.
+    // Only sectors with a checksum are damaged, because a damaged mode block cannot be detected.
     int hosts = plan.hosts().size();
     int sector = file.madeAs().equals(Node.AREA) ? d.below(hosts) : 0;
     byte[] content = new byte[plan.unit()];
@@ -239,7 +248,8 @@ final class Nemesis {
     int sector = d.below(plan.hosts().size());
     byte[] now = area.sector(sector);
     byte[] old = earlier.put(sector, now);
-    // Only an older renewal of the same join: that a host is free or has joined anew is believed.
+    // Only an older renewal of the same join is restored, because hosts must trust a record that
+    // says that a host is free or has rejoined.
     if (old != null && !Arrays.equals(old, now) && sameJoin(old, now)) {
       damaged = true;
       world

@@ -25,7 +25,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.SplittableRandom;
 
-/** Starts daemons: the real engine with simulated ports, or the model of the original. */
+/** Starts daemons: the real engine with simulated ports, or the model of sanlock's C daemon. */
 final class Nodes {
 
   /** Starts the engine. */

@@ -9,7 +9,10 @@ import dev.leasehold.simulator.node.Node;
 import dev.leasehold.simulator.node.NodeException;
 import java.time.Duration;
 
-/** What is done on one machine from the outside, as long as one daemon process lives. */
+/**
+ * Drives one daemon process from the outside for as long as it lives: joins, starts guests, and
+ * issues other commands at random.
+ */
 final class Operator {
 
   private static final int MOST_GUESTS = 4;
@@ -97,11 +100,12 @@ final class Operator {
       }
     } catch (NodeException e) {
       machine.say("cannot go on: " + e.code() + " " + e.getMessage());
-      machine.tookOver(false); // the engine stops them, and joins nothing anew before they are gone
+      // the engine stops the earlier holders, and does not rejoin before they are gone
+      machine.tookOver(false);
     }
   }
 
-  /** Somebody says here that another machine is off. */
+  /** Confirms on this machine that another machine is fenced. */
   void fence(Machine other, Machine.Identity host) {
     Machine.Daemon own = machine.daemon();
     if (own != null) {

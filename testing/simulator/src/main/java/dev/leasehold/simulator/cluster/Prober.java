@@ -10,7 +10,10 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 
-/** Once faults have stopped: whether everybody gets every lease, one after the other. */
+/**
+ * Checks liveness after the faults have ended: every machine in turn must be able to acquire every
+ * lease.
+ */
 final class Prober {
 
   private static final long SECOND = 1_000_000_000L;
@@ -22,7 +25,8 @@ final class Prober {
 
   Prober(World world) {
     this.world = world;
-    // Originals last: a lease that a late write has set back is mended only by the others.
+    // sanlock hosts come last, because only Leasehold repairs a lease that a late write has set
+    // back.
     this.machines =
         world.machines().stream()
             .sorted(Comparator.comparing(machine -> machine.plan().original()))
@@ -33,7 +37,7 @@ final class Prober {
     return done;
   }
 
-  /** Starts with the first machine; each hands over to the next. */
+  /** Probes the first machine. Each probe starts the next when it has finished. */
   void start() {
     probe(0);
   }
@@ -113,7 +117,10 @@ final class Prober {
                 + last);
   }
 
-  /** What the algorithm promises, once per try that a contender may spoil. */
+  /**
+   * The most nanoseconds that an acquisition may take: twice what the algorithm promises, because a
+   * contender may spoil one try.
+   */
   private long bound() {
     return SECOND * 2 * (world.plan().hostDead() + 7L * world.plan().longestTimeout());
   }

@@ -15,8 +15,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A guest: a process that wants leases on disks, works on them while it believes that it holds
- * them, and ends. This is the daemon's server for that guest; the process itself is only a state.
+ * A guest: a process that acquires leases on disks, writes to the disks while it believes that it
+ * holds them, and ends. This code runs as a task of the daemon, because a {@link SimProcess} is
+ * only a state.
  */
 final class SimGuest {
 
@@ -53,21 +54,21 @@ final class SimGuest {
     process.end();
   }
 
-  /** Its daemon was killed, and another one has taken its place. */
+  /** Continues the guest under a new daemon, after its daemon was killed. */
   void goOn() {
     world.checker().usesOf(process).forEach(use -> held.put(use.resource(), use.shared()));
     try {
       Node.Client client = operator.node().connection(process);
       requireAll(client.held());
       if (world.closing()) {
-        return; // it ends when somebody ends it
+        return; // the guest lives until the run kills it
       }
       if (machine.plan().connections()) {
         closeWithProcess(client);
       }
       for (String unknown : client.held()) {
         if (!held.containsKey(unknown)) {
-          client.release(unknown); // the answer to its command never came
+          client.release(unknown); // the guest never got the reply to this acquisition
         }
       }
       live(client);
@@ -102,7 +103,7 @@ final class SimGuest {
                 }));
   }
 
-  /** Now and then room is made for the hosts that need it. */
+  /** Sometimes adds a higher num_hosts to a wanted lease, for the hosts with high ids. */
   private Want withRoom(Want want) {
     int room = world.plan().raisedRoom();
     return room == 0 || dice.chance(0.6)
@@ -133,7 +134,8 @@ final class SimGuest {
   private boolean acquire(Node.Client client, List<Want> wants) {
     List<String> names = wants.stream().map(Want::resource).toList();
     machine.say(process.name() + " wants " + wants);
-    // A patient guest asks a live holder every second. That is dear, and tells nothing of outages.
+    // A patient guest retries every second while the holder lives. That is slow to simulate, and
+    // tests nothing about outages.
     boolean isPatient = dice.chance(world.plan().statesTerms() ? 0.04 : 0.3);
     Duration patience = isPatient ? Duration.ofSeconds(1 + dice.below(60)) : Duration.ZERO;
     try {
@@ -213,7 +215,10 @@ final class SimGuest {
     }
   }
 
-  /** Who gives a disk up in good order waits until what he wrote has arrived. */
+  /**
+   * Waits until the guest's writes to a disk have landed, as a guest does that gives a disk up
+   * cleanly.
+   */
   private void finishWriting(String resource) {
     while (process.alive() && world.writes().inFlight(process, resource)) {
       operator.tasks().sleep(Duration.ofSeconds(1));

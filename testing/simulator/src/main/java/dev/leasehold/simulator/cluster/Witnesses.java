@@ -27,9 +27,9 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * What the hosts of a simulated cluster have for an outage of the storage: the administrator's
- * wishes, notes on each machine's own disk, and a network that loses, delays and repeats messages
- * and is cut in one direction.
+ * The simulated environment for surviving a storage outage: the administrator's settings, the
+ * witness notes on each machine's local disk, and a network that loses, delays and repeats messages
+ * and can be cut in one direction.
  */
 final class Witnesses {
   private static final long SECOND = 1_000_000_000L;
@@ -51,7 +51,7 @@ final class Witnesses {
   private final Map<Integer, Endpoint> endpoints = new TreeMap<>();
   private final Map<Integer, WitnessNotes> notes = new HashMap<>();
 
-  /** Until when each link is cut. */
+  /** Until when each link is cut, in nanoseconds of simulated time. */
   private final Map<Link, Long> cuts = new HashMap<>();
 
   private Optional<Boolean> wishedFormat = Optional.empty();
@@ -90,7 +90,8 @@ final class Witnesses {
   }
 
   /**
-   * What the daemon of a machine would tell an administrator; empty if none runs, or has joined.
+   * The outage state that a machine's daemon reports; empty if no daemon runs there, or it has not
+   * joined.
    */
   Optional<OutageView> viewOf(Machine machine) {
     return Optional.ofNullable(endpoints.get(machine.plan().lane()))
@@ -98,7 +99,7 @@ final class Witnesses {
         .flatMap(endpoint -> endpoint.outages().view(SPACE));
   }
 
-  /** From now on a host that waits for a lease promises all the same. */
+  /** Makes hosts give promises from now on even to an owner whose lease they are waiting for. */
   void alwaysPromise() {
     areDisksWanted = false;
   }
@@ -122,7 +123,7 @@ final class Witnesses {
 
   // ---- the network ----
 
-  /** Nothing from one machine reaches another one for a while. */
+  /** Drops all messages from one machine to another for {@code nanos} nanoseconds. */
   void cut(Machine from, Machine to, long nanos) {
     from.say("its messages do not reach " + to + " for " + nanos / 1_000_000 + " ms");
     Link link = new Link(from.plan().lane(), to.plan().lane());
@@ -149,7 +150,7 @@ final class Witnesses {
     return !world.closing() && world.chance(dice, Fault.NETWORK_FAULTS, chance);
   }
 
-  /** A daemon that stands still finds the message in its socket when it continues. */
+  /** Delivers a message. A paused daemon may find it in its socket when it continues. */
   private void deliver(int from, int to, PromiseMessage message) {
     Endpoint endpoint = endpoints.get(to);
     if (endpoint == null || endpoint.seat().group().dead()) {
@@ -192,8 +193,9 @@ final class Witnesses {
     }
 
     /**
-     * Where host ids can change hands, every machine gets the question, since an address may be
-     * that of a former owner of an id. Elsewhere all machines but one would drop it unread.
+     * Sends a question. If host ids can change hands, every machine gets it, since an address may
+     * be that of an id's former owner. Otherwise only the witness gets it, as the others would drop
+     * it unread.
      */
     @Override
     public void send(PromiseMessage.Question question) {

@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** A cluster: its machines, its storage, and whoever keeps an eye on them. */
+/** One simulated cluster: its machines, its storage, and the checker of the invariants. */
 final class World implements AutoCloseable {
 
   private static final long SECOND = 1_000_000_000L;
@@ -55,27 +55,29 @@ final class World implements AutoCloseable {
     }
     format();
     if (plan.autoIds()) {
-      // Host ids go from one machine to another: a renewal that lands later would set the new
-      // one's generation back.
+      // Host ids pass from one machine to another, and a renewal that landed later than this would
+      // set the new owner's generation back.
       faults.mostAge(plan.watchdogFire() * SECOND);
     }
     for (HostPlan host : plan.hosts()) {
       machines.add(new Machine(this, host));
       if (host.twin()) {
-        // A write that lands when the host id has a new user destroys what that one wrote: nothing
-        // on the disk can prevent it (docs/internals/simulator.md).
+        // A write that lands after the host id has a new owner destroys what that owner wrote.
+        // Nothing on the disk can prevent it (docs/internals/simulator.md).
         faults.mostLeaseAge(host.lane(), plan.watchdogFire() * SECOND);
       }
       if (host.original()) {
         faults.neverLate(host.lane());
-        // What lands after its host counts as dead can set a lease back, which the original does
-        // not survive (docs/internals/simulator.md).
+        // A write that lands after its host counts as dead can set a lease back, and sanlock is not
+        // safe against that (docs/internals/simulator.md).
         faults.mostAge(8L * plan.shortestTimeout() * SECOND);
       }
     }
   }
 
-  /** Makes the lockspace and the leases that exist from the start, anew if there are any. */
+  /**
+   * Creates the lockspace and the leases that exist from the start, and removes any earlier files.
+   */
   void format() {
     Geometry geometry = plan.unit() == 512 ? Geometry.SECTOR_512 : Geometry.SECTOR_4K_1M;
     Name space = Name.of(Node.SPACE);
@@ -94,10 +96,11 @@ final class World implements AutoCloseable {
     }
   }
 
-  /** Makes the lockspace's file, in the place of the one that may be there. */
+  /** Creates the lockspace's file, replacing any earlier file. */
   private void makeLockspace() {
     Geometry geometry = plan.unit() == 512 ? Geometry.SECTOR_512 : Geometry.SECTOR_4K_1M;
-    // Hosts that look for their ids believe what the first one had: the shortest is the hardest.
+    // Hosts with automatic ids trust the io timeout in the formatted records, and the shortest
+    // timeout is the hardest case.
     int ioTimeout = plan.autoIds() ? plan.shortestTimeout() : plan.longestTimeout();
     LeaderRecord slot = LeaderRecord.freshDelta(Name.of(Node.SPACE), geometry, ioTimeout);
     LeaderRecord plain = plan.format().of(slot);
@@ -105,14 +108,14 @@ final class World implements AutoCloseable {
     disk.make(Node.AREA, AreaImages.lockspace(geometry, first));
   }
 
-  /** Somebody puts a new, empty file in the place of the lockspace's: members have the old one. */
+  /** Replaces the lockspace's file by a new, empty file. Members still have the old file open. */
   void replaceLockspace() {
     replacedAt = scheduler.now();
     scheduler.trace().line(replacedAt, 0, 7003, () -> "the lockspace file is replaced");
     makeLockspace();
   }
 
-  /** When that was, -1 for never. */
+  /** When the lockspace's file was last replaced, in nanoseconds; -1 for never. */
   long replacedAt() {
     return replacedAt;
   }
@@ -174,7 +177,10 @@ final class World implements AutoCloseable {
     closing = now;
   }
 
-  /** True with {@code p} times the fault's rate, if the plan has the fault at all. */
+  /**
+   * Returns true with probability {@code p} times the fault's rate, and never if the plan lacks the
+   * fault.
+   */
   boolean chance(Dice dice, Fault fault, double p) {
     return dice.chance(Math.min(0.9, p * plan.rate(fault)));
   }

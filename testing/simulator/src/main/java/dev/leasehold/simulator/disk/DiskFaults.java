@@ -9,29 +9,29 @@ import java.util.Set;
 
 /**
  * The faults of the storage: rates per transfer, and paths that are down. Zero rates and no path
- * down is a healthy storage. Confined to the baton.
+ * down is a healthy storage. Only the task that has the scheduler's baton may use this class.
  */
 public final class DiskFaults {
 
   /** How a path that is down treats transfers. */
   public enum Outage {
-    /** They hang, and some land when the path is back. */
+    /** Transfers hang, and some land when the path is back. */
     HANGS,
     /** Writes hang, reads do not. */
     WRITES_HANG,
-    /** They fail at once. */
+    /** Transfers fail at once. */
     FAILS
   }
 
   /**
-   * Probability per transfer.
+   * The probabilities of faults for each transfer.
    *
-   * @param slow takes up to one and a half times its timeout
-   * @param error fails with EIO; a write may have changed the sector all the same
-   * @param late lands after its deadline
-   * @param stuck hangs until the storage lets go
-   * @param early takes effect well before it completes
-   * @param torn of several sectors, part takes effect earlier than the rest
+   * @param slow the transfer takes up to one and a half times its timeout
+   * @param error the transfer fails with EIO; a write may have changed the sector anyway
+   * @param late the transfer lands after its deadline
+   * @param stuck the transfer hangs until the storage releases it
+   * @param early the transfer takes effect well before it completes
+   * @param torn some sectors of the transfer take effect earlier than the rest
    */
   public record Rates(
       double slow, double error, double late, double stuck, double early, double torn) {
@@ -55,11 +55,7 @@ public final class DiskFaults {
   private long mostAge = Long.MAX_VALUE;
   private long typicalLatency = 2 * MILLI;
 
-  /**
-   * Sets it up.
-   *
-   * @param seed of the run
-   */
+  /** Creates a healthy storage, whose random draws follow from the run's seed. */
   public DiskFaults(long seed) {
     this.latency = Dice.named(seed, "disk-latency");
     this.slow = Dice.named(seed, "disk-slow");
@@ -68,22 +64,22 @@ public final class DiskFaults {
     this.stuck = Dice.named(seed, "disk-stuck");
   }
 
-  /** Rates from now on. */
+  /** Sets the probabilities for all further transfers. */
   public void rates(Rates now) {
     this.rates = now;
   }
 
-  /** How long after its deadline a late transfer may still land, in nanoseconds. */
+  /** Sets how long after its deadline a late transfer may still land, in nanoseconds. */
   public void latestLanding(long nanos) {
     this.latestLanding = nanos;
   }
 
-  /** Writes older than this fail instead of landing, in nanoseconds. */
+  /** Sets the age in nanoseconds beyond which a write fails instead of landing. */
   public void mostAge(long nanos) {
     this.mostAge = nanos;
   }
 
-  /** Writes of this host to leases that are older than this fail instead of landing. */
+  /** Like {@link #mostAge(long)}, but only for one host's writes to leases. */
   public void mostLeaseAge(int lane, long nanos) {
     mostLeaseAge.put(lane, nanos);
   }
@@ -94,12 +90,12 @@ public final class DiskFaults {
     return age <= Math.min(most, mostAge);
   }
 
-  /** Typical time of one transfer in nanoseconds. */
+  /** Sets the typical duration of one transfer, in nanoseconds. */
   public void typicalLatency(long nanos) {
     this.typicalLatency = nanos;
   }
 
-  /** Transfers of this host are never late: they fail or are slow instead. */
+  /** Ensures that a host's transfers are never late. They fail or are slow instead. */
   public void neverLate(int lane) {
     exactLanes.add(lane);
   }
@@ -109,7 +105,7 @@ public final class DiskFaults {
     down.put(lane, outage);
   }
 
-  /** The host's path works again. */
+  /** Brings one host's path up again. */
   public void bringUp(int lane) {
     down.remove(lane);
   }
@@ -146,7 +142,7 @@ public final class DiskFaults {
     return effect(quick);
   }
 
-  /** What becomes of a transfer that hung, now that the storage lets go of it. */
+  /** Draws the fate of a transfer that hung, now that the storage releases it. */
   Fate released(int lane) {
     double chance = late.unit();
     if (chance < 0.25) {
@@ -161,13 +157,16 @@ public final class DiskFaults {
     return latency.chance(rates.torn());
   }
 
-  /** Where a torn transfer of {@code sectors} is divided: both parts not empty. */
+  /** Draws the number of sectors in the first part of a torn transfer. Neither part is empty. */
   int tear(int sectors) {
-    // Most interesting is what the first two or three sectors hold: leader and request.
+    // A tear after the first sector, which has the leader record, is the most interesting case.
     return latency.chance(0.5) ? 1 : 1 + latency.below(sectors - 1);
   }
 
-  /** What becomes of a write whose machine is gone: it lands soon, or never. */
+  /**
+   * Draws the fate of a write whose machine was reset: it lands within {@code within} nanoseconds,
+   * or never.
+   */
   Fate orphaned(long within) {
     long after = late.between(0, within);
     return late.chance(0.5) ? Fate.done(after, after) : Fate.failed(0, false);

@@ -7,14 +7,16 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Memory of finished transfers, for the next ones: a run allocates almost nothing. */
+/** A pool of the memory of finished transfers, so that a run allocates almost nothing. */
 final class FreeBlocks {
 
   private static final int MOST_KEPT = 16;
 
   private final Map<Integer, Deque<byte[]>> free = new HashMap<>();
 
-  /** The mirrors of one file have most sectors in common. */
+  /**
+   * The key under which mirrors are pooled. Mirrors of the same file have most sectors in common.
+   */
   private record MirrorKind(String file, int length) {}
 
   private final Map<MirrorKind, Deque<Mirror>> mirrors = new HashMap<>();

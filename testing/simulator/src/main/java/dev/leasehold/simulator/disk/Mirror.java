@@ -5,13 +5,17 @@ import java.util.Arrays;
 
 /**
  * Memory for large reads that remembers which sectors it holds. Hosts read the same MiB again and
- * again, and only the few sectors that have changed need to be copied. Nobody else may write to it.
+ * again, and only the few sectors that have changed need to be copied. Only this class may write to
+ * the memory.
  */
 final class Mirror {
   private final byte[] memory;
   private final int unit;
 
-  /** The content at each position. {@link SimFile} never changes one, so identity tells. */
+  /**
+   * The sector content at each position. {@link SimFile} never changes a content array, so
+   * comparing references is enough.
+   */
   private final byte[][] held;
 
   Mirror(int length, int unit) {
@@ -32,14 +36,14 @@ final class Mirror {
     }
   }
 
-  /** Fills the positions from this one on with zeros. */
+  /** Fills all positions from {@code position} on with zeros. */
   void clearFrom(int position) {
     for (int i = position; i < held.length; i++) {
       hold(i, SimFile.HOLE);
     }
   }
 
-  @SuppressWarnings("ReferenceEquality") // see held
+  @SuppressWarnings("ReferenceEquality") // see the field held
   private void hold(int position, byte[] content) {
     if (held[position] != content) {
       held[position] = content;

@@ -4,7 +4,7 @@ package dev.leasehold.simulator.disk;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** What a transfer means, in words, for the timeline. Read straight from the bytes. */
+/** Describes transfers and sectors for the timeline. It reads the bytes directly. */
 public final class SectorWords {
 
   private static final int DELTA = 0x12212010;

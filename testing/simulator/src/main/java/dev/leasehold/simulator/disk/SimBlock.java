@@ -21,7 +21,10 @@ final class SimBlock implements Block {
   private byte @Nullable [] plain;
   private @Nullable Mirror mirror;
 
-  /** So many sectors of the mirror were read for this block. The others are a former block's. */
+  /**
+   * How many sectors of the mirror were read for this block. The others are left from an earlier
+   * block.
+   */
   private int mirrored;
 
   private boolean inFlight;
@@ -57,7 +60,7 @@ final class SimBlock implements Block {
     }
   }
 
-  /** The memory, for the storage to look at. */
+  /** Returns the block's memory for use by the simulated storage. */
   byte[] memory() {
     if (mirror != null) {
       mirror.clearFrom(mirrored);
@@ -90,7 +93,7 @@ final class SimBlock implements Block {
     inFlight = true;
   }
 
-  /** The transfer is over. */
+  /** Marks the transfer as finished, and returns the memory to the pool if the block is closed. */
   void land() {
     inFlight = false;
     if (closed) {

@@ -19,27 +19,29 @@ import java.util.TreeMap;
 /** The shared storage itself: names, files, and the transfers in flight. */
 public final class SimDisk {
 
-  /** Told of every sector that changes, and every name that a host takes away. */
+  /** A listener for every sector that changes, and every file name that a host removes. */
   public interface Monitor {
     /**
-     * A sector changed.
+     * Called when a sector has changed.
      *
-     * @param file which file
-     * @param sector index of the sector in units of the file
-     * @param before content until now
-     * @param after content from now on
-     * @param lane number of the host whose write it was, 0 for the world
+     * @param sector the index of the sector in the file
+     * @param before the old content
+     * @param after the new content
+     * @param lane the number of the host that wrote it, or 0 for the simulator itself
      */
     void landed(SimFile file, int sector, byte[] before, byte[] after, int lane);
 
-    /** A host sends a write, of which nothing has landed yet. */
+    /** Called when a host sends a write. */
     default void sent(SimFile file, int sector, int lane) {}
 
-    /** A host removed a name. */
+    /** Called when a host has removed a file name. */
     default void unlinked(String path) {}
   }
 
-  /** A healthy storage never takes so long, in nanoseconds. */
+  /**
+   * The duration in nanoseconds beyond which a transfer counts as trouble. A healthy storage never
+   * takes so long.
+   */
   private static final long SLOW = 1_000_000_000L;
 
   final Scheduler scheduler;
@@ -49,7 +51,7 @@ public final class SimDisk {
   private final Set<Integer> unmounted = new HashSet<>();
   private final Set<SimTransfer> inFlight = new LinkedHashSet<>();
 
-  /** The last one of each machine. */
+  /** The last reset of each machine, by lane. */
   private final Map<Integer, Reset> resets = new HashMap<>();
 
   private final List<Monitor> monitors = new ArrayList<>();
@@ -59,11 +61,9 @@ public final class SimDisk {
   private final Map<Integer, Long> lastTrouble = new HashMap<>();
 
   /**
-   * Sets it up.
+   * Creates an empty storage.
    *
-   * @param scheduler simulated time
-   * @param faults what goes wrong
-   * @param unit sector size of every file: 512 or 4096
+   * @param unit the sector size of every file: 512 or 4096 bytes
    */
   public SimDisk(Scheduler scheduler, DiskFaults faults, int unit) {
     this.scheduler = scheduler;
@@ -76,14 +76,14 @@ public final class SimDisk {
     monitors.add(monitor);
   }
 
-  /** Makes a file at once, by the world itself. */
+  /** Creates a file of {@code size} bytes at once, without a host's I/O. */
   public SimFile make(String path, long size) {
     SimFile file = newFile(path, size);
     names.put(path, file);
     return file;
   }
 
-  /** Makes a file of 1 MiB with a lockspace or a lease in it, by the world itself. */
+  /** Creates a file of 1 MiB with a lockspace or a lease in it, without a host's I/O. */
   public void make(String path, AreaImage image) {
     SimFile file = make(path, 1 << 20);
     int size = image.geometry().sectorSize();
@@ -98,12 +98,12 @@ public final class SimDisk {
             });
   }
 
-  /** Takes a name away, by the world itself; who has the file open still has it. */
+  /** Removes a file name, without a host's I/O. Hosts that have the file open can still use it. */
   public void remove(String path) {
     names.remove(path);
   }
 
-  /** A host takes a name away. */
+  /** Removes a file name for a host, and tells the monitors. */
   void unlink(String path) {
     names.remove(path);
     monitors.forEach(monitor -> monitor.unlinked(path));
@@ -115,31 +115,31 @@ public final class SimDisk {
   }
 
   /**
-   * Whether a host has the storage mounted. If not, names lead to a directory of its own, which is
-   * empty at first; it still has the files that it had open.
+   * Mounts or unmounts the storage on a host. While it is unmounted, paths lead to a local
+   * directory that is empty at first, and open files stay usable.
    *
-   * @return whether that is new
+   * @return whether the state has changed
    */
   public boolean mounted(int lane, boolean is) {
     return is ? unmounted.remove(lane) : unmounted.add(lane);
   }
 
-  /** Whether a host has it mounted. */
+  /** Whether a host has the storage mounted. */
   public boolean mounted(int lane) {
     return !unmounted.contains(lane);
   }
 
-  /** Where a name leads on this host. */
+  /** Resolves a path on a host. Without the mount, it leads below the mount point. */
   String place(int lane, String path) {
     return unmounted.contains(lane) ? "/below/" + lane + path : path;
   }
 
-  /** Replaces one sector at once, by the world itself. */
+  /** Replaces one sector at once, without a host's I/O. */
   public void overwrite(SimFile file, int sector, byte[] content) {
     put(file, sector, content, 0, 0);
   }
 
-  /** Writes so far that took effect after their issuer gave up waiting. */
+  /** The number of writes so far that took effect after their issuer gave up waiting. */
   public long lateLandings() {
     return lateLandings;
   }
@@ -149,9 +149,7 @@ public final class SimDisk {
     return faults.isDown(lane);
   }
 
-  /**
-   * Whether what a host sends hangs: it would fail at once if its path were down in another way.
-   */
+  /** Whether a host's path is down in the way that makes all its transfers hang. */
   public boolean pathHangs(int lane) {
     return faults.hangs(lane);
   }
@@ -169,22 +167,22 @@ public final class SimDisk {
     return scheduler.now() - transfer.issuedAt > SLOW;
   }
 
-  /** Whether a process has transfers in flight: then the kernel does not let it go yet. */
+  /** Whether a process has transfers in flight. The kernel does not let such a process exit yet. */
   public boolean inFlight(SimStorage storage) {
     return inFlight.stream().anyMatch(transfer -> transfer.store.storage() == storage);
   }
 
   /**
-   * Whether something that a machine began before it was reset does not take effect any more.
+   * Whether an operation that a machine began before its last reset can no longer take effect.
    *
-   * @param begun when that was
+   * @param begun when the operation began, in nanoseconds
    */
   boolean isLost(int lane, long begun) {
     Reset last = resets.get(lane);
     return last != null && last.at() >= begun && scheduler.now() > last.landsUntil();
   }
 
-  /** Whether anything is under way that a process of this machine has left which has ended. */
+  /** Whether a transfer of an ended process of this machine is still in flight. */
   public boolean hasLeft(int lane) {
     return inFlight.stream().anyMatch(each -> each.orphaned && each.store.lane() == lane);
   }
@@ -199,7 +197,9 @@ public final class SimDisk {
     return unit;
   }
 
-  /** The host's path is back: what hung lands now, or a little later, in any order, or fails. */
+  /**
+   * Brings a host's path up. Its hung transfers land now or a little later, in any order, or fail.
+   */
   public void bringUp(int lane) {
     faults.bringUp(lane);
     for (SimTransfer transfer : List.copyOf(inFlight)) {
@@ -209,7 +209,7 @@ public final class SimDisk {
     }
   }
 
-  /** The host's path is gone: what is in flight hangs, if that is how the path fails. */
+  /** Takes a host's path down. Its transfers in flight hang, if the outage is of that kind. */
   public void takeDown(int lane, DiskFaults.Outage outage) {
     faults.takeDown(lane, outage);
     if (outage != DiskFaults.Outage.FAILS) {
@@ -222,7 +222,7 @@ public final class SimDisk {
     }
   }
 
-  /** Everything that hangs or is late ends within seconds. */
+  /** Makes every transfer that hangs or is late end within seconds. */
   public void letGo() {
     for (SimTransfer transfer : List.copyOf(inFlight)) {
       if (transfer.held || transfer.abandoned) {
@@ -232,8 +232,8 @@ public final class SimDisk {
   }
 
   /**
-   * The machine that issued these transfers is gone. Its writes land within {@code within}
-   * nanoseconds or never.
+   * Orphans the transfers of a machine that was reset. Its writes land within {@code within}
+   * nanoseconds, or never.
    */
   public void orphan(int lane, long within) {
     resets.put(lane, new Reset(scheduler.now(), scheduler.now() + within));
@@ -245,7 +245,7 @@ public final class SimDisk {
     }
   }
 
-  /** The process that issued these transfers was killed: they go on, but nobody waits for them. */
+  /** Orphans the transfers of a killed process. They continue, but no task waits for them. */
   public void disown(SimStorage storage) {
     for (SimTransfer transfer : inFlight) {
       if (transfer.store.storage() == storage) {
@@ -254,7 +254,7 @@ public final class SimDisk {
     }
   }
 
-  /** A file that was filled before it had a name has one now. */
+  /** Tells the monitors of the sectors of a file that was filled before it got its name. */
   void announce(SimFile file, int lane) {
     byte[] zero = new byte[file.unit()];
     for (int i = 0; i < file.size() / file.unit(); i++) {

@@ -18,12 +18,12 @@ public final class SimFile {
   private final byte[][] sectors;
 
   /**
-   * Sets it up.
+   * Creates a file of zeros.
    *
-   * @param id inode number
-   * @param madeAs name it was made under, for messages
-   * @param unit bytes that are written atomically: 512 or 4096
-   * @param size bytes, a multiple of the unit
+   * @param id the inode number
+   * @param madeAs the name under which it was created, for messages
+   * @param unit the number of bytes that are written atomically: 512 or 4096
+   * @param size the size in bytes, a multiple of the unit
    */
   SimFile(long id, String madeAs, int unit, long size) {
     this.id = id;
@@ -39,7 +39,7 @@ public final class SimFile {
     return id;
   }
 
-  /** Name it was made under. */
+  /** The name under which the file was created. */
   public String madeAs() {
     return madeAs;
   }

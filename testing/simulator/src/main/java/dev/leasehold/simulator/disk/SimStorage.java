@@ -17,7 +17,7 @@ import java.util.Optional;
 /** The shared storage as one simulated daemon sees it. */
 public final class SimStorage implements Storage {
 
-  /** What is slow or late for a call that has no deadline. */
+  /** The timeout by which a call without a deadline is made slow or late. */
   static final Duration USUAL_TIMEOUT = Duration.ofSeconds(10);
 
   private static final int ENOENT = 2;
@@ -25,12 +25,7 @@ public final class SimStorage implements Storage {
   private final SimDisk disk;
   private final Seat seat;
 
-  /**
-   * Sets it up.
-   *
-   * @param disk the storage
-   * @param seat whose view this is
-   */
+  /** Creates the view of the storage for the daemon at {@code seat}. */
   public SimStorage(SimDisk disk, Seat seat) {
     this.disk = disk;
     this.seat = seat;
@@ -60,7 +55,8 @@ public final class SimStorage implements Storage {
     Publish publish = new Publish(path, made.get());
     Fate fate = disk.faults.plan(seat.lane(), timeout.toNanos(), true);
     if (fate.completeAfter() == Fate.HELD) {
-      // It may still get its name once the path is back; modelled as within a few timeouts.
+      // The file may still get its name once the path is back. The model lets that happen within a
+      // few timeouts.
       long after = timeout.toNanos() + seat.dice().between(0, 4 * timeout.toNanos());
       fate = seat.dice().chance(0.5) ? Fate.done(after, after) : Fate.failed(after, false);
     }

@@ -25,7 +25,7 @@ final class SimStore implements BlockStore {
   private final Seat seat;
   private final Set<SimTransfer> lateWrites = new LinkedHashSet<>();
 
-  /** Tasks that are in a series. */
+  /** The tasks that are inside a series of transfers on this store. */
   private final List<Object> series = new ArrayList<>();
 
   private boolean closed;
@@ -162,7 +162,8 @@ final class SimStore implements BlockStore {
     } else {
       return new Outcome.Failed(Outcome.Failed.SHORT, refusal);
     }
-    // A transfer is late by a part of its timeout, which would be for ever if it has none.
+    // A transfer is delayed by a part of its timeout, so a transfer without a timeout uses the
+    // usual one.
     long nanos = (timeout.toDays() > 0 ? SimStorage.USUAL_TIMEOUT : timeout).toNanos();
     storage.disk().issue(transfer, storage.disk().faults.plan(lane(), nanos, write));
     return await(transfer, timeout);

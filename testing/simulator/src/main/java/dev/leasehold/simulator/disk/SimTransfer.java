@@ -17,7 +17,10 @@ final class SimTransfer {
   /** What is written, as it was at issue; empty for reads. */
   final byte[] content;
 
-  /** Of a compare-and-write: half of the content is what the sectors must have before. */
+  /**
+   * Whether this is a compare-and-write. The first half of the content is then what the sectors
+   * must contain before.
+   */
   final boolean compares;
 
   boolean miscompared;
@@ -30,13 +33,16 @@ final class SimTransfer {
   boolean completed;
   boolean abandoned;
 
-  /** Its host is gone: nobody waits for it. */
+  /** Whether the issuing process or machine is gone, so that no task waits for the transfer. */
   boolean orphaned;
 
-  /** Hangs until the storage lets go. */
+  /** Whether the transfer hangs until the storage releases it. */
   boolean held;
 
-  /** Grows whenever its fate changes, so that events of an earlier fate are stale. */
+  /**
+   * Incremented whenever the transfer's fate changes, so that events of an earlier fate are
+   * ignored.
+   */
   int fateNumber;
 
   int errno;

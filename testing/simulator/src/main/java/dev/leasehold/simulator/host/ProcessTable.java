@@ -22,11 +22,7 @@ public final class ProcessTable {
   private int next = FIRST_PID;
   private long starts;
 
-  /**
-   * Sets it up.
-   *
-   * @param scheduler simulated time
-   */
+  /** Creates an empty table. */
   public ProcessTable(Scheduler scheduler) {
     this.scheduler = scheduler;
   }
@@ -53,7 +49,7 @@ public final class ProcessTable {
     return Optional.ofNullable(byPid.get(pid));
   }
 
-  /** A process, also if it has ended. */
+  /** Returns the process with this id, even if it has ended. */
   SimProcess known(ProcessId id) {
     return find(id.pid())
         .filter(process -> process.id().equals(id))
@@ -66,7 +62,7 @@ public final class ProcessTable {
     return new ArrayList<>(byPid.values());
   }
 
-  /** Every process ends: the machine is reset. */
+  /** Ends every process, as a reset of the machine does. */
   public void endAll() {
     all().forEach(SimProcess::end);
   }

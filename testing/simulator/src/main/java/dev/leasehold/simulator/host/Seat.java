@@ -7,23 +7,26 @@ import dev.leasehold.simulator.kernel.TaskGroup;
 import java.time.Duration;
 
 /**
- * Where one daemon process sits: what all its ports share.
+ * The context that all ports of one simulated daemon process share.
  *
- * @param scheduler simulated time
- * @param lane number of the machine, from 1
+ * @param scheduler the source of simulated time
+ * @param lane the number of the machine, from 1
  * @param group the daemon's tasks
  * @param clock the machine's clocks
- * @param dice chance in scheduling delays
+ * @param dice the random source for scheduling delays
  */
 public record Seat(Scheduler scheduler, int lane, TaskGroup group, SimClock clock, Dice dice) {
 
-  /** The longest wait that is counted: beyond it a wait is for ever. */
+  /** The length in nanoseconds from which a wait counts as unlimited. */
   private static final long FOREVER = Duration.ofDays(3650).toNanos();
 
-  /** Most that a task wakes up late, in nanoseconds, when nothing is wrong. */
+  /** The most nanoseconds by which a task on a healthy machine wakes up late. */
   private static final long WAKE_UP_DELAY = 300_000;
 
-  /** First statement of every port call. */
+  /**
+   * Throws {@code Killed} if the daemon is gone. This must be the first statement of every port
+   * call.
+   */
   public void enter() {
     group.checkAlive();
   }
@@ -37,7 +40,7 @@ public record Seat(Scheduler scheduler, int lane, TaskGroup group, SimClock cloc
     return nanos == FOREVER ? Long.MAX_VALUE : scheduler.now() + clock.trueNanos(nanos);
   }
 
-  /** A seeded scheduling delay. */
+  /** Draws a scheduling delay in nanoseconds. */
   public long wakeUpDelay() {
     return dice.between(1_000, WAKE_UP_DELAY);
   }

@@ -6,8 +6,8 @@ import dev.leasehold.simulator.kernel.Scheduler;
 import java.time.Instant;
 
 /**
- * The clocks of one boot of one machine. They run at a rate of their own, the monotonic one stands
- * still while the machine is suspended, and the wall clock jumps.
+ * The clocks of one boot of one machine. They run at a rate of their own, the monotonic clock
+ * stands still while the machine is suspended, and the wall clock jumps.
  */
 public final class SimClock implements Clock {
 
@@ -24,10 +24,10 @@ public final class SimClock implements Clock {
   private long wallOffsetNanos;
 
   /**
-   * Sets it up.
+   * Creates the clocks at a boot.
    *
-   * @param scheduler true time
-   * @param ageSeconds what both clocks show now
+   * @param scheduler the source of true time
+   * @param ageSeconds what the monotonic and the boot-time clock show now
    * @param partsPerMillion how much faster than true time this machine's clocks run
    */
   public SimClock(Scheduler scheduler, long ageSeconds, long partsPerMillion) {
@@ -74,8 +74,8 @@ public final class SimClock implements Clock {
   }
 
   /**
-   * Stops every clock: the machine is a virtual one, and its hypervisor has saved it. When it goes
-   * on, none of them shows that time has passed.
+   * Stops every clock, as when a hypervisor saves a virtual machine. After {@link #resume} no clock
+   * shows that time has passed.
    */
   public void save() {
     unseenSince = scheduler.now();
@@ -93,7 +93,7 @@ public final class SimClock implements Clock {
     unseenSince = -1;
   }
 
-  /** Whether the machine stands still. */
+  /** Whether the machine is suspended or saved. */
   public boolean suspended() {
     return suspendedSince >= 0 || unseenSince >= 0;
   }

@@ -4,16 +4,12 @@ package dev.leasehold.simulator.host;
 import dev.leasehold.lease.Pause;
 import java.time.Duration;
 
-/** Waiting that nobody calls off, for code that runs below the engine. */
+/** A pause that is never cancelled, for code that runs below the engine. */
 public final class SimPause implements Pause {
 
   private final SimTasks tasks;
 
-  /**
-   * Sets it up.
-   *
-   * @param tasks whose sleep it is
-   */
+  /** Creates a pause that sleeps through {@code tasks}. */
   public SimPause(SimTasks tasks) {
     this.tasks = tasks;
   }

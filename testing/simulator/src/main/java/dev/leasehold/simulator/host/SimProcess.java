@@ -10,20 +10,20 @@ import java.util.List;
 public final class SimProcess {
 
   /**
-   * How it takes signals.
+   * How a process reacts to signals.
    *
-   * @param ignoresTerm SIGTERM does nothing
-   * @param unkillable SIGKILL does nothing either: it hangs in the kernel
-   * @param stopNanos how long it takes to end after a SIGTERM or its kill program
+   * @param ignoresTerm whether SIGTERM has no effect
+   * @param unkillable whether SIGKILL has no effect either, because the process hangs in the kernel
+   * @param stopNanos how long the process takes to end after SIGTERM or its kill program
    */
   public record Temper(boolean ignoresTerm, boolean unkillable, long stopNanos) {
-    /** Ends at once. */
+    /** A process that obeys every signal within a millisecond. */
     public static final Temper MEEK = new Temper(false, false, 1_000_000);
   }
 
-  /** What its host's kernel still has of it when it is gone. */
+  /** The writes of a process that its host's kernel may still have after the process has ended. */
   public interface PendingWrites {
-    /** It never wrote anything. */
+    /** The pending writes of a process that never wrote anything. */
     PendingWrites NONE =
         new PendingWrites() {
           @Override
@@ -35,10 +35,10 @@ public final class SimProcess {
           public void cutOff() {}
         };
 
-    /** Whether something that it wrote may still reach a disk. */
+    /** Whether a write of the process may still reach a disk. */
     boolean mayLand();
 
-    /** Tries to make that impossible, which takes a while and may fail. */
+    /** Tries to keep the writes from reaching a disk, which takes a while and may fail. */
     void cutOff();
   }
 
@@ -62,27 +62,30 @@ public final class SimProcess {
     this.temper = temper;
   }
 
-  /** Identity. */
+  /** Returns the pid and start time of the process. */
   public ProcessId id() {
     return id;
   }
 
-  /** For messages. */
+  /** Returns the name of the process, for messages. */
   public String name() {
     return name;
   }
 
-  /** Whether it has not ended. */
+  /** Whether the process has not ended. */
   public boolean alive() {
     return alive;
   }
 
-  /** Whether nothing but a reset of the machine ends it. */
+  /** Whether only a reset of the machine can end the process. */
   public boolean unkillable() {
     return temper.unkillable();
   }
 
-  /** Has {@code action} run, at the very moment of its end, by the machinery. */
+  /**
+   * Runs {@code action} at the moment when the process ends, or at once if it has ended. The action
+   * must not wait.
+   */
   public void whenItEnds(Runnable action) {
     if (alive) {
       onExit.add(action);
@@ -91,29 +94,29 @@ public final class SimProcess {
     }
   }
 
-  /** What of it may outlive it. */
+  /** Sets the writes that may outlive the process. */
   public void leaves(PendingWrites written) {
     pendingWrites = written;
   }
 
-  /** What of it may outlive it. */
+  /** Returns the writes that may outlive the process. */
   public PendingWrites pendingWrites() {
     return pendingWrites;
   }
 
-  /** Has {@code action} run, once, when its daemon begins to stop it. */
+  /** Runs {@code action} once, when the daemon begins to stop the process. */
   public void whenStopped(Runnable action) {
     onStop.add(action);
   }
 
-  /** Its daemon stops it. */
+  /** Called when the daemon begins to stop the process. */
   void stopped() {
     List<Runnable> actions = List.copyOf(onStop);
     onStop.clear();
     actions.forEach(Runnable::run);
   }
 
-  /** A signal is on its way to it. */
+  /** Sends a signal to the process, which takes effect after a delay. */
   public void signal(int number) {
     if (number == SIGKILL && !temper.unkillable()) {
       scheduler.after(DELIVERY, this::end);
@@ -122,14 +125,14 @@ public final class SimProcess {
     }
   }
 
-  /** Its kill program ran: it stops in good order, as for SIGTERM. */
+  /** Makes the process shut down cleanly, as its kill program or SIGTERM does. */
   public void stop() {
     if (!temper.unkillable()) {
       scheduler.after(temper.stopNanos(), this::end);
     }
   }
 
-  /** It ends now. */
+  /** Ends the process at once. */
   public void end() {
     if (alive) {
       alive = false;

@@ -13,9 +13,12 @@ public final class SimProcesses implements Processes {
 
   private static final long NOTICE = 500_000;
 
-  /** What the kernel of this machine has for the guests' disks, whoever wrote it. */
+  /**
+   * The pending writes to the guests' disks in this machine's kernel, whichever process issued
+   * them.
+   */
   public interface Unwritten {
-    /** Nothing. */
+    /** No pending writes. */
     Unwritten NONE =
         new Unwritten() {
           @Override
@@ -27,10 +30,10 @@ public final class SimProcesses implements Processes {
           public void cutOff(List<String> disks) {}
         };
 
-    /** Whether something may still reach one of these disks. */
+    /** Whether a write may still reach one of these disks. */
     boolean mayLandOn(List<String> disks);
 
-    /** Tries to make that impossible. */
+    /** Tries to keep the pending writes from reaching these disks. */
     void cutOff(List<String> disks);
   }
 
@@ -41,13 +44,12 @@ public final class SimProcesses implements Processes {
   private final String bootId;
 
   /**
-   * Sets it up.
+   * Creates the view for the daemon at {@code seat}.
    *
-   * @param seat whose view this is
    * @param table the machine's processes
-   * @param self the daemon itself
-   * @param bootId differs at every boot
-   * @param unwritten what guests of this machine have under way
+   * @param self the daemon's own process
+   * @param bootId an id that differs at every boot
+   * @param unwritten the pending writes of this machine's guests
    */
   public SimProcesses(
       Seat seat, ProcessTable table, SimProcess self, String bootId, Unwritten unwritten) {
@@ -110,7 +112,10 @@ public final class SimProcesses implements Processes {
   private record Disks(Unwritten unwritten, List<String> names) {}
 
   /**
-   * @param disks of a process that ended unseen: whatever is under way to them may be its
+   * A handle to a simulated process.
+   *
+   * @param disks the disks of a process that ended while no daemon watched it; any pending write to
+   *     them may be that process's
    */
   private record Pinned(Seat seat, SimProcess process, Optional<Disks> disks) implements Handle {
     @Override

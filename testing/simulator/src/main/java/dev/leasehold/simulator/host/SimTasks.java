@@ -12,11 +12,7 @@ public final class SimTasks implements Tasks {
 
   private final Seat seat;
 
-  /**
-   * Sets it up.
-   *
-   * @param seat whose tasks
-   */
+  /** Creates the task port of the daemon at {@code seat}. */
   public SimTasks(Seat seat) {
     this.seat = seat;
   }

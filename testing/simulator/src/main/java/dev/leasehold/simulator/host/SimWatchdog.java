@@ -12,12 +12,12 @@ public final class SimWatchdog implements Watchdog {
   private final boolean handedOver;
 
   /**
-   * Sets it up.
+   * Creates the view for the daemon at {@code seat}.
    *
-   * @param seat whose view this is
    * @param device the machine's watchdog
-   * @param protects false for a machine without one: then every call succeeds and arms nothing
-   * @param handedOver whether the connections of the daemon before this one are still open
+   * @param protects false for a machine without a watchdog: then every call succeeds and arms
+   *     nothing
+   * @param handedOver whether the connections of the previous daemon are still open
    */
   public SimWatchdog(Seat seat, SimWdmd device, boolean protects, boolean handedOver) {
     this.handedOver = handedOver;

@@ -9,9 +9,9 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 
 /**
- * The watchdog of one boot of one machine, with the test daemon in front of it: if a test is not
- * renewed or cleared before it expires, the machine is reset {@code W} seconds after the last
- * keep-alive, which is just before the expiry at the latest (docs/spec/algorithms.md 6.2).
+ * The watchdog of one boot of one machine, with wdmd in front of it: if a test is not renewed or
+ * cleared before it expires, the machine is reset {@code W} seconds after the last keep-alive,
+ * which is just before the expiry at the latest (docs/spec/algorithms.md 6.2).
  */
 public final class SimWdmd {
 
@@ -32,13 +32,13 @@ public final class SimWdmd {
   }
 
   /**
-   * Sets it up.
+   * Creates a watchdog without tests.
    *
-   * @param scheduler simulated time
    * @param clock the machine's clocks
-   * @param fireSeconds W
-   * @param earlyNanos how much before the latest moment it fires, drawn at each renewal
-   * @param reset resets the machine
+   * @param fireSeconds the watchdog timeout (W)
+   * @param earlyNanos supplies, at each renewal, how much earlier than the latest moment the
+   *     watchdog fires
+   * @param reset the action that resets the machine
    */
   public SimWdmd(
       Scheduler scheduler,
@@ -53,17 +53,17 @@ public final class SimWdmd {
     this.reset = reset;
   }
 
-  /** A handle to one test; 0 seconds disarm it. */
+  /** A handle to one wdmd test. An expiry of 0 disarms the test. */
   interface Test {
     void expireAt(long monotonicSeconds);
 
-    /** Its connection is closed: an armed test stays and will fire. */
+    /** Closes the test's connection. An armed test stays, and will fire. */
     void close();
   }
 
   /**
-   * A test: a new one that is not armed, or the one whose connection the daemon before this one has
-   * left behind.
+   * Opens a new test that is not armed, or takes over the test whose connection the previous daemon
+   * has handed over.
    */
   Test open(String name, boolean handedOver) {
     Armed left = handedOver ? connections.get(name) : null;
@@ -96,13 +96,13 @@ public final class SimWdmd {
     return !tests.isEmpty();
   }
 
-  /** The machine was reset: this boot's watchdog is no more. */
+  /** Drops all tests, because the machine was reset. */
   public void retire() {
     tests.clear();
     connections.clear();
   }
 
-  /** The machine was suspended, and the timer with it: it runs on now. */
+  /** Restarts the timers after the machine has woken from a suspension. */
   public void resume() {
     for (Armed armed : tests) {
       armed.checks++;

@@ -5,18 +5,14 @@ import java.util.List;
 import java.util.SplittableRandom;
 
 /**
- * A stream of chance. Each concern has a stream of its own, split from the run's seed, so that
- * switching one fault off leaves the others' draws as they were. Not thread-safe.
+ * A stream of random numbers. Each concern has a stream of its own, split from the run's seed, so
+ * that switching one fault off leaves the others' draws as they were. Not thread-safe.
  */
 public final class Dice {
 
   private final SplittableRandom random;
 
-  /**
-   * Sets it up.
-   *
-   * @param seed whole state of the stream
-   */
+  /** Creates a stream that depends only on {@code seed}. */
   public Dice(long seed) {
     this.random = new SplittableRandom(seed);
   }
@@ -35,18 +31,21 @@ public final class Dice {
     return p > 0 && random.nextDouble() < p;
   }
 
-  /** Uniform, {@code low} included, {@code high} excluded; {@code low} if that is empty. */
+  /**
+   * Draws uniformly from {@code low} (included) to {@code high} (excluded). Returns {@code low} if
+   * that range is empty.
+   */
   public long between(long low, long high) {
     return high <= low ? low : random.nextLong(low, high);
   }
 
-  /** Exponentially distributed with mean {@code mean}, at most ten times that. */
+  /** Draws from an exponential distribution with this mean, limited to ten times the mean. */
   public long around(long mean) {
     double factor = -Math.log(1 - random.nextDouble());
     return (long) (mean * Math.min(10.0, factor));
   }
 
-  /** One of them. */
+  /** Picks a random element of a list. */
   public <T> T pick(List<T> from) {
     return from.get(random.nextInt(from.size()));
   }

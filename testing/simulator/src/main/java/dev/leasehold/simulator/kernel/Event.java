@@ -4,15 +4,15 @@ package dev.leasehold.simulator.kernel;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Something due: a call of the world's machinery, or the end of a task's wait.
+ * A scheduled event: either a callback of the simulator, or the end of a task's wait.
  *
- * @param time nanoseconds
- * @param tie order among events of one moment, drawn from the seed
- * @param sequence order among equal ties
- * @param call the world's machinery, or none
- * @param task whose wait ends, or none
- * @param token which of its waits
- * @param timeout whether it ends by timeout
+ * @param time when the event is due, in nanoseconds
+ * @param tie the order among events of the same moment, drawn from the seed
+ * @param sequence the order among events with equal ties
+ * @param call the callback; null if the event ends a wait
+ * @param task the task whose wait ends; null for a callback
+ * @param token identifies which of the task's waits ends
+ * @param timeout whether the wait ends by its timeout
  */
 record Event(
     long time,

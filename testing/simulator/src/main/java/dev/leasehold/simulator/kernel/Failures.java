@@ -4,7 +4,7 @@ package dev.leasehold.simulator.kernel;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 
-/** Words for what a task died of. */
+/** Formats the exception that ended a task, with its stack trace. */
 final class Failures {
 
   private Failures() {}

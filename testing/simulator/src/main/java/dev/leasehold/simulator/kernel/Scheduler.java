@@ -9,9 +9,9 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Simulated time. Tasks are virtual threads that run strictly one at a time: the one that has the
- * baton runs until it waits, and then hands the baton straight to the task whose event is next.
- * Which is next follows from simulated time and from the seed alone.
+ * The scheduler of simulated time. Tasks are virtual threads that run strictly one at a time: the
+ * task that has the baton runs until it waits, and then hands the baton straight to the task whose
+ * event is next. Which is next follows from simulated time and from the seed alone.
  *
  * <p>All methods except {@link #run} and {@link #close} are for the holder of the baton.
  */
@@ -23,15 +23,17 @@ public final class Scheduler implements AutoCloseable {
     TIME,
     /** The event budget was used up. */
     BUDGET,
-    /** Nothing will ever happen again. */
+    /** No event is left. */
     QUIET,
     /** An invariant did not hold. */
     VIOLATION,
-    /** Somebody asked for it. */
+    /** {@link Scheduler#stop} was called. */
     STOPPED
   }
 
-  /** How often a task may swallow its own end before that is reported. */
+  /**
+   * How often a task may catch {@link Killed} and continue before that is reported as a violation.
+   */
   private static final int MOST_UNWINDINGS = 10_000;
 
   private final PriorityQueue<Event> queue = new PriorityQueue<>(256);
@@ -52,10 +54,10 @@ public final class Scheduler implements AutoCloseable {
   private @Nullable Violation violation;
 
   /**
-   * Sets it up.
+   * Creates a scheduler at time 0.
    *
-   * @param seed decides every tie
-   * @param trace takes the log
+   * @param seed decides the order of simultaneous events
+   * @param trace receives the event log
    */
   public Scheduler(long seed, Trace trace) {
     this.ties = Dice.named(seed, "ties");
@@ -69,27 +71,27 @@ public final class Scheduler implements AutoCloseable {
     return now;
   }
 
-  /** Events so far. */
+  /** The number of events so far. */
   public long events() {
     return events;
   }
 
-  /** Hand-overs of the baton so far. */
+  /** The number of hand-overs of the baton so far. */
   public long switches() {
     return switches;
   }
 
-  /** The log. */
+  /** The event log of the run. */
   public Trace trace() {
     return trace;
   }
 
-  /** What went wrong, if anything. */
+  /** The first violation of an invariant, if there was one. */
   public Optional<Violation> violation() {
     return Optional.ofNullable(violation);
   }
 
-  /** A group with no task yet. */
+  /** Creates an empty group of tasks. */
   public TaskGroup newGroup(String name) {
     TaskGroup group = new TaskGroup(this, name);
     groups.add(group);
@@ -105,7 +107,10 @@ public final class Scheduler implements AutoCloseable {
     return task;
   }
 
-  /** Has {@code call} run at {@code time} by the machinery; it must not wait. */
+  /**
+   * Schedules a callback for {@code time}, in nanoseconds. The callback is no task, and must not
+   * wait.
+   */
   public void at(long time, Runnable call) {
     schedule(Math.max(time, now), call, null, 0, false);
   }
@@ -129,8 +134,8 @@ public final class Scheduler implements AutoCloseable {
   }
 
   /**
-   * The current task waits until {@code deadline}, or until it is woken with the token {@link
-   * #waitToken}.
+   * Makes the current task wait until {@code deadline}, or until {@link #wake} is called with its
+   * {@link #waitToken}.
    *
    * @return true if it was woken, false if the deadline came first
    */
@@ -155,7 +160,8 @@ public final class Scheduler implements AutoCloseable {
   }
 
   /**
-   * Ends the wait {@code token} of {@code task} after {@code delay} nanoseconds, if it still is.
+   * Wakes a task after {@code delay} nanoseconds, if it is still in the wait that {@code token}
+   * identifies.
    */
   public void wake(SimTask task, long token, long delay) {
     if (!task.ended && task.waits == token) {
@@ -181,10 +187,11 @@ public final class Scheduler implements AutoCloseable {
   }
 
   /**
-   * Runs until something ends it. May be called again after {@code TIME} to go on.
+   * Runs events until one of the reasons of {@link End} applies. After {@code TIME} it may be
+   * called again to continue.
    *
-   * @param untilNanos simulated time at which to stop
-   * @param eventBudget number of events, counted from the start of the run
+   * @param untilNanos the simulated time at which to stop
+   * @param eventBudget the number of events at which to stop, counted from the start of the run
    */
   public End run(long untilNanos, long eventBudget) {
     until = untilNanos;
@@ -221,7 +228,7 @@ public final class Scheduler implements AutoCloseable {
     schedule(now, null, task, task.waits, task.timedOut);
   }
 
-  /** Takes away the ends of its tasks' waits by timeout. */
+  /** Removes the timeout events of a group's tasks from the queue, and returns them in order. */
   List<Event> takeTimeouts(TaskGroup group) {
     List<Event> taken = new ArrayList<>();
     for (Event event : queue) {
@@ -235,7 +242,7 @@ public final class Scheduler implements AutoCloseable {
     return taken;
   }
 
-  /** Has events happen so much later than planned. */
+  /** Queues events again, {@code nanos} later than they were planned. */
   void postpone(List<Event> events, long nanos) {
     for (Event event : events) {
       queue.add(
@@ -262,7 +269,7 @@ public final class Scheduler implements AutoCloseable {
     }
   }
 
-  /** Throws the current task out of its process. */
+  /** Throws {@link Killed} in the current task, whose process is gone. */
   void unwind() {
     SimTask self = current;
     if (++self.unwindings > MOST_UNWINDINGS) {
@@ -309,7 +316,7 @@ public final class Scheduler implements AutoCloseable {
     try {
       self.body().run();
     } catch (Killed killed) {
-      // its process is gone: nothing to report
+      // The task's process is gone, so there is nothing to report.
     } catch (Throwable thrown) {
       if (!self.killed) {
         fail("uncaught", "task " + self.name() + ": " + Failures.describe(thrown));
@@ -350,7 +357,9 @@ public final class Scheduler implements AutoCloseable {
     }
   }
 
-  /** Does what is due; returns the task to run, if it is one's turn. */
+  /**
+   * Carries out an event. Returns the task that is to run next, or null if the event wakes none.
+   */
   private @Nullable SimTask take(Event event) {
     Runnable call = event.call();
     if (call != null) {

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A simulated task: a virtual thread that runs only while it has the baton.
  *
- * <p>All fields except the baton are touched only by whoever has it.
+ * <p>All fields except the baton are touched only by the task that has the baton.
  */
 public final class SimTask {
 
@@ -34,12 +34,12 @@ public final class SimTask {
     this.body = body;
   }
 
-  /** For messages and the log. */
+  /** The task's name, for messages and the log. */
   public String name() {
     return name;
   }
 
-  /** Whether its body has ended. */
+  /** Whether the task's body has ended. */
   public boolean ended() {
     return ended;
   }
@@ -59,7 +59,8 @@ public final class SimTask {
   void start(Runnable onThread) {
     started = true;
     baton = true;
-    // Known before it runs: the baton may be on its way back to it before start() returns.
+    // The field is set before the thread starts, because the baton may return to this task before
+    // start() returns.
     Thread created = Thread.ofVirtual().name(name).unstarted(onThread);
     thread = created;
     created.start();

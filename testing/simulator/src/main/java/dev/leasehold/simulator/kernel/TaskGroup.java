@@ -8,7 +8,7 @@ import java.util.Set;
 
 /**
  * Tasks that share a fate, e.g. those of one daemon process: they are paused, continued and killed
- * together. Confined to the run's baton.
+ * together. Only the task that has the scheduler's baton may use this class.
  */
 public final class TaskGroup {
 
@@ -26,17 +26,20 @@ public final class TaskGroup {
     this.name = name;
   }
 
-  /** For messages. */
+  /** The group's name, for messages. */
   public String name() {
     return name;
   }
 
-  /** No task of the group runs until {@link #resume}: SIGSTOP, a long collection, suspend. */
+  /**
+   * Keeps all tasks of the group from running until {@link #resume}, as SIGSTOP, a long garbage
+   * collection or a suspension does.
+   */
   public void pause() {
     paused = true;
   }
 
-  /** As {@link #pause}, and the time that its tasks wait for stands still as well. */
+  /** Like {@link #pause}, but the timeouts of the group's tasks stop too. */
   public void stopTime() {
     pause();
     stoppedAt = scheduler.now();
@@ -54,12 +57,12 @@ public final class TaskGroup {
     stopped.clear();
   }
 
-  /** Whether it is paused. */
+  /** Whether the group is paused. */
   public boolean paused() {
     return paused;
   }
 
-  /** Whether it was killed. */
+  /** Whether the group was killed. */
   public boolean dead() {
     return dead;
   }

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /**
- * The event log of a run: always a running hash of every event, and the events' text when somebody
- * wants to read it. Not thread-safe.
+ * The event log of a run. It always keeps a running hash of the events, and keeps their text only
+ * if it is recording. Not thread-safe.
  */
 public final class Trace {
 
@@ -15,7 +15,7 @@ public final class Trace {
    * One line of the log.
    *
    * @param nanos simulated time
-   * @param lane who it happened to: a host number from 1, or 0 for the storage and the world
+   * @param lane where the event happened: a host number from 1, or 0 for the storage and the world
    * @param text what happened
    */
   public record Line(long nanos, int lane, String text) {}
@@ -25,9 +25,9 @@ public final class Trace {
   private long hash = 0xCBF29CE484222325L;
 
   /**
-   * Sets it up.
+   * Creates an empty log.
    *
-   * @param recording whether to keep the text
+   * @param recording whether to keep the text of the events
    */
   public Trace(boolean recording) {
     this.recording = recording;
@@ -47,17 +47,17 @@ public final class Trace {
     }
   }
 
-  /** Keeps no text from now on: what a reader looks for is then the last line. */
+  /** Stops recording text, so that the violation stays the last line. */
   void endText() {
     recording = false;
   }
 
-  /** Equal for equal runs. */
+  /** Returns the hash of all events, which is equal for equal runs. */
   public long hash() {
     return hash;
   }
 
-  /** What was kept, in order of time. */
+  /** Returns the recorded lines in order of time. */
   public List<Line> lines() {
     return lines;
   }

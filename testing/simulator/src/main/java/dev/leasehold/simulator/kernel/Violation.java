@@ -4,8 +4,8 @@ package dev.leasehold.simulator.kernel;
 /**
  * An invariant that did not hold.
  *
- * @param nanos simulated time
- * @param invariant which one, one word
- * @param message what was seen
+ * @param nanos the simulated time of the violation
+ * @param invariant the invariant's name, one word
+ * @param message a description of the violation
  */
 public record Violation(long nanos, String invariant, String message) {}

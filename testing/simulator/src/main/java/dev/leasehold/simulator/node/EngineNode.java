@@ -41,7 +41,7 @@ public final class EngineNode implements Node {
 
   private static final Name SPACE_NAME = Name.of(SPACE);
 
-  /** One process in so many. */
+  /** One in this many processes does not wait for an unresponsive owner. */
   private static final int HURRIED = 3;
 
   private final LeaseManager manager;
@@ -53,7 +53,7 @@ public final class EngineNode implements Node {
   private final SimJournal journal;
 
   /**
-   * What this host's users do with the engine.
+   * How this host's clients use the engine.
    *
    * @param lifetime what ends a registration
    * @param killPath whether holders name a kill program
@@ -62,15 +62,15 @@ public final class EngineNode implements Node {
   public record Habits(Lifetime lifetime, boolean killPath, CreatePolicy create) {}
 
   /**
-   * An engine that has just been started.
+   * Wraps an engine that has just been started.
    *
    * @param manager the entry point of the engine
-   * @param hostId the host id to join with; 0 for one that is found at each join
-   * @param highestId if so, the highest one to consider
-   * @param options how to join
-   * @param habits of its users
-   * @param storage as this daemon sees it
-   * @param journal what the engine was started with
+   * @param hostId the host id to join with; 0 to choose an id at each join
+   * @param highestId the highest id that may be chosen if {@code hostId} is 0
+   * @param options the options of each join
+   * @param habits how the clients use the engine
+   * @param storage the storage as this daemon sees it
+   * @param journal the journal that the engine was started with
    */
   public EngineNode(
       LeaseManager manager,
@@ -111,7 +111,10 @@ public final class EngineNode implements Node {
     return manager.lockspaces().addLockspace(spec, options);
   }
 
-  /** With the id that this daemon had last, if it is free, or another one. */
+  /**
+   * Joins with the host id that this daemon had last if that is free, and otherwise with another
+   * id.
+   */
   private LockspaceView joinSomehow() throws LeaseException {
     OptionalLong last = spec.hostId() == 0 ? OptionalLong.empty() : OptionalLong.of(spec.hostId());
     return manager
@@ -143,7 +146,7 @@ public final class EngineNode implements Node {
   public long resume(Resumption before) throws NodeException {
     List<LeaseException> failures = new ArrayList<>();
     manager.resume(before, (_, failure) -> failure.ifPresent(failures::add));
-    // Whose connection ended with a process while no daemon ran.
+    // No connection is simulated across the restart, so these holders now end with their processes.
     manager.leases().snapshot().holders().stream()
         .filter(holder -> holder.lifetime() == Lifetime.CONNECTION)
         .forEach(holder -> manager.leases().endWithProcess(holder.id()));
@@ -273,7 +276,10 @@ public final class EngineNode implements Node {
       };
     }
 
-    /** Some will not even wait until a silent owner is provably dead, like a cleanup. */
+    /**
+     * The options of an acquisition. A hurried client, like a cleanup, does not wait until an
+     * unresponsive owner is provably dead.
+     */
     private AcquireOptions atOnce() {
       return hurried ? AcquireOptions.DEFAULT.withoutWaiting() : AcquireOptions.DEFAULT;
     }

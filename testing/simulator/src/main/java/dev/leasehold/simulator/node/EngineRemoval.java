@@ -14,7 +14,10 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.StorageException;
 import java.util.List;
 
-/** A cleanup's hold on one lease of the real engine: the same steps, around the same removal. */
+/**
+ * A cleanup's hold on one lease of the real engine. It takes the same steps as the real cleanup,
+ * and uses the same {@link LeaseRemoval}.
+ */
 final class EngineRemoval implements Node.Removal {
 
   private final LeaseRemoval removal;
@@ -75,7 +78,8 @@ final class EngineRemoval implements Node.Removal {
     try {
       lease.release();
     } catch (LeaseException e) {
-      // Cleared: there is nothing to release. Anything else goes on in the background.
+      // A cleared lease has nothing to release. After any other error the release continues in the
+      // background.
     } finally {
       session.close();
     }

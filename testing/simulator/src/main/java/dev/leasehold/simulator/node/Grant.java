@@ -4,8 +4,8 @@ package dev.leasehold.simulator.node;
 /**
  * A lease that a daemon reports as held.
  *
- * @param resource its name
- * @param shared how
- * @param lver its version; 0 if the daemon does not tell
+ * @param resource the lease's name
+ * @param shared whether it is held in shared mode
+ * @param lver the lease's version; 0 if the daemon does not report it
  */
 public record Grant(String resource, boolean shared, long lver) {}

@@ -8,13 +8,13 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
-/** A daemon process. Calls block; they are made from tasks of the daemon itself, its servers. */
+/** A simulated daemon process. Its methods block, and must be called from tasks of that daemon. */
 public interface Node {
 
   /** Where lease files are. */
   String DIRECTORY = "/leases";
 
-  /** The lockspace's area. */
+  /** The path of the lockspace's file. */
   String AREA = DIRECTORY + "/lockspace";
 
   /** Name of the lockspace. */
@@ -28,64 +28,68 @@ public interface Node {
    */
   long join() throws NodeException;
 
-  /** What it has at this moment, for the daemon after it. */
+  /**
+   * Returns the state that a successor would find if this daemon were killed now; empty if it keeps
+   * no journal.
+   */
   default Optional<Resumption> left() {
     return Optional.empty();
   }
 
   /**
-   * The disk of its journal is full, or has room again.
+   * Makes the journal's disk full, or gives it room again.
    *
-   * @param refuses asked at each note; empty for room
+   * @param refuses tells for each entry whether it is refused; empty if the disk has room
    */
   default void journalIsFull(Optional<BooleanSupplier> refuses) {}
 
-  /** Is killed in the middle of its next note. */
+  /** Has {@code kill} run in the middle of the daemon's next journal entry. */
   default void whenItNotes(Runnable kill) {}
 
   /**
-   * Goes on with what the daemon before it had, in place of the first join.
+   * Resumes the previous daemon's state, instead of the first join.
    *
    * @return the generation
-   * @throws NodeException if it is no member: then whoever has leases runs without protection
+   * @throws NodeException if the daemon did not become a member; the earlier holders then run
+   *     without protection
    */
   default long resume(Resumption before) throws NodeException {
     throw new NodeException(0, "it cannot");
   }
 
   /**
-   * The connection of a process that the daemon before it has served.
+   * Returns the connection of a process that the previous daemon has served.
    *
-   * @throws NodeException if it does not know the process
+   * @throws NodeException if this daemon does not know the process
    */
   default Client connection(SimProcess process) throws NodeException {
     return connect(process);
   }
 
   /**
-   * Leaves the lockspace; holders are killed.
+   * Leaves the lockspace, which kills the holders.
    *
-   * @throws NodeException if it stays
+   * @throws NodeException if the daemon has not left
    */
   void leave() throws NodeException;
 
-  /** Whether it takes itself for a member right now. No I/O. */
+  /** Whether the daemon considers itself a member of the lockspace now. Does no I/O. */
   boolean member();
 
-  /** The host id it uses. */
+  /** The host id that the daemon uses. */
   long hostId();
 
   /**
-   * A process connects.
+   * Registers a process as a client.
    *
-   * @throws NodeException if it is gone
+   * @throws NodeException if the process has ended
    */
   Client connect(SimProcess process) throws NodeException;
 
   /**
    * Asks the owner of a lease to give it up.
    *
-   * @throws NodeException if nothing was asked
+   * @throws NodeException if the request was not made
    */
   void request(String resource, boolean force) throws NodeException;
 
@@ -93,19 +97,19 @@ public interface Node {
    * Takes a lease to remove its file, as a cleanup does: exclusively, and without waiting. The
    * daemon process itself is the holder.
    *
-   * @throws NodeException if it is not held
+   * @throws NodeException if the lease was not acquired
    */
   Removal claim(String resource) throws NodeException;
 
   /** A lease that is held for the removal of its file. */
   interface Removal {
-    /** What is held. */
+    /** The lease that is held. */
     Grant grant();
 
     /**
-     * Removes the file. When this returns or throws, nothing of it is in flight any more.
+     * Removes the file. When this returns or throws, none of its I/O is in flight any more.
      *
-     * @throws NodeException what went wrong; the file may still be there
+     * @throws NodeException if the removal failed; the file may still exist
      */
     void remove() throws NodeException;
 
@@ -116,31 +120,31 @@ public interface Node {
   /** A process's connection. */
   interface Client {
     /**
-     * All of them or none.
+     * Acquires all wanted leases or none.
      *
-     * @param patience how long to try again while one is in use; zero for not at all
-     * @throws NodeException if none is held
+     * @param patience how long to retry while a lease is in use; zero to give up at once
+     * @throws NodeException if no lease was acquired
      */
     List<Grant> acquire(List<Want> wants, Duration patience) throws NodeException;
 
     /**
-     * Gives one up.
+     * Releases one lease.
      *
-     * @throws NodeException if it is not known to be free on the disk yet
+     * @throws NodeException if the lease is not yet known to be free on the disk
      */
     void release(String resource) throws NodeException;
 
     /**
-     * Changes the mode.
+     * Converts a lease between shared and exclusive mode.
      *
-     * @throws NodeException if the mode is as it was
+     * @throws NodeException if the mode is unchanged
      */
     Grant convert(String resource, boolean shared) throws NodeException;
 
     /** Names of the leases that the daemon takes as held by this connection. No I/O. */
     List<String> held();
 
-    /** The connection ends, e.g. with the process. */
+    /** Closes the connection, as the end of the process does. */
     void close();
   }
 }

@@ -11,17 +11,16 @@ public final class NodeException extends Exception {
   private final int code;
 
   /**
-   * A refusal.
+   * Creates a refusal.
    *
-   * @param code as sanlock's clients see it, negative
-   * @param message words
+   * @param code the negative result code that sanlock's clients would see
    */
   public NodeException(int code, String message) {
     super(message);
     this.code = code;
   }
 
-  /** As sanlock's clients see it, negative. */
+  /** The negative result code that sanlock's clients would see. */
   public int code() {
     return code;
   }

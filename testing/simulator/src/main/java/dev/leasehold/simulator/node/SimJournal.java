@@ -19,8 +19,8 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /**
- * What a daemon has on record, which its machine keeps when it is killed. While there is no room
- * for notes it stays as it is, and gets old.
+ * The journal of a simulated daemon, which its machine keeps when the daemon is killed. While its
+ * disk is full, the journal is not updated and becomes stale.
  */
 public final class SimJournal implements LeaseJournal {
   private final ProcessId program;
@@ -33,8 +33,10 @@ public final class SimJournal implements LeaseJournal {
   private boolean complete;
 
   /**
-   * @param program whose journal it is
-   * @param before what the daemon before it had; counts until {@link #beginAnew}
+   * Creates a journal.
+   *
+   * @param program the daemon's process
+   * @param before the previous daemon's state, which is kept until {@link #beginAnew}
    */
   public SimJournal(ProcessId program, Optional<Resumption> before) {
     this.program = program;
@@ -45,7 +47,7 @@ public final class SimJournal implements LeaseJournal {
     }
   }
 
-  /** Where it sees the lockspaces of its daemon, which are noted at each renewal. */
+  /** Sets the source of the daemon's lockspaces, whose state the journal records. */
   void follow(Lockspaces now) {
     lockspaces = Optional.of(now);
   }
@@ -79,15 +81,16 @@ public final class SimJournal implements LeaseJournal {
     }
   }
 
-  /** Everything of the daemon before is gone on with, or lost. */
+  /** Records that all of the previous daemon's state has been resumed or lost. */
   void beginAnew() {
     complete = true;
   }
 
   /**
-   * Whether its disk is full.
+   * Makes the journal's disk full, or gives it room again.
    *
-   * @param refuses asked at each note, since a short one may find room; empty: it has room again
+   * @param refuses tells for each entry whether it is refused, since a short entry may fit; empty
+   *     if the disk has room
    */
   void full(Optional<BooleanSupplier> refuses) {
     if (full.isEmpty()) {
@@ -96,12 +99,12 @@ public final class SimJournal implements LeaseJournal {
     full = refuses;
   }
 
-  /** In the middle of its next note the daemon is killed. */
+  /** Has {@code kill} run in the middle of the next entry. */
   void tear(Runnable kill) {
     tear = Optional.of(kill);
   }
 
-  /** What there is, for the next daemon. */
+  /** Returns the journal's content, for the next daemon. */
   Resumption left() {
     if (full.isEmpty()) {
       noteLockspaces();

@@ -2,16 +2,16 @@
 package dev.leasehold.simulator.node;
 
 /**
- * A lease that somebody wants.
+ * A lease that a client wants.
  *
- * @param resource its name
- * @param shared how
- * @param create make the lease file if it is missing
- * @param numHosts room for host ids to set with the acquisition; 0 leaves it as it is
+ * @param resource the lease's name
+ * @param shared whether it is wanted in shared mode
+ * @param create whether to create the lease file if it is missing
+ * @param numHosts the num_hosts to set with the acquisition; 0 leaves it unchanged
  */
 public record Want(String resource, boolean shared, boolean create, int numHosts) {
 
-  /** Without more room. */
+  /** Creates a request that leaves num_hosts unchanged. */
   public Want(String resource, boolean shared, boolean create) {
     this(resource, shared, create, 0);
   }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * A daemon as a simulated cluster uses it, whichever program it is: the real engine, or the model
- * of the original.
+ * The interface through which a simulated cluster uses a daemon, which is either the real engine or
+ * the model of sanlock's C daemon.
  *
- * <p>It hands calls on and judges nothing.
+ * <p>This package only forwards calls, and checks no invariants.
  */
 @NullMarked
 package dev.leasehold.simulator.node;
