@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# disks.sh FILE PID DISK...: notes down in FILE which files the disks are that process PID is to make:
-# other runs know them by that, also once they are renamed.
+# disks.sh FILE PID DISK...: waits until process PID has created each DISK, and appends its device and
+# inode to the run record FILE. Other runs identify the disk by them, even after it is renamed.
 file=$1 pid=$2
 shift 2
-# Once the run has ended, somebody else can put a link in the place of its file.
+# FILE is opened only once, because after the run has ended another user could replace it by a link.
 exec 3>>"$file"
 for disk; do
   until [ -f "$disk" ]; do

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-# gate.sh COMMAND [ARG...]: starts a process that becomes COMMAND when the word "go" comes through
-# descriptor 3. Until then the process exists, so that leases can be taken in its name, but has not
-# touched anything. Without the word (the supervisor gave up or died: end of file) it ends.
-# Two lines go back through descriptor 3: the pid of that process, and at last its exit code.
-# Through descriptor 5 the keeper says that it is ready, and by its end learns that this shell has ended.
+# gate.sh COMMAND [ARG...]: starts a process that executes COMMAND when the word "go" arrives on
+# descriptor 3. Until then the process exists, so that leases can be acquired in its name, but has not
+# touched any disk. It exits at end of file, which means that the supervisor gave up or died. Two
+# lines are sent back on descriptor 3: the pid of that process, and later its exit code. On descriptor
+# 5 the keeper reports that it is ready; when that descriptor closes, the keeper knows that this shell
+# has ended.
 
-# This shell outlasts the signals that are meant for COMMAND, and does not comment on its end.
+# This shell survives the signals that are meant for COMMAND, and prints nothing when COMMAND is
+# killed.
 trap : HUP INT QUIT TERM USR1 USR2 ALRM
 exec 4>&2 2>/dev/null
 read -r leasehold_word <&5 || exit 125

@@ -1,40 +1,40 @@
 # SPDX-License-Identifier: Apache-2.0
-# guard.sh KEPT COMMAND [ARG...]: sees to it that no process of a run outlives the run's leases.
-# KEPT is "kept" if descriptor 3 is a copy of a connection of the run that must not end before its
-# processes have: to wdmd, or to the daemon that holds the leases. Else it is empty. With it comes
-# descriptor 4, in which the disks wait for COMMAND.
-# $LEASEHOLD_GUARDED is the mark that the processes of the run have in their environment; nobody else
-# may know it, so it must not stand on a command line. $LEASEHOLD_GUARD_RECORD is the file of the run,
-# which COMMAND gets as descriptor 7.
+# guard.sh KEPT COMMAND [ARG...]: ensures that no process of a run outlives the run's leases. COMMAND
+# is the cleanup program (Reap.java), not the user's command. KEPT is "kept" if descriptor 3 is a copy
+# of a connection that must stay open until the run's processes have ended: to wdmd, or to the daemon
+# that holds the leases. Descriptor 4 is then a socket that keeps the run's disks open for COMMAND.
+# Otherwise KEPT is empty. $LEASEHOLD_GUARDED is the mark that the processes of the run have in their
+# environment. It is secret, so it must not appear on a command line. $LEASEHOLD_GUARD_RECORD is the
+# run's record file, which COMMAND gets as descriptor 7.
 #
-# The supervisor (the JVM that renews the leases) says on standard input:
-#   child PID START   the command's process: /proc/PID/stat field 22 tells it from a later one
+# The supervisor (the JVM that renews the leases) sends these lines on standard input:
+#   child PID START   the user's command; START (field 22 of /proc/PID/stat) detects a reused pid
 #   keeper PID START  the ancestor of all processes of the run (keeper.sh)
 #   until TIME        the command may live until TIME: hundredths of a second of /proc/uptime,
 #                     which counts suspended time as CLOCK_BOOTTIME does, in an LXC container from
 #                     the container's start
-#   good NANOS        when the leases are lost unless they are renewed, for COMMAND
-#   done              the leases are given back; the guard ends
-#   leaving           the supervisor ends with something left to do: COMMAND is to do it
-# End of file without "done": the supervisor has died. TIME over without a later one: it is frozen,
-# or could not renew. In both cases every process of the run is killed. If the supervisor has died,
-# COMMAND is run then: it gives back the leases.
-# wdmd lets this host be reset if the last copy of the connection is closed while its test is armed,
-# however well all else ends; a daemon gives the leases to others then. So with KEPT, COMMAND is run
-# in both cases: it waits until nothing can land, cuts a silent server off if the leases are lost,
-# and has the test cleared.
+#   good NANOS        when the leases expire unless they are renewed; passed on to COMMAND
+#   done              the leases are released; the guard ends
+#   leaving           the supervisor is exiting, and leaves the rest of the cleanup to COMMAND
+# End of file without "done" means that the supervisor has died. If TIME passes without a new "until",
+# the supervisor is frozen or could not renew. In both cases every process of the run is killed. If
+# the supervisor has died, COMMAND is then run to release the leases.
+# When the last copy of the kept connection is closed, wdmd lets this host be reset if its test is
+# still armed, and a daemon releases the leases. So with KEPT, COMMAND is run in both cases: it waits
+# until no write can land, cuts off an unresponsive storage server if the leases are lost, and clears
+# the wdmd test.
 trap '' HUP INT QUIT TERM PIPE USR1 USR2 TSTP TTIN TTOU
-# The last close of a disk may hang, and must keep nothing else open.
+# The last close of a disk may hang, so standard error and the kept connection are closed before it.
 trap 'exec 2>&- 3<&-' EXIT
 cd / && exec >/dev/null
-# By this name a run around this one knows that it must not kill this process.
+# An enclosing run recognises this name, and does not kill this process.
 printf lease-guard 2>/dev/null >/proc/$$/comm
 { command exec 7<"${LEASEHOLD_GUARD_RECORD-}"; } 2>/dev/null || exec 7</dev/null
 kept=$1
 shift
 
-# Whoever kills all of a service or session (systemctl stop after its time limit, the kernel when a
-# group's memory is full) kills the run with its command: the guard must be left to see to the rest.
+# The guard moves to the root cgroup. A whole cgroup may be killed (by systemctl stop after its time
+# limit, or by the kernel when its memory is full), and the guard must survive that to clean up.
 if [ -n "$kept" ]; then
   for tree in /sys/fs/cgroup /sys/fs/cgroup/unified /sys/fs/cgroup/systemd; do
     [ -w $tree/cgroup.procs ] && echo $$ 2>/dev/null >$tree/cgroup.procs
@@ -42,13 +42,14 @@ if [ -n "$kept" ]; then
 fi
 child='0 0' keeper='0 0' until='' good='' leaving=''
 
-# Sets now, in hundredths of a second.
+# Sets $now to the uptime, in hundredths of a second.
 read_clock() {
   IFS=' ' read -r up rest </proc/uptime
   now=$((${up%.*} * 100 + 1${up#*.} - 100))
 }
 
-# Waits at most $1 hundredths of a second for a line: 0 it came, 1 end of file, 2 none came.
+# Waits at most $1 hundredths of a second for a line. Returns 0 for a line, 1 for end of file, and 2
+# for a timeout.
 next_line() {
   seconds=$(($1 / 100)).$(printf %02d $(($1 % 100)))
   if [ -n "${BASH_VERSION-}" ]; then
@@ -63,7 +64,7 @@ next_line() {
   return 1
 }
 
-# A wait must be short: the timers of a shell stand still while the host is suspended.
+# Each wait is short, because the timers of a shell stop while the host is suspended.
 if [ -n "${BASH_VERSION-}" ]; then nap=100; else nap=300; fi
 
 # Sets name, state, session and started of process $1; fails if there is no such process.
@@ -83,15 +84,15 @@ exists() {
   read_stat "${1% *}" && [ "$started" = "${1#* }" ]
 }
 
-# With KEPT it is COMMAND that waits for the end of a process: one that hangs on a silent server
-# ends only when that is cut off.
+# Kills process $1 without waiting for it. With KEPT, COMMAND does the waiting, because a process that
+# hangs on an unresponsive server ends only when that server is cut off.
 kill_one() {
   case $killed in *" $1 "*) ;; *) clear=0 killed="$killed$1 " ;; esac
   kill -KILL "$1" 2>/dev/null
 }
 
 # Kills the given processes and their descendants, one generation after the other. It reads the
-# kernel's lists of children and looks at no other process, so other users cannot slow it down.
+# kernel's lists of children and examines no other process, so other users cannot slow it down.
 # Keepers are spared with the programs in their sessions, and so are the guards of nested runs.
 kill_trees() {
   keepers=' '
@@ -126,15 +127,15 @@ keeper_was_killed() {
 marked() {
   printf '%s\n' "$LEASEHOLD_GUARDED" | timeout 2 grep -lsxzF -f - /proc/[0-9]*/environ 2>/dev/null
   [ $? -gt 2 ] || return 0
-  # Any process can have terabytes shown there. No more is read than execve(2) lets one begin with.
+  # A process can make this file show terabytes, so no more is read than execve(2) allows.
   for one in /proc/[0-9]*/environ; do
     printf '%s\n' "$LEASEHOLD_GUARDED" |
       { head -c 6291456 "$one" | grep -qxzF -f /dev/fd/4; } 4<&0 2>/dev/null && echo "$one"
   done
 }
 
-# Kills until nothing new is found twice in a row: a process that is just being made may be missed
-# once. Without KEPT it goes on until no process is left.
+# Kills until two scans in a row find no new process, because one scan may miss a process that is just
+# being created. Without KEPT it continues until no process is left.
 kill_all() {
   clear=0 rounds=0 killed=' '
   while [ $clear -lt 2 ]; do
@@ -143,7 +144,7 @@ kill_all() {
       [ -n "$kept" ] || clear=0
       kill_trees "${keeper% *}"
     elif keeper_was_killed; then
-      # First the processes that are known without a search.
+      # First kill the processes that are known without a search.
       if exists "$child"; then
         [ -n "$kept" ] || [ "$state" = Z ] || clear=0
         kill_trees "${child% *}"
@@ -159,7 +160,8 @@ kill_all() {
   done
 }
 
-# By the flag PF_EXITING. There is no end of file while a thread of it hangs in the kernel.
+# Whether the supervisor is exiting (PF_EXITING). No end of file arrives while one of its threads
+# hangs in the kernel.
 supervisor_ends() {
   { IFS= read -r stat <"/proc/$PPID/stat"; } 2>/dev/null || return 1
   # shellcheck disable=SC2086 # the fields after the name in parentheses
@@ -167,7 +169,8 @@ supervisor_ends() {
   [ $(($7 & 4)) -ne 0 ]
 }
 
-# Does what a line says that comes within $1 hundredths of a second: 0 one came, 1 end of file, 2 none.
+# Waits at most $1 hundredths of a second for a line from the supervisor, and applies it. Returns like
+# next_line.
 hear() {
   next_line "$1"
   case $? in
@@ -205,8 +208,8 @@ await_reason() {
 
 await_reason
 kill_all
-# A supervisor that works sees now that all have ended, says "until" anew, and clears the test by
-# itself once nothing can land any more, which it knows best.
+# A supervisor that still works now sees that all processes have ended, and sends a new "until". It
+# then clears the wdmd test itself, because it knows best when no write can land any more.
 while [ $why = late ] && [ -n "$kept" ]; do
   hear 1000
   case $? in
@@ -224,7 +227,7 @@ if [ $why = died ] && [ -z "$leaving" ]; then
 fi
 if [ -n "$kept" ]; then
   export LEASEHOLD_GUARD_TOLD="$child ${good:-0} $keeper"
-  # Again if it was killed: this shell still has the connection.
+  # COMMAND is run again if it was killed, since this shell still has the connection.
   while "$@"; [ $? -gt 128 ]; do sleep 1; done
 elif [ $why = died ]; then
   exec "$@"

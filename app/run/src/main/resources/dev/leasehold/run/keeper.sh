@@ -5,11 +5,12 @@
 trap '' HUP INT QUIT TERM PIPE USR1 USR2 ALRM TSTP TTIN TTOU
 exec </dev/null >/dev/null 2>&1 3<&- 5<&-
 cd /
-# By this name the processes of a run are told from the keeper of a nested run.
+# An enclosing run recognises this name, and does not take this keeper for one of its own processes.
 printf lease-keeper >/proc/$$/comm
 
-# Descriptor 4 ends with the shell of gate.sh, which has the other end as descriptor 5. A shell that
-# waits for a subshell collects the orphans that end meanwhile.
+# Wait for the shell of gate.sh, which has the other end of descriptor 4 as its descriptor 5. The read
+# is in a subshell, because a shell that waits for a subshell also reaps the orphans that end
+# meanwhile.
 echo ready >&4
 (read -r line <&4)
 
