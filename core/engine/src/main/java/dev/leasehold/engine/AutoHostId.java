@@ -15,7 +15,9 @@ import java.util.Set;
  * @param claims keeps processes of one machine from trying the same id
  */
 public record AutoHostId(OptionalLong preferred, OptionalLong highest, int room, Claims claims) {
-  /** Leases have room for 2^k - 2 host ids; this is the room of the smallest. */
+  /**
+   * The number of host ids that the smallest lease has room for. Every lease has room for 2^k - 2.
+   */
   private static final int LEAST_ROOM = 14;
 
   /** Accepts any free host id. */
@@ -48,7 +50,7 @@ public record AutoHostId(OptionalLong preferred, OptionalLong highest, int room,
    */
   @FunctionalInterface
   public interface Claims {
-    /** For a machine with only one such process: nothing is claimed. */
+    /** Claims nothing, for a machine on which only one process joins the lockspace. */
     Claims NONE = choice -> choice.without(Set.of());
 
     /**

@@ -44,13 +44,16 @@ public record EngineConfig(
     IO_TIMEOUT(10, 1, 255),
     /** W, the watchdog fire timeout. It must be the same on all hosts; sanlock's hosts have 60. */
     WATCHDOG_FIRE_TIMEOUT(60, 1, 3600),
-    /** The lowest W that is assumed for another host that has not published its own. */
+    /**
+     * The lowest watchdog fire timeout that is assumed for another host that has not published its
+     * own.
+     */
     UNPUBLISHED_FIRE_TIMEOUT(0, 0, 3600),
-    /** g: how long holders have to stop before SIGKILL. */
+    /** The grace period (g): how long holders have to stop before SIGKILL. */
     GRACE_PERIOD(40, 0, 3600),
-    /** How long a host's notification bit stays set; 0 means 6 N. */
+    /** How long a host's notification bit stays set; 0 means 6 io timeouts. */
     SET_BITMAP(0, 0, 86_400),
-    /** How long a late renewal read is waited for; -1 for N. */
+    /** How long a late renewal read is waited for; -1 for one io timeout. */
     RENEWAL_READ_EXTEND(-1, -1, 86_400),
     /** How many renewals are kept in the history of a lockspace. */
     RENEWAL_HISTORY_SIZE(180, 1, 100_000),

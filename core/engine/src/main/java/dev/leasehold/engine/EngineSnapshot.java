@@ -8,11 +8,11 @@ import java.util.List;
 /**
  * The engine's lockspaces, leases and holders at one moment.
  *
- * @param hostName our name
+ * @param hostName the name in this engine's host leases
  * @param bootId identity of this boot of the host
  * @param watchdogProtects whether this host has a watchdog that can reset it
  * @param watchdogArmed for how many lockspaces a reset is armed now
- * @param lockspaces joined, then removing, then adding
+ * @param lockspaces the joined lockspaces, then those being removed, then those being added
  * @param resources holders and leases
  */
 public record EngineSnapshot(

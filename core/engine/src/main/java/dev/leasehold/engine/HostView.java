@@ -21,8 +21,9 @@ import dev.leasehold.ondisk.Name;
  * @param state the verdict at the time of the call
  * @param declaredDead whether it was declared dead
  * @param neverExpires whether its leases become free only when it is declared dead or releases them
- * @param fireTimeout W in seconds by which that host is waited for, as far as it is known
- * @param respite how much longer than 8 N + W it is waited for
+ * @param fireTimeout the watchdog fire timeout in seconds by which that host is waited for, as far
+ *     as it is known
+ * @param respite how much longer than 8 io timeouts plus the fire timeout it is waited for
  */
 public record HostView(
     long hostId,

@@ -36,7 +36,7 @@ public record JoinOptions(
       new JoinOptions(0, OnLoss.SIGNAL, Optional.empty(), Optional.empty(), 0);
 
   /**
-   * The previous process, whose host lease is to be resumed.
+   * The previous daemon process, whose host lease is to be resumed.
    *
    * @param program that process, which has exited
    * @param noted the lockspace as its journal recorded it. If the host lease was lost, nothing is

@@ -25,8 +25,8 @@ import java.util.Optional;
 public interface LeaseListener {
 
   /**
-   * This host has written its claim on a host id, and waits before using it. The join may still
-   * fail.
+   * Called when this host has written its claim on a host id, and waits before using it. The join
+   * may still fail.
    */
   default void joining(LockspaceSpec lockspace, Member member) {}
 
@@ -94,7 +94,7 @@ public interface LeaseListener {
   /**
    * A holder was told to stop, because the leases of this lockspace are lost.
    *
-   * @param action in words, e.g. "SIGTERM" or "killpath /usr/bin/x"
+   * @param action what was done, e.g. "SIGTERM" or "killpath /usr/bin/x"
    */
   default void holderStopped(Name lockspace, HolderSnapshot holder, String action) {}
 
@@ -102,9 +102,9 @@ public interface LeaseListener {
   default void holderStuck(Name lockspace, int pid) {}
 
   /**
-   * The leases of this lockspace are lost and a holder was stopped, but what it wrote may still
-   * land, perhaps when another host has the lease already. The host stays under its watchdog until
-   * it is proven that nothing can land; {@link #note} tells when that is so.
+   * The leases of this lockspace are lost and a holder was stopped, but its writes may still reach
+   * a disk, perhaps when another host has the lease already. The host stays under its watchdog
+   * until it is proven that nothing can land; {@link #note} tells when that is so.
    *
    * @param writer the process, and where its writes may land
    * @param untilReset when the watchdog resets this host, unless that is proven before; empty if

@@ -78,11 +78,11 @@ public interface LeaseManager extends AutoCloseable {
   /**
    * Ends the engine if no lockspace exists in any state, or by force.
    *
-   * <p>Without force, a refused shutdown changes nothing (docs/spec/algorithms.md 7.5; unlike
-   * sanlock no waiting call is called off, section 8 item 28). With force every lockspace is left:
-   * holders of leases in it are killed at once (SIGKILL), waiting calls are called off, and the
-   * call returns when all lockspaces are gone, which takes as long as a holder cannot be killed or
-   * its storage hangs.
+   * <p>Without force, a refused shutdown changes nothing (docs/spec/algorithms.md 7.5); unlike in
+   * sanlock, no waiting call is cancelled (docs/spec/algorithms.md 8, item 28). With force every
+   * lockspace is left: holders of leases in it are killed at once (SIGKILL), waiting calls are
+   * cancelled, and the call returns when all lockspaces are gone, which takes as long as a holder
+   * cannot be killed or its storage hangs.
    *
    * @throws LeaseException EBUSY (-16) if not forced and a lockspace exists
    */

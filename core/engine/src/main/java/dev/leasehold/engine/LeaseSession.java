@@ -49,7 +49,7 @@ public final class LeaseSession implements AutoCloseable {
    * their holder.
    *
    * @return the leases, in request order
-   * @throws LeaseRefusedException with the culprit where one is known
+   * @throws LeaseRefusedException if a lease is refused; it names the holder if that is known
    * @throws LeaseException ENOSPC if a lockspace is not joined or was lost
    */
   public List<Lease> acquire(List<LeaseRequest> requests, AcquireOptions options)

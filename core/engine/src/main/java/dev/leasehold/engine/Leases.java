@@ -54,7 +54,7 @@ public interface Leases {
   /**
    * Replaces the restrictions of a holder.
    *
-   * @throws LeaseException ESRCH
+   * @throws LeaseException ESRCH if the holder is not registered
    */
   void restrict(HolderId holder, Restrictions restrictions) throws LeaseException;
 
@@ -85,7 +85,8 @@ public interface Leases {
    * Sets the program to run in place of SIGTERM; leases acquired earlier keep their former program
    * for GRACEFUL requests. Counts as a command of the holder, of which only one runs at a time.
    *
-   * @throws LeaseException ESRCH, ESTALE, EBUSY
+   * @throws LeaseException ESRCH if the holder is not registered, ESTALE if it has ended, or EBUSY
+   *     if another command is running for it
    */
   void setKillPath(HolderId holder, KillPath killPath) throws LeaseException;
 
@@ -99,8 +100,8 @@ public interface Leases {
 
   /**
    * Acquires all leases of the request or none (docs/spec/algorithms.md 3.7, 5.4). Blocks until
-   * decided; that is up to {@code 8N+W} seconds of waiting for a dead owner unless the request says
-   * otherwise.
+   * decided; waiting for a dead owner takes up to 8 io timeouts plus the watchdog fire timeout,
+   * unless the request says otherwise.
    */
   AcquireResult acquire(HolderId holder, AcquireRequest request);
 
@@ -109,8 +110,9 @@ public interface Leases {
    * the result; a release that could not be completed continues in the background. Blocks on
    * storage.
    *
-   * @throws LeaseException EPERM if one was not held (the others are released all the same); else
-   *     the fault of the last one, in request order, that was not released cleanly
+   * @throws LeaseException EPERM if one of the leases was not held (the others are released
+   *     anyway); otherwise the error of the last lease, in request order, that was not released
+   *     cleanly
    */
   void release(HolderId holder, List<ResourceId> resources) throws LeaseException;
 
@@ -119,7 +121,7 @@ public interface Leases {
    * host's, and other hosts cannot have them before it has left the lockspace. This host can
    * acquire them again.
    *
-   * @throws LeaseException EPERM if one was not held (the others are taken all the same)
+   * @throws LeaseException EPERM if one of the leases was not held (the others are taken anyway)
    */
   void forget(HolderId holder, List<ResourceId> resources) throws LeaseException;
 
@@ -145,10 +147,10 @@ public interface Leases {
    *
    * @param ownerNowait do not wait for a host that is not yet provably dead
    * @return the lease as it is held now
-   * @throws LeaseException ENOENT not held by this holder; EALREADY it is in that mode; EAGAIN
-   *     other sharers, here or on live hosts; faults of the acquisition. The old mode is kept then,
-   *     except that a lease whose conversion to shared went wrong counts as shared and can only be
-   *     released
+   * @throws LeaseException ENOENT if this holder does not have the lease; EALREADY if it is in that
+   *     mode; EAGAIN if there are other sharers, here or on live hosts; or an error of the
+   *     acquisition. The old mode is kept then, except that a lease whose conversion to shared went
+   *     wrong counts as shared and can only be released
    */
   GrantedLease convert(HolderId holder, ResourceId resource, HoldMode mode, boolean ownerNowait)
       throws LeaseException;
@@ -162,9 +164,10 @@ public interface Leases {
   void shareAll(HolderId holder, List<ResourceId> resources) throws LeaseException;
 
   /**
-   * The leases of a holder in slot order.
+   * Returns the leases of a holder in slot order.
    *
-   * @throws LeaseException ESRCH, ESTALE, EBUSY
+   * @throws LeaseException ESRCH if the holder is not registered, ESTALE if it has ended, or EBUSY
+   *     if another command is running for it
    */
   List<GrantedLease> inquire(HolderId holder) throws LeaseException;
 
@@ -178,8 +181,9 @@ public interface Leases {
    *
    * @param lver the version wanted; empty means the next version; 0 with {@link ForceMode#NONE}
    *     withdraws a request
-   * @throws LeaseException ENOSPC lockspace not joined; REQUEST_OLD, REQUEST_LVER, REQUEST_MAGIC,
-   *     REQUEST_VERSION, ERANGE, faults of reading the leader
+   * @throws LeaseException ENOSPC if the lockspace is not joined; REQUEST_OLD, REQUEST_LVER,
+   *     REQUEST_MAGIC or REQUEST_VERSION if the request does not fit the records on the disk;
+   *     ERANGE for a wrong number of disks; or the error of reading the leader record
    */
   void request(ResourceLocation where, OptionalLong lver, ForceMode mode) throws LeaseException;
 
@@ -191,15 +195,16 @@ public interface Leases {
   // ---- lock value blocks (docs/spec/algorithms.md 5.7) ----
 
   /**
-   * Changes the value of a held lease; it reaches the disk with its release or conversion to
-   * shared.
+   * Changes the lock value block (LVB) of a held lease. It reaches the disk when the lease is
+   * released or converted to shared mode.
    *
-   * @throws LeaseException ENOENT not held; EINVAL acquired without LVB; E2BIG longer than a sector
+   * @throws LeaseException ENOENT if the lease is not held; EINVAL if it was acquired without its
+   *     LVB; E2BIG if the value is longer than a sector
    */
   void setLvb(ResourceId resource, byte[] value) throws LeaseException;
 
   /**
-   * The value of a held lease.
+   * Returns the lock value block of a held lease.
    *
    * @param length bytes wanted; 0 is a whole sector
    * @throws LeaseException as {@link #setLvb}
@@ -212,7 +217,8 @@ public interface Leases {
    * Reads and checks the leader record of the first disk. An empty lockspace or resource name skips
    * that check. Needs no lockspace. Blocks on storage.
    *
-   * @throws LeaseException ERANGE, open errors, I/O, LEADER_…
+   * @throws LeaseException ERANGE for a wrong number of disks; the error of opening or reading the
+   *     disk; or the LEADER_ code of the check that failed
    */
   LeaderRecord readResource(ResourceLocation where) throws LeaseException;
 
@@ -225,7 +231,8 @@ public interface Leases {
    *
    * @param numHosts room for host ids, 0 for all that fit
    * @param cleared whether to mark the lease as removed instead
-   * @throws LeaseException EBUSY while this engine uses the resource; ERANGE, open errors, I/O
+   * @throws LeaseException EBUSY while this engine uses the resource; ERANGE for a wrong number of
+   *     disks; or the error of opening or writing a disk
    */
   default void writeResource(
       ResourceLocation where, Geometry geometry, long numHosts, boolean cleared)
@@ -280,7 +287,7 @@ public interface Leases {
   ResourceSnapshot snapshot();
 
   /**
-   * Calls off every wait, so that running acquire commands end with EPERM; new ones are refused the
+   * Cancels every wait, so that running acquire commands end with EPERM; new ones are refused the
    * same way. Holders and leases stay as they are.
    */
   void stop();

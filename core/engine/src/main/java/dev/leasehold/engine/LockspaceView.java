@@ -12,10 +12,10 @@ import java.util.OptionalLong;
  * A lockspace at one moment.
  *
  * @param spec its name, location and our host id
- * @param state which list it is on
+ * @param state whether it is joined, being removed or being added
  * @param generation of our host lease; 0 while it is being added
- * @param ioTimeout seconds; while it is being added, that of whoever had its host id before if that
- *     is longer: the join takes as long as it would for that host
+ * @param ioTimeout the io timeout in seconds. During the join it is that of the host id's previous
+ *     owner if that is longer, because the join waits by it
  * @param geometry sizes, once they have been read
  * @param dead whether it is failing or being removed: no new lease is granted in it
  * @param missing whether its name led to no file at the last check: other hosts cannot see it, and
@@ -34,7 +34,7 @@ import java.util.OptionalLong;
  * @param identity the identity by which hosts recognise it; empty if it has none, or was not read
  *     yet
  * @param goodUntil CLOCK_MONOTONIC seconds at which our host lease runs out; empty unless it states
- *     outage terms, because it is then good for 8N after {@code lastSuccess}
+ *     outage terms, because it is then good for 8 io timeouts after {@code lastSuccess}
  * @param survivesOutage whether a renewal is overdue, and promises keep our host lease good
  */
 public record LockspaceView(

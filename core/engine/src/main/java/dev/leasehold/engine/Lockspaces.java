@@ -21,11 +21,12 @@ public interface Lockspaces {
    * Joins a lockspace and returns when it is joined: at least two io timeouts, and up to 8 io
    * timeouts plus the watchdog's fire time more if the host id was left held by another name.
    *
-   * @throws LeaseException EINVAL (-22) bad arguments, or name or location used by another
-   *     lockspace; EEXIST (-17) joined already; EINPROGRESS (-115) being added; EAGAIN (-11) being
-   *     removed; ENODEV (-19) cannot be opened; -223 … -231 what is on disk; WD_ERROR (-203)
-   *     watchdog; HOSTID_BUSY (-262) host id in use; ERROR (-201) or EPERM (-1) removed meanwhile;
-   *     I/O codes
+   * @throws LeaseException EINVAL (-22) for bad arguments, or if another lockspace uses the name or
+   *     location; EEXIST (-17) if it is joined already; EINPROGRESS (-115) if it is being added;
+   *     EAGAIN (-11) if it is being removed; ENODEV (-19) if it cannot be opened; -223 to -231 if
+   *     the records on the disk are invalid; WD_ERROR (-203) if the watchdog fails; HOSTID_BUSY
+   *     (-262) if the host id is in use; ERROR (-201) or EPERM (-1) if it was removed meanwhile; or
+   *     an I/O error
    */
   LockspaceView addLockspace(LockspaceSpec spec, JoinOptions options) throws LeaseException;
 
@@ -33,7 +34,7 @@ public interface Lockspaces {
    * Starts to join and returns at once; {@link #inquireLockspace} and {@link #awaitLockspace}
    * report the result.
    *
-   * @throws LeaseException the first four cases of {@link #addLockspace}
+   * @throws LeaseException EINVAL, EEXIST, EINPROGRESS or EAGAIN, as in {@link #addLockspace}
    */
   void startAddLockspace(LockspaceSpec spec, JoinOptions options) throws LeaseException;
 
@@ -53,14 +54,16 @@ public interface Lockspaces {
    *
    * @param spec name, path and offset must match; host id 0 matches any
    * @return the lockspace if it is joined, even while its holders are being killed
-   * @throws LeaseException EINPROGRESS (-115) being added or removed; ENOENT (-2) otherwise
+   * @throws LeaseException EINPROGRESS (-115) if it is being added or removed; ENOENT (-2)
+   *     otherwise
    */
   LockspaceView inquireLockspace(LockspaceSpec spec) throws LeaseException;
 
   /**
    * As {@link #inquireLockspace}, but waits as long as the answer would be EINPROGRESS.
    *
-   * @throws LeaseException ENOENT (-2); EINPROGRESS (-115) if {@code limit} passed first
+   * @throws LeaseException ENOENT (-2) if it is not joined; EINPROGRESS (-115) if {@code limit}
+   *     passed first
    */
   LockspaceView awaitLockspace(LockspaceSpec spec, Duration limit) throws LeaseException;
 
@@ -72,7 +75,8 @@ public interface Lockspaces {
    *
    * @param spec matched as in {@link #inquireLockspace}
    * @param onlyIfUnused refuse if a resource of the lockspace is known in any state
-   * @throws LeaseException EBUSY (-16) used; EINPROGRESS (-115) being removed; ENOENT (-2) unknown
+   * @throws LeaseException EBUSY (-16) if it is in use; EINPROGRESS (-115) if it is being removed;
+   *     ENOENT (-2) if it is unknown
    */
   void removeLockspace(LockspaceSpec spec, boolean onlyIfUnused) throws LeaseException;
 
@@ -105,15 +109,16 @@ public interface Lockspaces {
    *
    * @param format its offset must be 0
    * @return false if a file of that name was there already: nothing was changed
-   * @throws LeaseException EINVAL (-22) offset; AIO_TIMEOUT (-202): the file may exist or not, so
-   *     check again later; the errno of the storage
+   * @throws LeaseException EINVAL (-22) if the offset is not 0; AIO_TIMEOUT (-202): the file may
+   *     exist or not, so check again later; the errno of the storage
    */
   boolean createLockspace(LockspaceFormat format) throws LeaseException;
 
   /**
-   * Writes an empty lockspace area over whatever is there. Nobody may have it joined.
+   * Writes an empty lockspace area over whatever is there. No host may have joined it.
    *
-   * @throws LeaseException ENODEV (-19) cannot be opened; EPERM (-1) no such sizes; I/O codes
+   * @throws LeaseException ENODEV (-19) if the path cannot be opened; EPERM (-1) for impossible
+   *     sizes; or an I/O error
    */
   default void formatLockspace(LockspaceFormat format) throws LeaseException {
     formatLockspace(format, AreaCheck.NONE);
@@ -130,8 +135,9 @@ public interface Lockspaces {
    * Switches the expiry of leases in a lockspace off or on, and changes nothing else.
    *
    * @param format which lockspace, and {@link LockspaceFormat#neverExpires} as it is to be
-   * @throws LeaseException EBUSY (-16) a host uses it; EINVAL (-22) its format does not support
-   *     this; ENODEV (-19); -223 -224 -226 -229 what is there now; I/O codes
+   * @throws LeaseException EBUSY (-16) if a host uses the lockspace; EINVAL (-22) if its format
+   *     does not support this; ENODEV (-19) if it cannot be opened; -223, -224, -226 or -229 if its
+   *     records are invalid; or an I/O error
    */
   void changeExpiry(LockspaceFormat format) throws LeaseException;
 
@@ -140,7 +146,8 @@ public interface Lockspaces {
    *
    * @param hostId whose record to read; 0 stands for 1
    * @param expected the name that must be there; empty for any
-   * @throws LeaseException ENODEV (-19); -223 -224 -226 -229; I/O codes
+   * @throws LeaseException ENODEV (-19) if the path cannot be opened; -223, -224, -226 or -229 if
+   *     the record is invalid; or an I/O error
    */
   LockspaceOnDisk readLockspace(String path, long offset, long hostId, Optional<Name> expected)
       throws LeaseException;
@@ -153,20 +160,21 @@ public interface Lockspaces {
    * @param generation the generation to record; the host's next join has the following one
    * @param hostName what the host is called, see {@link Name#ofOwner}; may be empty
    * @param ioTimeout seconds to record; 0 for the engine's default
-   * @throws LeaseException EINVAL (-22) no such host id; EBUSY (-16) the host has joined, or may
-   *     have; WRONG_GENERATION (-280) the record has a higher generation: leases of that generation
-   *     would become valid again; ENODEV (-19); -223 -224 -226 -229 what is there now; I/O codes
+   * @throws LeaseException EINVAL (-22) if there is no such host id; EBUSY (-16) if the host has
+   *     joined, or may have; WRONG_GENERATION (-280) if the record has a higher generation, whose
+   *     leases would become valid again; ENODEV (-19) if the path cannot be opened; -223, -224,
+   *     -226 or -229 if the record is invalid; or an I/O error
    */
   void initHost(LockspaceSpec where, long generation, Name hostName, int ioTimeout)
       throws LeaseException;
 
   /**
-   * Declares another host dead; the caller must have made sure that the host is off
+   * Declares another host dead; the caller must have made sure that the host is fenced
    * (docs/spec/sanlock-5.md 3).
    *
    * @param generation the generation of that host
-   * @throws LeaseException ENOENT (-2) not joined; EINVAL (-22) no such host id; VERSION_INCOMPAT
-   *     (-204) the lockspace's format does not support this
+   * @throws LeaseException ENOENT (-2) if the lockspace is not joined; EINVAL (-22) if there is no
+   *     such host id; VERSION_INCOMPAT (-204) if the lockspace's format does not support this
    */
   void declareDead(Name lockspace, long hostId, long generation) throws LeaseException;
 
@@ -175,14 +183,14 @@ public interface Lockspaces {
    * two hosts do so at once, one of the two identities stays: {@link LockspaceView#identity} has
    * what the last renewal found.
    *
-   * @throws LeaseException ENOENT (-2) not joined; I/O codes
+   * @throws LeaseException ENOENT (-2) if the lockspace is not joined, or an I/O error
    */
   void identify(Name lockspace) throws LeaseException;
 
   /**
-   * From now on, the hosts of the lockspace with this name and path are waited for by the fire
-   * timeouts that they have published, if those are longer than this host's. The lockspace may be
-   * joined before or after this call.
+   * Sets the source of the watchdog fire timeouts that the hosts of a lockspace have published.
+   * From now on a host counts as dead by its own timeout, if that is longer than this host's. The
+   * lockspace with this name and path may be joined before or after this call.
    */
   void waitBy(Name lockspace, String path, HostPublications published);
 
@@ -190,7 +198,8 @@ public interface Lockspaces {
    * The hosts of a joined lockspace as the last read of its area found them, by rising id: those
    * with a timestamp other than 0, or exactly the one asked for. No I/O.
    *
-   * @throws LeaseException ENOENT (-2) not joined; EAGAIN (-11) not read yet
+   * @throws LeaseException ENOENT (-2) if the lockspace is not joined; EAGAIN (-11) if it has not
+   *     been read yet
    */
   List<HostView> hosts(Name lockspace, OptionalLong hostId) throws LeaseException;
 
@@ -207,7 +216,7 @@ public interface Lockspaces {
    * Every host that was ever seen or owns a record, by rising id; also of lockspaces that are being
    * added or removed. No I/O.
    *
-   * @throws LeaseException ENOSPC (-28) unknown lockspace
+   * @throws LeaseException ENOSPC (-28) if the lockspace is unknown
    */
   List<HostView> hostStatus(Name lockspace) throws LeaseException;
 
@@ -215,7 +224,8 @@ public interface Lockspaces {
    * Declares whether the lockspace is in use although nobody holds a lease. While it is in use, a
    * failed lockspace is not left, and the watchdog fires (docs/spec/algorithms.md 4.7).
    *
-   * @throws LeaseException ENOENT (-2) not joined; ENOSPC (-28) failing, for the two "used" forms
+   * @throws LeaseException ENOENT (-2) if the lockspace is not joined; ENOSPC (-28) if it is
+   *     failing and is to be declared used
    */
   void setUse(Name lockspace, LockspaceUse use) throws LeaseException;
 
@@ -225,8 +235,8 @@ public interface Lockspaces {
    * @param hostId 1 to the area's maximum
    * @param generation that host's generation, which is sent with the event; 0 with {@link
    *     HostEventFlag#CURRENT_GENERATION} is filled in
-   * @throws LeaseException EINVAL (-22) host id; ENOENT (-2) not joined; EBUSY (-16) another event
-   *     is still being sent
+   * @throws LeaseException EINVAL (-22) for an invalid host id; ENOENT (-2) if the lockspace is not
+   *     joined; EBUSY (-16) if another event is still being sent
    */
   void setEvent(
       Name lockspace, long hostId, long generation, long event, long data, Set<HostEventFlag> flags)
@@ -236,8 +246,8 @@ public interface Lockspaces {
    * Subscribes to the events that other hosts send to this one. The subscription ends when it is
    * closed, when the lockspace is gone, or when its reader is too slow.
    *
-   * @throws LeaseException EINVAL (-22) empty name; ENOENT (-2) not joined; ENOCSI (-50) there are
-   *     32 subscriptions already
+   * @throws LeaseException EINVAL (-22) for an empty name; ENOENT (-2) if the lockspace is not
+   *     joined; ENOCSI (-50) if there are 32 subscriptions already
    */
   EventSubscription subscribeEvents(Name lockspace) throws LeaseException;
 
@@ -250,7 +260,7 @@ public interface Lockspaces {
   /**
    * The last renewals, oldest first; the first record ever is the join itself.
    *
-   * @throws LeaseException ENOSPC (-28) unknown lockspace
+   * @throws LeaseException ENOSPC (-28) if the lockspace is unknown
    */
   List<RenewalRecord> renewalHistory(Name lockspace) throws LeaseException;
 
@@ -258,7 +268,8 @@ public interface Lockspaces {
    * Checks, by the clock that counts suspended time, that this host's lease in the lockspace is
    * still good. Call it after anything that may have taken long, before acting on a lease.
    *
-   * @throws LeaseException ENOSPC (-28) not joined, failing, or the lease has run out
+   * @throws LeaseException ENOSPC (-28) if the lockspace is not joined or is failing, or the host
+   *     lease has expired
    */
   void ensureValid(Name lockspace) throws LeaseException;
 }

@@ -57,7 +57,7 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
    *     has it
    * @param hosts what was seen of the other hosts
    * @param goodUntil when its leases run out, in boot-time nanoseconds; empty for a delta lease
-   *     without terms, which is good for 8N after its renewal
+   *     without outage terms, which is good for 8 io timeouts after its renewal
    */
   public record Joined(
       LockspaceSpec spec,
@@ -86,7 +86,10 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
       this(spec, options, renewed, lost, used, usedByOrphans, "", List.of(), OptionalLong.empty());
     }
 
-    /** How long the leases are valid after the renewal: 8N, unless the delta lease states terms. */
+    /**
+     * How long the leases are valid after the renewal: 8 io timeouts, unless the delta lease states
+     * outage terms.
+     */
     public Duration goodFor() {
       return goodUntil.isPresent()
           ? Duration.ofNanos(goodUntil.getAsLong() - renewed.bootNanos())

@@ -17,7 +17,7 @@ import java.util.OptionalLong;
  *
  * <p>The caller must <em>know</em> that the member and every holder it served are dead, and that
  * none of their writes is still in flight: this write frees all leases of that host id at once
- * (1.3). Other hosts cannot know that, so they must wait for the timeout.
+ * (docs/spec/algorithms.md 1.3). Other hosts cannot know that, so they must wait for the timeout.
  */
 public final class AbandonedHostId {
   /** Seconds that allow for the rounding of two whole-second clock values. */
@@ -60,10 +60,10 @@ public final class AbandonedHostId {
    * @param unseenSeconds how much longer ago the member's last renewal may have been than
    *     CLOCK_MONOTONIC tells, because the host was suspended; empty if no other host can take the
    *     host id, so that its age does not matter
-   * @param watchdogFire W in seconds
+   * @param watchdogFire the watchdog fire timeout (W) in seconds
    * @return true if this call freed the record; false if it no longer belonged to that member
-   * @throws LeaseException ESTALE if too much time has passed; LEADER_MAGIC, LEADER_VERSION,
-   *     LEADER_LOCKSPACE, LEADER_CHECKSUM; I/O, and then it is not known what was written
+   * @throws LeaseException ESTALE if too much time has passed; the LEADER_ code of a check that the
+   *     record fails; or an I/O error, after which it is not known what was written
    */
   public static boolean giveBack(
       LeaseArea area,

@@ -40,8 +40,8 @@ public final class AcquireException extends LeaseException {
   /**
    * The unfinished retraction of our proposal, if other hosts might still make us the owner
    * (docs/spec/algorithms.md 3.6). The caller must run {@link PendingRelease#attempt} in the
-   * background (at once, then N later, then every 2N), and must not acquire this lease before the
-   * retraction is done.
+   * background (at once, then after one io timeout, then every two io timeouts), and must not
+   * acquire this lease before the retraction is done.
    */
   public Optional<PendingRelease> retract() {
     return retract;

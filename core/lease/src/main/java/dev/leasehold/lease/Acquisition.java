@@ -15,7 +15,7 @@ import java.util.Optional;
 /**
  * An acquisition as a whole: the core ({@link PaxosAcquire}), and then the steps that turn the won
  * ballot into an exclusive or a shared lease (docs/spec/algorithms.md 3.7). A failed acquisition
- * retracts whatever would let other hosts make us the owner (3.6).
+ * retracts whatever would let other hosts make us the owner (docs/spec/algorithms.md 3.6).
  */
 record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.Listener listener) {
 
@@ -120,7 +120,7 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
 
   /**
    * Whether the refusal is worth a retry. A lost ballot does not tell how long the winner will keep
-   * the lease (8, item 17).
+   * the lease (docs/spec/algorithms.md 8, item 17).
    */
   private static boolean mayBeMomentary(AcquireException e) {
     return e.retract().isEmpty()
@@ -172,7 +172,7 @@ record Acquisition(DiskSet disks, LeaseEnvironment env, Pause pause, OwnerWait.L
     return PaxosRelease.asFreed(leader, env, Optional.empty());
   }
 
-  // --- taking back what failed, also for conversions -------------------------------------------
+  // --- retracting after a failure, also for conversions ----------------------------------------
 
   /** Builds the exception for a failure after which nothing has to be retracted. */
   static AcquireException failed(LeaseException cause) {

@@ -24,8 +24,8 @@ public final class AreaFormat {
    * interrupted initialisation leaves no valid lockspace.
    *
    * @param slot the record of every host id
-   * @param timeout deadline of each write (60 s by default, whatever N is)
-   * @throws LeaseException I/O
+   * @param timeout deadline of each write (60 s by default, whatever the io timeout is)
+   * @throws LeaseException an I/O error
    */
   public static void lockspace(LeaseArea area, LeaderRecord slot, Duration timeout)
       throws LeaseException {
@@ -57,8 +57,8 @@ public final class AreaFormat {
    * @param hostName see {@link Name#ofOwner}; may be empty
    * @param ioTimeout seconds to record
    * @param timeout deadline of each transfer
-   * @throws LeaseException EBUSY the host has joined and not left; WRONG_GENERATION it has a higher
-   *     generation already; what {@link DeltaRecords#read} throws; I/O
+   * @throws LeaseException EBUSY if the host has joined and not left; WRONG_GENERATION if it has a
+   *     higher generation already; what {@link DeltaRecords#read} throws; an I/O error
    */
   public static void host(
       LeaseArea area,
@@ -69,7 +69,8 @@ public final class AreaFormat {
       Duration timeout,
       Clock clock)
       throws LeaseException {
-    // A host that joins at this moment reads its record back, and finds our record instead.
+    // The write must follow the read closely, so that a host that joins at this moment finds our
+    // record when it reads its own back.
     ValidityDeadline fresh = new ValidityDeadline(clock, clock.bootNanos() + timeout.toNanos());
     LeaderRecord found = DeltaRecords.read(area, lockspace, host.hostId(), timeout);
     String which = area.store().path() + ": host " + host.hostId() + " of lockspace " + lockspace;

@@ -4,7 +4,8 @@ package dev.leasehold.lease;
 import java.lang.foreign.MemorySegment;
 
 /**
- * Receives every complete read of the lockspace area, to evaluate the status of the hosts (4.4).
+ * Receives every complete read of the lockspace area, to evaluate the status of the hosts
+ * (docs/spec/algorithms.md 4.4).
  */
 @FunctionalInterface
 public interface AreaObserver {
@@ -13,8 +14,8 @@ public interface AreaObserver {
   AreaObserver NONE = (area, started, ended) -> {};
 
   /**
-   * A whole lockspace area was read. Also called when the checks of our own record are about to
-   * fail.
+   * Called when a whole lockspace area was read. Also called when the checks of our own record are
+   * about to fail.
    *
    * @param area all bytes of the area, read-only; valid only during the call
    * @param startedBootNanos {@link Clock#bootNanos()} before the read: what it shows is not older

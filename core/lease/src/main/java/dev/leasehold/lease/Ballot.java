@@ -12,7 +12,8 @@ import java.util.Optional;
 
 /**
  * One ballot of Disk Paxos for one lease version (docs/spec/algorithms.md 3.3). Two phases; each
- * writes our dblock to the disks and then reads everybody's, on the disks that took the write.
+ * writes our dblock to the disks and then reads the dblocks of all hosts, on the disks that took
+ * the write.
  *
  * <p>The version's value, an owner, is chosen when phase 2 has read a majority of disks and found
  * no higher ballot. From then on every later ballot for the same version ends with the same value.
@@ -44,7 +45,8 @@ record Ballot(
     record Chosen(Dblock dblock, boolean ownerReleased, Scan scan) implements Result {}
 
     /**
-     * The ballot was aborted, usually by a higher one of another host. Retry with a higher number.
+     * The ballot was aborted, usually by a higher ballot of another host. Retry with a higher
+     * number.
      */
     record Aborted(Scan scan) implements Result {}
   }
@@ -59,12 +61,14 @@ record Ballot(
   /**
    * Runs both phases of the ballot.
    *
-   * @param mbal our ballot number, higher than all of ours before
-   * @param proposal what we would like to be chosen
-   * @throws LeaseException DBLOCK_WRITE, DBLOCK_READ: no majority of disks
+   * @param mbal our ballot number, higher than all our earlier numbers
+   * @param proposal the owner that we propose if the version has none yet
+   * @throws LeaseException DBLOCK_WRITE or DBLOCK_READ if no majority of the disks could be written
+   *     or read
    */
   Result run(long mbal, Proposal proposal) throws LeaseException {
-    // What we accepted in an earlier ballot for this version stays accepted (8, item 26).
+    // What we accepted in an earlier ballot for this version stays accepted
+    // (docs/spec/algorithms.md 8, item 26).
     Dblock first =
         footprint.accepted(lver).map(d -> d.withMbal(mbal)).orElse(Dblock.phase1(mbal, lver));
     Scan prepare = phase(first);

@@ -12,10 +12,10 @@ final class BallotNumber {
   private BallotNumber() {}
 
   /**
-   * The lowest number of a host that is above every number seen.
+   * Returns the lowest ballot number of a host that is above every number seen.
    *
    * @param highest the largest mbal seen, 0 if none
-   * @param maxHosts of the leader record; not below {@code hostId}
+   * @param maxHosts the max_hosts of the leader record; not below {@code hostId}
    * @throws LeaseException DBLOCK_MBAL if there is none left, which only a damaged dblock can cause
    */
   static long above(long highest, long maxHosts, long hostId) throws LeaseException {

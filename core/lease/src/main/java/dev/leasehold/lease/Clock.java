@@ -13,7 +13,7 @@ public interface Clock {
 
   /**
    * CLOCK_MONOTONIC in whole seconds: the "timestamp" on disk. Never 0, because 0 means free
-   * (algorithms.md 0.2).
+   * (docs/spec/algorithms.md 0.2).
    */
   long monotonicSeconds();
 

@@ -70,7 +70,8 @@ final class Conversion {
     AcquireException failure = Acquisition.takeBack(cause, release);
     if (release.skipped()) {
       // Another host wrote the leader record for us, so we must not free it. RELEASED in our dblock
-      // must then say that we do not own the lease exclusively (8, item 11).
+      // must then say that we do not own the lease exclusively (docs/spec/algorithms.md 8, item
+      // 11).
       PaxosRelease mark =
           PaxosRelease.of(disks, won.dblock(), shared, new LeaderPart.Leave(), ReleaseTerms.PLAIN);
       failure = Acquisition.takeBack(cause, mark);
@@ -116,7 +117,10 @@ final class Conversion {
     void run() throws LeaseException;
   }
 
-  /** Runs a step, and retries it up to N times after a timeout, with waits of 1, 2, 3 … seconds. */
+  /**
+   * Runs a step, and retries it after a timeout with waits of 1, 2, 3 … seconds. There are at most
+   * as many retries as the io timeout has seconds.
+   */
   private void patiently(Step step, Pause pause) throws AcquireException {
     for (int tries = 1; ; tries++) {
       try {

@@ -16,7 +16,8 @@ import java.util.function.Consumer;
  * provably gone; write; wait; read back.
  */
 final class DeltaAcquire {
-  // How often the record is polled while its owner may be alive (8, item 20).
+  // How often the record is polled while its owner may be alive (docs/spec/algorithms.md 8, item
+  // 20).
   private static final Duration POLL = Duration.ofSeconds(3);
 
   private final OwnRecord own;
@@ -70,8 +71,8 @@ final class DeltaAcquire {
       found = awaitGone(readOwn(written));
       written = take(found);
     }
-    // Only now is it certain that nobody else has joined. Earlier, our write may have been too
-    // late.
+    // Only now is it certain that no other host has joined under this id. Earlier, our write may
+    // have been too late.
     left.accept(written.hold());
     Duration delay = timing.deltaShortDelay(found.record().ioTimeout());
     Found confirmed = readBack(written, delay);
@@ -103,8 +104,8 @@ final class DeltaAcquire {
     int recorded = first.record().ioTimeout();
     long seen = clock.bootNanos();
     boolean rebooted = wroteBeforeReboot(first.record());
-    // Only a running daemon prolongs its lease, so this machine's former daemon has not prolonged
-    // this one.
+    // Only a running daemon prolongs a host lease, so a record of this machine's former daemon has
+    // not been prolonged.
     boolean wasHere = predecessor.filter(member -> member.signed(first.record())).isPresent();
     long generation = first.record().ownerGeneration();
     while (true) {
@@ -155,8 +156,8 @@ final class DeltaAcquire {
   /**
    * Whether this machine wrote the record before its last boot, as far as can be known. That is so
    * if the record is a predecessor's, or has a timestamp that this boot has not reached: timestamps
-   * of one machine only grow until it is rebooted (8, item 0). The record is still watched for a
-   * while, because a clone of the machine has the same name and journal.
+   * of one machine only grow until it is rebooted (docs/spec/algorithms.md 8, item 0). The record
+   * is still watched for a while, because a clone of the machine has the same name and journal.
    */
   private boolean wroteBeforeReboot(LeaderRecord record) {
     return predecessor.map(member -> member.holds(record)).orElse(false)
@@ -191,7 +192,7 @@ final class DeltaAcquire {
                 Long.toUnsignedString(record.ownerGeneration())));
   }
 
-  // --- taking it -------------------------------------------------------------------------------
+  // --- taking the host id ----------------------------------------------------------------------
 
   private Written take(Found found) throws LeaseException {
     followsOwnClaim =
@@ -216,8 +217,9 @@ final class DeltaAcquire {
   }
 
   /**
-   * Whether our write took so long after the read it relies on that a rival which had found the
-   * same record, and waits for less than we do, may have read its own write back by then.
+   * Whether our write came so long after the read it relies on that a rival may have joined
+   * meanwhile. A rival that found the same record, and has a shorter read-back delay, may already
+   * have read its own write back.
    */
   private boolean aRivalMayHaveJoined(Found found) {
     long took = clock.bootNanos() - found.startedNanos();
@@ -226,7 +228,7 @@ final class DeltaAcquire {
 
   /**
    * Writes our record. Its times are taken before the write, so that other hosts see it at that
-   * moment or later (1.3).
+   * moment or later (docs/spec/algorithms.md 1.3).
    */
   private Written write(Found found, LeaderRecord mine) throws LeaseException {
     long bootNanos = clock.bootNanos();
@@ -264,8 +266,8 @@ final class DeltaAcquire {
   }
 
   /**
-   * Reads the area for the observer, at most every 2N. This only serves to watch the other hosts'
-   * renewals.
+   * Reads the area for the observer, at most every two io timeouts. This only serves to watch the
+   * other hosts' renewals.
    */
   private void observe() {
     long now = clock.bootNanos();

@@ -10,13 +10,13 @@ import java.util.Optional;
  * @param member host id and generation
  * @param timestamp what is on disk and is to be told to the watchdog: CLOCK_MONOTONIC seconds,
  *     taken before the write was started
- * @param bootNanos {@link Clock#bootNanos()} at the same moment: our leases are good until 8N
- *     later, or for the short time of the terms
- * @param terms what the record states, if it is known to state any
+ * @param bootNanos {@link Clock#bootNanos()} at the same moment: our leases are good until 8 io
+ *     timeouts later, or for the short time of the outage terms
+ * @param terms the outage terms that the record states, if it is known to state any
  */
 public record DeltaHold(
     Member member, long timestamp, long bootNanos, Optional<OutageTerms> terms) {
-  /** A delta lease without terms. */
+  /** Creates a hold of a delta lease without outage terms. */
   public DeltaHold(Member member, long timestamp, long bootNanos) {
     this(member, timestamp, bootNanos, Optional.empty());
   }

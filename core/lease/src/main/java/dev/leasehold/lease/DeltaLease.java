@@ -31,7 +31,7 @@ public final class DeltaLease {
   /**
    * A record of ours that is on the disk.
    *
-   * @param bootNanos before the write was started
+   * @param bootNanos the boot-time clock before the write was started
    */
   record Written(LeaderRecord record, long bootNanos) {
     DeltaHold hold() {
@@ -41,15 +41,16 @@ public final class DeltaLease {
   }
 
   /**
-   * A delta lease that is not acquired yet.
+   * Creates a delta lease that is not acquired yet.
    *
    * @param area the lockspace, with the sizes that {@link DeltaRecords#probe} found
    * @param lockspace its name, not empty
    * @param hostId 1 to the lockspace's max_hosts
    * @param ownName our host name, see {@link Name#ofOwner}
-   * @param readExtension how long a renewal waits for the late read of the one before
-   *     (renewal_read_extend_sec; N by default, half a second for a configured 0)
-   * @throws LeaseException EINVAL for host id 0 or an empty name, ADDLS_INVALID_HOSTID
+   * @param readExtension how long a renewal waits for the late read of the previous renewal
+   *     (renewal_read_extend_sec; one io timeout by default, half a second for a configured 0)
+   * @throws LeaseException EINVAL for host id 0 or an empty name; ADDLS_INVALID_HOSTID if the
+   *     lockspace has no room for the host id
    */
   public DeltaLease(
       LeaseArea area,
@@ -73,18 +74,20 @@ public final class DeltaLease {
   }
 
   /**
-   * Takes the host id (2.2). Blocks for 2N at least, and for 8No + W more if the record names
-   * another host; in that wait the record is polled, so that a live owner is found out early.
+   * Takes the host id (docs/spec/algorithms.md 2.2). Blocks for at least two io timeouts. If the
+   * record names another host, it also waits for 8 of that host's io timeouts plus the watchdog
+   * fire timeout; in that wait the record is polled, so that a live owner is found out early.
    *
    * @param policy what to make of a record that bears our own name
    * @param predecessor a former instance on this host: its record is watched for one renewal only,
    *     or not at all if it is known to be the last that it wrote
    * @param observer receives the area when the join begins and during its waits, so that the other
    *     hosts' renewals are known when the join ends
-   * @param left receives the record on the disk once nobody else can have the host id; that record
-   *     stays there if the join does not finish
-   * @throws LeaseException HOSTID_BUSY; ERROR (-201) if {@code pause} was called off, and a record
-   *     that was written by then stays; LEADER_MAGIC, _VERSION, _LOCKSPACE, _CHECKSUM; I/O
+   * @param left receives the record on the disk once no other host can have the host id; that
+   *     record stays there if the join does not finish
+   * @throws LeaseException HOSTID_BUSY if another host uses the id; ERROR (-201) if {@code pause}
+   *     was cancelled, and a record that was written by then stays; the LEADER_ code of a check
+   *     that the record fails; or an I/O error
    */
   public DeltaHold acquire(
       ReacquirePolicy policy,
@@ -144,8 +147,9 @@ public final class DeltaLease {
   }
 
   /**
-   * Renews (2.3): one read of the whole area, the self-check, one write. The caller decides when to
-   * renew: 2N after a success, soon after a failure.
+   * Renews the lease (docs/spec/algorithms.md 2.3) with one read of the whole area, a check of our
+   * own record, and one write. The caller decides when to renew: two io timeouts after a success,
+   * soon after a failure.
    *
    * <p>Like sanlock, it reads the whole area at once, even where the own sector alone would prove
    * the ownership sooner (docs/spec/algorithms.md 8, item 21). That is simpler, and keeps the
@@ -159,7 +163,7 @@ public final class DeltaLease {
     return renew(event, bitmap, observer, new WithoutTerms(written(), own.timing()));
   }
 
-  /** The renewal terms of a delta lease that is valid for 8N and keeps its format. */
+  /** The renewal terms of a delta lease that is valid for 8 io timeouts and keeps its format. */
   private record WithoutTerms(Written last, Timing timing) implements RenewalTerms {
     @Override
     public long runsOut() {
@@ -203,7 +207,8 @@ public final class DeltaLease {
       }
       long runsOut = terms.runsOut();
       boolean late = read.startedNanos() >= runsOut;
-      // A late renewal too must follow its read closely, since the id may be taken any moment.
+      // Even a late renewal must follow its read closely, since another host may take the id at any
+      // moment.
       long writeBy = late ? read.startedNanos() + timing.renewal().toNanos() : runsOut;
       long bootNanos = clock.bootNanos();
       LeaderRecord renewed =
@@ -260,17 +265,17 @@ public final class DeltaLease {
   }
 
   /**
-   * Releases the host id (2.4). Unlike sanlock it reads the record first: a host that was paused
-   * may not know yet that another host has its id, and would free that host's record. Before this
-   * nobody may use any lease of the lockspace any more, and no write to any of its leases may be in
-   * flight.
+   * Releases the host id (docs/spec/algorithms.md 2.4). Unlike sanlock it reads the record first: a
+   * host that was paused may not know yet that another host has its id, and would free that host's
+   * record. Before this call no holder may use any lease of the lockspace any more, and no write to
+   * any of its leases may be in flight.
    *
    * <p>Only the first call writes: once the record may be free on disk another host may have taken
    * it.
    *
    * @return whether the record is free now. False if it had to be left as it is, because the last
-   *     attempt did not succeed, our lease has run out or the record is not ours any more: others
-   *     then wait 8N + W
+   *     attempt did not succeed, our lease has run out or the record is not ours any more: other
+   *     hosts then wait for 8 io timeouts plus the watchdog fire timeout
    * @throws LeaseException AIO_TIMEOUT or another I/O error; it is then unknown whether the record
    *     is free
    */
@@ -293,8 +298,8 @@ public final class DeltaLease {
   }
 
   /**
-   * Whether the join has replaced a claim that the proven predecessor wrote in time. No other
-   * machine has then been a member in the generation before ours.
+   * Whether the join has replaced a claim that this machine's previous daemon provably wrote in
+   * time. No other machine has then been a member in the generation before ours.
    */
   public boolean followsOwnClaim() {
     return followsOwnClaim;

@@ -23,7 +23,7 @@ public final class DeltaRecords {
    * @param offset where the lockspace area starts, in bytes
    * @param hostId the host that wants to join, 0 for none
    * @throws LeaseException LEADER_MAGIC, LEADER_VERSION, LEADER_SECTORSIZE, ADDLS_SIZES,
-   *     ADDLS_INVALID_HOSTID; I/O
+   *     ADDLS_INVALID_HOSTID; an I/O error
    */
   public static Geometry probe(BlockStore store, long offset, long hostId, Duration timeout)
       throws LeaseException {
@@ -41,8 +41,8 @@ public final class DeltaRecords {
    *
    * @param area the lockspace
    * @param lockspace its name; an empty name skips that check
-   * @throws LeaseException LEADER_MAGIC, LEADER_VERSION, LEADER_LOCKSPACE, LEADER_CHECKSUM; I/O;
-   *     EINVAL if the area has no such host
+   * @throws LeaseException LEADER_MAGIC, LEADER_VERSION, LEADER_LOCKSPACE, LEADER_CHECKSUM; an I/O
+   *     error; EINVAL if the area has no such host
    */
   public static LeaderRecord read(LeaseArea area, Name lockspace, long hostId, Duration timeout)
       throws LeaseException {

@@ -19,7 +19,7 @@ import java.util.TreeMap;
 import java.util.function.LongConsumer;
 
 /**
- * Formats an all-zero device as a lease device (docs/decisions/0080).
+ * Formats an all-zero device as a lease device (docs/decisions/0080-leases-on-a-device.md).
  *
  * <p>Several hosts may format it at once, and one may finish what another began: all write the same
  * bytes, except for identity and io timeout. The first sector is written last, and each write
@@ -85,8 +85,8 @@ public record DeviceFormat(
    * Formats the device, unless another host is faster. The caller must have found no foreign data
    * on it.
    *
-   * @throws LeaseException I/O. After AIO_TIMEOUT a write may still land, and nobody must use the
-   *     device before it has
+   * @throws LeaseException on an I/O error. After AIO_TIMEOUT a write may still land, and the
+   *     device must not be used before it has
    */
   public void write(LockspaceIdentity identity) throws LeaseException {
     for (Map.Entry<Long, byte[]> piece : indexes().entrySet()) {
@@ -101,7 +101,8 @@ public record DeviceFormat(
   }
 
   private void write(long offset, MemorySegment content) throws LeaseException {
-    // The check and the write together take less than the 2N for which a joining host waits.
+    // The check and the write together take less than the two io timeouts for which a joining host
+    // waits.
     ValidityCheck fresh =
         new ValidityDeadline(clock, clock.bootNanos() + timing.io().toNanos() / 2);
     if (LeaseDevice.on(store, timing.io()).isEmpty()) {

@@ -236,7 +236,7 @@ public final class DeviceStorage implements Storage {
     return files.unlink(path, expected, timeout);
   }
 
-  /** One area of a device, which ends where the next one begins. */
+  /** One area of a device, which ends where the next area begins. */
   private final class Area implements BlockStore {
     private final BlockStore store;
     private final DeviceLayout layout;

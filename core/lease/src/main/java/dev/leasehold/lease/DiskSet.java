@@ -379,7 +379,7 @@ final class DiskSet {
     firstArea().writeSector(at, content, timeout(), timeout(), validity);
   }
 
-  // --- the lock value block: one sector of the first disk (5.7) --------------------------------
+  // --- the lock value block: one sector of the first disk (docs/spec/algorithms.md 5.7) ---
 
   byte[] readLvb() throws LeaseException {
     return firstArea()

@@ -13,15 +13,15 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Frees the leases of a host that is confirmed as fenced, so that nobody has to wait for 8N + W
- * (docs/spec/handover.md 6).
+ * Frees the leases of a host that is confirmed as fenced, so that other hosts need not wait until
+ * it counts as dead (docs/spec/handover.md 6).
  *
  * <p>This takes two steps, because a renewal that is in flight would restore the old record, and
- * the host would then keep running while others have its leases. First the record is marked with
- * another name, which frees nothing: a live host overwrites the mark, or finds it and stops its
- * guests. The record is freed only if the mark is still there after a whole renewal interval.
+ * the host would then keep running while other hosts have its leases. First the record is marked
+ * with another name, which frees nothing: a live host overwrites the mark, or finds it and stops
+ * its guests. The record is freed only if the mark is still there after a whole renewal interval.
  *
- * <p>This proves only that nobody renews the record. Whoever confirms the fencing must make sure
+ * <p>This proves only that no host renews the record. Whoever confirms the fencing must make sure
  * that the host can no longer write to a disk. An object is used once, by one task.
  *
  * @param area the lockspace
@@ -58,7 +58,7 @@ public record FencedHost(
   }
 
   /**
-   * How long a record must stay unchanged to prove that nobody renews it: the time from one
+   * How long a record must stay unchanged to prove that no host renews it: the time from one
    * renewal's write to the next, with slow transfers.
    *
    * @param ioTimeout that host's io timeout in seconds; 0 if it is not recorded
@@ -76,8 +76,8 @@ public record FencedHost(
    * @param watched for how long the records are already known to be unchanged
    * @param told receives each step
    * @throws LeaseException HOSTID_BUSY if the host is alive (nothing is freed before {@link
-   *     Step#FREE}); EPERM if a record is a claim; ERROR if the pause was called off; a failed
-   *     check of a record; an I/O error
+   *     Step#FREE}); EPERM if a record is the claim of an unfinished join; ERROR if the pause was
+   *     cancelled; a failed check of a record; an I/O error
    */
   public void run(List<LeaderRecord> shown, Duration watched, Consumer<Step> told)
       throws LeaseException {

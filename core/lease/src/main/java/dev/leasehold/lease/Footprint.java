@@ -49,7 +49,8 @@ final class Footprint {
   }
 
   /**
-   * Records that the leader record names us, or is about to, though nobody here holds the lease.
+   * Records that the leader record names us, or is about to, although no process here holds the
+   * lease.
    */
   void namedByLeader() {
     namedByLeader = true;
@@ -62,7 +63,7 @@ final class Footprint {
   }
 
   /**
-   * What we accepted earlier for a version.
+   * Returns the value that we accepted in an earlier ballot for a version.
    *
    * @return our last dblock, if it is for that version and has a value
    */
@@ -84,8 +85,8 @@ final class Footprint {
   /**
    * Whether other hosts may take us for the owner, now or after a slow host has set the leader
    * record back to a version for which we once proposed ourselves. sanlock retracts only while
-   * nobody has won that version (3.6). We always retract, because a lost proposal without RELEASED
-   * could block the lease.
+   * nobody has won that version (docs/spec/algorithms.md 3.6). We always retract, because a lost
+   * proposal without RELEASED could block the lease.
    */
   boolean needsRetract() {
     boolean proposesUs = proposedUs || proposesUs(own);
@@ -95,7 +96,8 @@ final class Footprint {
   /**
    * Proposes us as the owner, with a timestamp later than that of every earlier proposal known
    * here. A value that an earlier attempt proposed and gave up must never be mistaken for a new
-   * one, because others may have moved on to the next version on the strength of its RELEASED flag.
+   * one, because other hosts may have moved on to the next version on the strength of its RELEASED
+   * flag.
    *
    * @param now CLOCK_MONOTONIC seconds
    */

@@ -15,7 +15,7 @@ import java.util.Optional;
  * (docs/internals/outage-design.md). A member converts its own delta lease with a renewal, and this
  * class converts those that no host uses.
  *
- * <p>sanlock 5 looks only at the delta lease of its own host id (docs/spec/sanlock-5.md). So every
+ * <p>sanlock 5 checks only the delta lease of its own host id (docs/spec/sanlock-5.md). So every
  * delta lease needs Leasehold's format, and none gets sanlock's format back while a host states
  * {@link OutageTerms}.
  */
@@ -26,7 +26,7 @@ public final class FormatConversion {
    * Converts the delta leases that no host uses now, and leaves the others alone.
    *
    * @param timeout the deadline of each transfer
-   * @throws LeaseException what {@link DeltaRecords#read} throws; I/O
+   * @throws LeaseException what {@link DeltaRecords#read} throws; an I/O error
    */
   public static void convertUnused(
       LeaseArea area, Name lockspace, boolean toLeasehold, Duration timeout, Clock clock)
@@ -72,7 +72,8 @@ public final class FormatConversion {
     if (isInUse(found)) {
       return;
     }
-    // A joiner reads its record back after twice the io timeout that the record had.
+    // A joining host reads its record back after twice the io timeout that the record had, and our
+    // write must land before that.
     Duration valid = Duration.ofSeconds(Math.clamp(found.ioTimeout(), 1, timeout.toSeconds()));
     LeaderRecord converted =
         toLeasehold ? found.inLeaseholdFormat(Optional.empty()) : found.inSanlockFormat();

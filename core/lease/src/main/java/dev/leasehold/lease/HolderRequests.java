@@ -40,8 +40,8 @@ public final class HolderRequests {
    * @param forceMode {@link RequestRecord#FORCE}, {@link RequestRecord#GRACEFUL} or NONE
    * @return the owner's host id, whose notification bit is to be set now; empty if the request that
    *     was there is erased, or nobody holds the lease exclusively, and then nothing was written
-   * @throws LeaseException REQUEST_OLD, REQUEST_LVER, REQUEST_MAGIC, REQUEST_VERSION, LEADER_*;
-   *     I/O; what {@link ValidityCheck} threw
+   * @throws LeaseException REQUEST_OLD, REQUEST_LVER, REQUEST_MAGIC, REQUEST_VERSION, LEADER_*; an
+   *     I/O error; what {@link ValidityCheck} threw
    */
   public OptionalLong request(long lver, boolean nextLver, int forceMode) throws LeaseException {
     if (lver == 0 && forceMode == RequestRecord.NONE) {
@@ -71,11 +71,11 @@ public final class HolderRequests {
   }
 
   /**
-   * Looks for a request to act on.
+   * Reads the request record, and returns a request that the holder must act on.
    *
    * @param heldLver version of the lease that we hold
    * @return a well-formed request with a force mode for a version above {@code heldLver}
-   * @throws LeaseException I/O
+   * @throws LeaseException an I/O error
    */
   public Optional<RequestRecord> examine(long heldLver) throws LeaseException {
     RequestRecord found = read();

@@ -7,12 +7,15 @@ import dev.leasehold.ondisk.LeaderRecord;
  * What other hosts have published for one lockspace, beside their delta leases: the fire timeouts W
  * of their watchdogs, and which hosts they have found dead. A host obeys a longer W only after it
  * has published it, so whoever waits for a host waits at least as long as that host's watchdog
- * takes (docs/decisions/0082).
+ * takes (docs/decisions/0082-hosts-publish-their-times.md).
  *
  * <p>Thread-safe; the methods answer from memory.
  */
 public interface HostPublications {
-  /** For a lockspace in which nothing is published, so that all hosts must have the same W. */
+  /**
+   * The publications of a lockspace in which nothing is published, so that all hosts must have the
+   * same watchdog fire timeout.
+   */
   HostPublications NONE =
       new HostPublications() {
         @Override
@@ -31,12 +34,18 @@ public interface HostPublications {
         }
       };
 
-  /** The W in seconds that a host had published at the last read; 0 if it had published none. */
+  /**
+   * The watchdog fire timeout in seconds that a host had published at the last read; 0 if it had
+   * published none.
+   */
   int fireTimeoutOf(long hostId);
 
   /** Whether {@link #fireTimeoutOf} is from a read that began at this time or later. */
   boolean isReadSince(long hostId, long bootNanos);
 
-  /** Whether some host has found the host dead whose last renewal this record is. */
+  /**
+   * Whether some host has published that the host with this id is dead, and {@code record} is that
+   * host's last renewal.
+   */
   boolean isFoundDead(long hostId, LeaderRecord record);
 }

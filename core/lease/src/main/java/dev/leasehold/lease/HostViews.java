@@ -25,10 +25,11 @@ public interface HostViews {
   Optional<HostSighting> sighting(long hostId);
 
   /**
-   * Reads a host's delta record afresh and checks it, deadline N; see {@link DeltaRecords#read}.
+   * Reads a host's delta record afresh within one io timeout, and checks it; see {@link
+   * DeltaRecords#read}.
    *
    * @param hostId 1 to {@link #maxHosts()}
-   * @throws LeaseException the checks' codes LEADER_MAGIC, _VERSION, _LOCKSPACE, _CHECKSUM; I/O;
+   * @throws LeaseException the LEADER_ code of a check that the record fails; an I/O error;
    *     ACQUIRE_LOCKSPACE if the lockspace is no longer joined; ACQUIRE_IDDISK if its storage
    *     cannot be opened
    */

@@ -6,7 +6,8 @@ import dev.leasehold.ondisk.LeaseException;
 
 /** Distinguishes I/O errors from faults in the data that was read. */
 final class IoFaults {
-  // sanlock's own codes begin at -201; above are errno values (docs/spec/algorithms.md A).
+  // sanlock's own codes begin at -201; the codes above that are negated errno values
+  // (docs/spec/algorithms.md A).
   private static final int FIRST_OWN_CODE = -200;
 
   private IoFaults() {}

@@ -88,9 +88,10 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
    * @param settle how long to wait for earlier writes of this store that are still in flight
    * @param timeout deadline of the write itself
    * @param validity asked after that wait, immediately before the write
-   * @throws LeaseException what {@code validity} throws, and nothing was written; AIO_TIMEOUT, and
-   *     it is not known what was written (nothing, if an earlier write did not settle); the errno,
-   *     and it is not known what was written, but nothing will be written any more
+   * @throws LeaseException what {@code validity} throws, in which case nothing was written;
+   *     AIO_TIMEOUT, after which the write may still land (unless it was an earlier write that did
+   *     not settle); or the errno, after which the sector's content is unknown but does not change
+   *     any more
    */
   public void writeSector(
       long at,

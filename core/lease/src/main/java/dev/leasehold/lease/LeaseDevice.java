@@ -24,12 +24,12 @@ import java.util.function.Consumer;
 
 /**
  * An open device with a lockspace, and leases that are found by name. Three rules keep a disk from
- * getting two owners (docs/decisions/0080):
+ * getting two owners (docs/decisions/0080-leases-on-a-device.md):
  *
  * <ol>
  *   <li><b>A slot is one lease for ever.</b> Its ballots are never wiped, and its version keeps
- *       counting when it gets another name. So a late write of a slow host is no different from one
- *       to any other lease, and Disk Paxos tolerates it.
+ *       counting when it gets another name. So a late write of a slow host is no different from a
+ *       late write to any other lease, and Disk Paxos tolerates it.
  *   <li><b>A name has one slot.</b> Entries are written only by the holder of the guard (the
  *       private lease of the first index), which keeps the guard until its writes have landed.
  *   <li><b>A slot that is held keeps its name.</b> An entry is freed only by a host that also holds
@@ -52,7 +52,7 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
    * Reads how a device is laid out.
    *
    * @return empty if the store is not a lease device, or is not completely formatted yet
-   * @throws LeaseException I/O; RINDEX_… a header is damaged
+   * @throws LeaseException an I/O error, or a RINDEX_ code if a header is damaged
    */
   public static Optional<LeaseDevice> on(BlockStore store, Duration timeout) throws LeaseException {
     RindexHeader first;
@@ -79,7 +79,7 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
 
   /**
    * Whether formatting was completed. The first sector is written last; if it was wiped since, a
-   * used host record proves the same.
+   * used host record proves that formatting was completed.
    */
   private static boolean isFinished(BlockStore store, Duration timeout) throws LeaseException {
     if (LeaderRecord.decode(read(store, 0, PAGE, timeout), 0).magic() == LeaderRecord.DELTA_MAGIC) {

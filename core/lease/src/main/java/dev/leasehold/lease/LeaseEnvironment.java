@@ -11,7 +11,7 @@ import java.util.random.RandomGenerator;
  *
  * @param lockspace name of the joined lockspace
  * @param member this host's id and generation in the lockspace
- * @param timing its N and W
+ * @param timing the lockspace's io timeout and watchdog fire timeout
  * @param hosts the other hosts
  * @param validity asked before every write
  * @param clock the clocks

@@ -61,7 +61,7 @@ public record LeaseOwners(
    * @param lockspace expected name; an empty name skips that check
    * @param resource expected name; an empty name skips that check
    * @param sizes what the caller says the sizes are; empty to learn them from the leader
-   * @throws LeaseException EINVAL if {@code sizes} are wrong; LEADER_*; I/O
+   * @throws LeaseException EINVAL if {@code sizes} are wrong; LEADER_*; an I/O error
    */
   public static LeaseOwners read(
       LeaseDisk disk, Name lockspace, Name resource, Optional<Geometry> sizes, Duration timeout)
@@ -124,7 +124,7 @@ public record LeaseOwners(
    *
    * @param lockspace expected name; an empty name skips that check
    * @param resource expected name; an empty name skips that check
-   * @throws LeaseException LEADER_*; I/O
+   * @throws LeaseException LEADER_*; an I/O error
    */
   public static LeaderRecord readLeader(
       LeaseDisk disk, Name lockspace, Name resource, Duration timeout) throws LeaseException {

@@ -15,7 +15,7 @@ import java.time.Duration;
 /**
  * Clears a lease that is held, and removes its file. A host that opened the file earlier finds the
  * cleared mark: Leasehold then starts afresh, and sanlock refuses with "Lease does not exist on
- * storage". So nobody can hold a lease on a file that has no name any more.
+ * storage". So no host can hold a lease on a file that has no name any more.
  *
  * @param timeout the deadline of each transfer
  */
@@ -44,21 +44,22 @@ public record LeaseRemoval(Storage storage, Name lockspace, Duration timeout) {
         unlink(path, store, validity);
         try (Block head = area.read(0, 4096, timeout)) {
           if (!LeaderRecord.decode(head.bytes(), 0).isCleared()) {
-            // A host that competed in our ballot wrote our leader record again, over the mark.
+            // A host that competed in our ballot has rewritten our leader record over the cleared
+            // mark.
             clear(area, leader, validity);
           }
         }
       } finally {
         // The lease must not be given up while the mark may still land: it could wipe out the
-        // lease of the next holder (algorithms.md 8, item 27).
+        // lease of the next holder (docs/spec/algorithms.md 8, item 27).
         store.awaitWritesSettled();
       }
     }
   }
 
   /**
-   * Reads the leader record, and checks that we own it. If somebody removed files without holding
-   * their leases, the name may lead to another file by now, which we must not clear.
+   * Reads the leader record, and checks that we own it. If files were removed by hand, without
+   * holding their leases, the name may lead to another file by now, which we must not clear.
    */
   private LeaderRecord ours(BlockStore store, Name name, long hostId) throws LeaseException {
     LeaderRecord leader = LeaseOwners.readLeader(new LeaseDisk(store, 0), lockspace, name, timeout);

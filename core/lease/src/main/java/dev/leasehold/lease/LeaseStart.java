@@ -22,8 +22,8 @@ import java.util.OptionalLong;
  *     read
  */
 record LeaseStart(LeaderRecord leader, long maxMbal, Dblock own, OptionalLong highestSeen) {
-  // Enough for the leader record, the request record and the first hosts; few leases need more (8,
-  // item 15).
+  // Enough for the leader record, the request record and the first hosts; few leases need more
+  // (docs/spec/algorithms.md 8, item 15).
   private static final int FIRST_READ = 32 * 1024;
 
   /**

@@ -25,8 +25,8 @@ final class LockspaceReader {
   /**
    * A completed read.
    *
-   * @param startedNanos bootNanos before it
-   * @param endedNanos bootNanos after it
+   * @param startedNanos the boot-time clock before the read
+   * @param endedNanos the boot-time clock after the read
    */
   record AreaRead(Block block, long startedNanos, long endedNanos) implements AutoCloseable {
     MemorySegment bytes() {
@@ -53,8 +53,10 @@ final class LockspaceReader {
   /**
    * Reads the area, or takes the result of the previous call's late read.
    *
-   * @param notAfter bootNanos; a late read that completes then or later is not used
-   * @throws LeaseException I/O; after AIO_TIMEOUT the next call waits for this read first
+   * @param notAfter a time of the boot-time clock; a late read that completes then or later is not
+   *     used
+   * @throws LeaseException on an I/O error; after AIO_TIMEOUT the next call waits for this read
+   *     first
    */
   AreaRead read(long notAfter) throws LeaseException {
     Optional<AreaRead> extended = awaitLate(notAfter);

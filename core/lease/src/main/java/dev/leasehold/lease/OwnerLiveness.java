@@ -39,8 +39,9 @@ record OwnerLiveness(
    * Decides whether the owner is gone, and waits if that is not known yet.
    *
    * @param leader a leader record that names another host as owner
-   * @throws LeaseException ACQUIRE_IDLIVE, ACQUIRE_OWNED_RETRY with the leader; EPERM if called
-   *     off; faults of the owner's delta record, which are no proof of anything; I/O
+   * @throws LeaseException ACQUIRE_IDLIVE if the owner is alive; ACQUIRE_OWNED_RETRY if that is not
+   *     known and the caller does not wait; EPERM if the wait was cancelled; a fault of the owner's
+   *     delta record, which proves nothing; or an I/O error
    */
   Verdict judge(LeaderRecord leader) throws LeaseException {
     long owner = leader.ownerId();
@@ -116,9 +117,9 @@ record OwnerLiveness(
 
   /**
    * Whether the owner has left its lockspace or joined it anew. A record of yet another owner id,
-   * or one that an older generation set free, does not count as proof, unlike in sanlock: somebody
-   * overwrote what the owner had written, and the owner may not have noticed yet
-   * (docs/internals/bugs-found.md 7). Such an owner is waited for like an unresponsive one.
+   * or a record that an older generation set free, does not count as proof, unlike in sanlock:
+   * another writer has overwritten what the owner had written, and the owner may not have noticed
+   * yet (docs/internals/bugs-found.md 7). Such an owner is waited for like an unresponsive owner.
    */
   private static boolean hasLeft(LeaderRecord delta, long owner, long generation) {
     int age = Long.compareUnsigned(delta.ownerGeneration(), generation);
@@ -150,7 +151,7 @@ record OwnerLiveness(
         leader);
   }
 
-  /** How long the owner's delta record has been the same. */
+  /** Tracks for how long the owner's delta record has been unchanged. */
   private final class Watch {
     private final int knownIoTimeout;
     private boolean begun;

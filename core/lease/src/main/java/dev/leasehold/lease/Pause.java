@@ -7,9 +7,9 @@ import java.time.Duration;
 public interface Pause {
 
   /**
-   * Waits for {@code duration} of {@link Clock#bootNanos()} time, or until the wait is called off.
+   * Waits for {@code duration} of {@link Clock#bootNanos()} time, or until the wait is cancelled.
    *
-   * @return true when the time has passed, false when it was called off
+   * @return true when the time has passed, false when it was cancelled
    */
   boolean sleep(Duration duration);
 

@@ -40,7 +40,7 @@ record PaxosAcquire(
    *
    * @param leader the leader record as it is on the disk now, which names us
    * @param dblock our own dblock as it is on the disk
-   * @param sharers hosts that said they hold it shared when the ballot was run
+   * @param sharers the hosts whose mode blocks said SHARED when the ballot was run
    * @param maxMbal the highest ballot number seen
    */
   record Won(LeaderRecord leader, Dblock dblock, HostBitmap sharers, long maxMbal) {}
@@ -69,7 +69,7 @@ record PaxosAcquire(
 
   /**
    * Makes one attempt, starting with a read of the lease. Returns empty if the leader record
-   * changed meanwhile (RESTART).
+   * changed meanwhile (the step RESTART of docs/spec/algorithms.md 3.2).
    */
   private Optional<Won> attempt() throws LeaseException {
     FirstPass look = disks.series(this::look);
@@ -96,7 +96,7 @@ record PaxosAcquire(
     return won;
   }
 
-  /** Reads the lease, and takes it if nobody has it. */
+  /** Reads the lease, and runs the ballots at once if no other host owns it. */
   private FirstPass look() throws LeaseException {
     LeaseStart start =
         LeaseStart.read(disks, env.member().hostId(), terms.get(Term.EXPECTED_NUM_HOSTS));
@@ -157,7 +157,7 @@ record PaxosAcquire(
 
   /**
    * Writes the leader record without a ballot: the storage lets only one host write the version
-   * after the one that all have read. Returns empty if another host was faster.
+   * after the version that all hosts have read. Returns empty if another host was faster.
    */
   private Optional<Won> swap(LeaseStart start) throws LeaseException {
     LeaderRecord found = start.leader();
@@ -244,7 +244,7 @@ record PaxosAcquire(
           // The version of a dblock is at most one ahead of a leader that was on the disk before
           // it. The leader has not changed, so a late write has set it back. The versions for which
           // hosts have held ballots are decided or being decided, so join the ballot for the
-          // highest one. Never go back to a version that was used before.
+          // highest version. Never go back to a version that was used before.
           raiseTo(highestLver);
         }
         leaderIsFresh = false;
@@ -312,7 +312,8 @@ record PaxosAcquire(
      */
     private Optional<Won> outcomeSeenIn(LeaderRecord now) throws AcquireException {
       if (now.lver() != lver || now.isFree()) {
-        // A free leader of our version means that its owner has come and gone (8, item 17).
+        // A free leader of our version means that its owner has come and gone
+        // (docs/spec/algorithms.md 8, item 17).
         return Optional.empty();
       }
       if (now.ownerId() != env.member().hostId()) {

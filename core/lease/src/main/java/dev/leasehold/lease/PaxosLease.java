@@ -18,9 +18,9 @@ import java.util.Optional;
  * The lease of one resource, by Disk Paxos (docs/spec/algorithms.md 3). One object per resource of
  * this host; it remembers what is held and what the last ballot left on the disk.
  *
- * <p>Every transfer has the deadline N. The caller has made sure that nobody else on this host
- * works on the same lease (3.7), and checks once more that the lockspace is valid before it reports
- * a lease as held. Not thread-safe: one call at a time.
+ * <p>Every transfer has the io timeout as its deadline. The caller has made sure that no other task
+ * on this host works on the same lease (docs/spec/algorithms.md 3.7), and checks once more that the
+ * lockspace is valid before it reports a lease as held. Not thread-safe: one call at a time.
  */
 public final class PaxosLease {
   private static final int MAX_DISKS = 4;
@@ -31,11 +31,11 @@ public final class PaxosLease {
   private Optional<PendingRelease> pending = Optional.empty();
 
   /**
-   * A lease on open disks.
+   * Creates a lease on open disks.
    *
    * @param resource the name of the resource
-   * @param disks 1 to 4 disks, all with the same content; the first one alone has request record
-   *     and lock value block
+   * @param disks 1 to 4 disks, all with the same content; only the first disk has the request
+   *     record and the lock value block
    * @param firstGuess sizes to assume for the first read: those of the lockspace. The sizes in the
    *     leader record override them
    * @param env the joined lockspace
@@ -160,16 +160,16 @@ public final class PaxosLease {
   }
 
   /**
-   * Acquires the lease (3.2, 3.7). May wait until an unresponsive owner is provably dead, up to 8No
-   * + W.
+   * Acquires the lease (docs/spec/algorithms.md 3.2, 3.7). May wait until an unresponsive owner is
+   * provably dead, up to 8 of the owner's io timeouts plus the watchdog fire timeout.
    *
-   * @param pause ends every wait early when called off; the result is then EPERM (-1), as for a
-   *     shutdown (3.2)
+   * @param pause ends every wait early when cancelled; the result is then EPERM (-1), as for a
+   *     shutdown (docs/spec/algorithms.md 3.2)
    * @param listener is told which owner the acquisition waits for
    * @return what is held now; the caller checks the lockspace's validity before it relies on it
    * @throws AcquireException in every case that is not a success: ACQUIRE_*, EAGAIN (live shared
    *     holders, or an earlier release or retract of this object is not settled), EINVAL (terms),
-   *     EPERM (called off), LEADER_*, DBLOCK_*, I/O, or what {@link ValidityCheck} threw
+   *     EPERM (cancelled), LEADER_*, DBLOCK_*, I/O, or what {@link ValidityCheck} threw
    * @throws IllegalStateException if the lease is already held
    */
   public PaxosHold acquire(AcquireTerms terms, Pause pause, OwnerWait.Listener listener)
@@ -223,7 +223,7 @@ public final class PaxosLease {
     return switch (held.mode()) {
       case EXCLUSIVE -> new LeaderPart.Free(held.leader());
       // If the leader record is not free, a conversion failed half-way, and the release erases
-      // everything (3.8).
+      // everything (docs/spec/algorithms.md 3.8).
       case SHARED -> held.leader().isFree() ? new LeaderPart.Leave() : new LeaderPart.Retract();
     };
   }
@@ -235,8 +235,8 @@ public final class PaxosLease {
   }
 
   /**
-   * Makes a shared lease exclusive (3.8). The caller has checked that no other local holder shares
-   * it.
+   * Makes a shared lease exclusive (docs/spec/algorithms.md 3.8). The caller has checked that no
+   * other local holder shares it.
    *
    * @param ownerNoWait as {@link Term#OWNER_NO_WAIT}
    * @return what is held now
@@ -266,7 +266,7 @@ public final class PaxosLease {
   }
 
   /**
-   * Makes an exclusive lease shared (3.8).
+   * Makes an exclusive lease shared (docs/spec/algorithms.md 3.8).
    *
    * @param lvb a new lock value block to be written before
    * @return what is held now
@@ -306,10 +306,10 @@ public final class PaxosLease {
   }
 
   /**
-   * Reads the lock value block of a held lease (5.7).
+   * Reads the lock value block of a held lease (docs/spec/algorithms.md 5.7).
    *
    * @return one sector
-   * @throws LeaseException EINVAL if the lease has no room for it; I/O
+   * @throws LeaseException EINVAL if the lease has no room for it; an I/O error
    * @throws IllegalStateException if nothing is held
    */
   public byte[] readLvb() throws LeaseException {

@@ -36,9 +36,9 @@ final class PaxosRelease {
     record Leave() implements LeaderPart {}
 
     /**
-     * We hold the lease by this record: free it, if nobody changed it.
+     * We hold the lease by this record: free it, if it is unchanged.
      *
-     * @param held as it was at the end of the acquisition
+     * @param held the record as it was at the end of the acquisition
      */
     record Free(LeaderRecord held) implements LeaderPart {}
 
@@ -59,25 +59,28 @@ final class PaxosRelease {
    * Creates a release.
    *
    * @param dblock our dblock as last written; its values stay intact, because a ballot in progress
-   *     may need them (3.5; 8, item 5)
+   *     may need them (docs/spec/algorithms.md 3.5 and 8, item 5)
    * @param mode the mode block to write beside the dblock
    */
   static PaxosRelease of(
       DiskSet disks, Dblock dblock, ModeBlock mode, LeaderPart leaderPart, ReleaseTerms terms) {
-    // Where there are no ballots our sector says only whether we share the lease.
+    // A compare-and-write lease has no ballots, so our sector says only whether we share the lease.
     Dblock own = disks.swaps() ? Dblock.EMPTY : dblock.released();
     return new PaxosRelease(disks, Optional.of(new HostSector(own, mode)), leaderPart, terms);
   }
 
   /**
-   * Creates a release that retracts whatever would let other hosts make us the owner (3.6). The
-   * parameters are those of {@link #of}.
+   * Creates a release that retracts whatever would let other hosts make us the owner
+   * (docs/spec/algorithms.md 3.6). The parameters are those of {@link #of}.
    */
   static PaxosRelease retract(DiskSet disks, Dblock dblock, ModeBlock mode) {
     return of(disks, dblock, mode, new LeaderPart.Retract(), ReleaseTerms.PLAIN);
   }
 
-  /** Creates a release of the leader record alone: our own sector stays as it is (3.8). */
+  /**
+   * Creates a release of the leader record alone: our own sector stays as it is
+   * (docs/spec/algorithms.md 3.8).
+   */
   static PaxosRelease ofLeader(DiskSet disks, LeaderRecord held) {
     return new PaxosRelease(disks, Optional.empty(), new LeaderPart.Free(held), ReleaseTerms.PLAIN);
   }
@@ -98,8 +101,9 @@ final class PaxosRelease {
   /**
    * Makes one attempt.
    *
-   * @throws LeaseException NotValidException; I/O: try again; RELEASE_LVER, RELEASE_OWNER, faults
-   *     of the leader record
+   * @throws LeaseException a NotValidException if our host lease has expired; an I/O error, after
+   *     which the caller should try again; RELEASE_LVER or RELEASE_OWNER if the leader record has
+   *     changed; or a failed check of that record
    */
   void run() throws LeaseException {
     if (doubtful) {
@@ -173,7 +177,9 @@ final class PaxosRelease {
    */
   private void requireOurFile() throws LeaseException {
     if (disks.swaps()) {
-      return; // Compare-and-write never overwrites an unknown record; no host makes such files.
+      // No check is needed: compare-and-write never overwrites an unknown record, and no host
+      // creates such files.
+      return;
     }
     boolean used =
         disks.readHostSectors(env.member().hostId()).stream()
@@ -269,7 +275,7 @@ final class PaxosRelease {
 
   /**
    * Whether another host wrote the leader record. We must not free it then: RELEASED in our dblock
-   * is enough (3.5).
+   * is enough (docs/spec/algorithms.md 3.5).
    */
   private boolean writtenByAnother(LeaderRecord now) {
     return now.writeId() != env.member().hostId();

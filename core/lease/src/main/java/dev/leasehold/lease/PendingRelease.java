@@ -7,7 +7,7 @@ import java.util.Optional;
 /**
  * A release or retract that may take several attempts (docs/spec/algorithms.md 3.5, 3.6). The
  * storage may hang for long; while the release is pending, this host must not acquire the lease
- * again, and others must take us for its possible owner.
+ * again, and other hosts must take us for its possible owner.
  *
  * <p>Not thread-safe: one call at a time, and no other call on the same lease meanwhile.
  */
@@ -20,7 +20,8 @@ public final class PendingRelease {
     record Done() implements Attempt {}
 
     /**
-     * An I/O timed out or failed. Try again: first N later, then every 2N.
+     * An I/O timed out or failed. The caller should try again after one io timeout, and then every
+     * two io timeouts.
      *
      * @param cause AIO_TIMEOUT or another I/O error: what the client of a first attempt is told
      */
@@ -62,7 +63,8 @@ public final class PendingRelease {
       settled = Optional.of(new Attempt.Done());
       whenDone.run();
     } catch (LeaseException e) {
-      // Retrying all I/O errors, not only time-outs, is compatible (8, item 12): otherwise the
+      // Retrying all I/O errors, not only time-outs, is compatible (docs/spec/algorithms.md 8, item
+      // 12): otherwise the
       // lease would stay owned until this host leaves the lockspace.
       if (!(e instanceof NotValidException) && IoFaults.isIo(e)) {
         return new Attempt.StillPending(e);

@@ -14,7 +14,8 @@ import java.util.OptionalLong;
  * @param generation the member's generation, which no other owner of the host id has
  * @param renewed the timestamp that it wrote last; empty if that is not known
  * @param isProven false if only its daemon is known to be gone. Such a member is waited for like
- *     any other host, but by the usual time: a daemon that is gone prolongs no lease
+ *     any other host, but without the extra time of outage terms, because a daemon that is gone
+ *     prolongs no lease
  */
 public record Predecessor(Name owner, long generation, OptionalLong renewed, boolean isProven) {
 
@@ -50,8 +51,8 @@ public record Predecessor(Name owner, long generation, OptionalLong renewed, boo
   }
 
   /**
-   * Whether the record is the last one that this predecessor wrote. Then nobody has renewed it
-   * since, as a clone of this machine would have.
+   * Whether the record is the last record that this predecessor wrote. Then it has not been renewed
+   * since, as it would have been by a clone of this machine.
    */
   boolean wroteLast(LeaderRecord record) {
     return renewed.isPresent() && holds(record);

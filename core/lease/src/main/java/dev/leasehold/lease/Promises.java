@@ -10,8 +10,8 @@ import dev.leasehold.ondisk.OutageTerms;
  */
 public interface Promises {
   /**
-   * The promises of a host that is nobody's witness, and that therefore waits for the long time of
-   * every record.
+   * The promises of a host that is not a witness for any host, and that therefore waits for the
+   * long time of every record.
    */
   Promises NONE =
       new Promises() {

@@ -13,9 +13,9 @@ public sealed interface RenewalResult {
    * @param hold the new state
    * @param read how long the read took, the first wait of an extended read included
    * @param write how long the write took; both in whole milliseconds
-   * @param late whether our lease had already run out (8N) when this renewal read the disk. The
-   *     record was still our own, and telling others that we are alive keeps them away while
-   *     holders are being stopped, but the lockspace is lost all the same
+   * @param late whether our lease had already run out (after 8 io timeouts) when this renewal read
+   *     the disk. The record was still our own, and telling other hosts that we are alive keeps
+   *     them away while holders are being stopped, but the lockspace is lost anyway
    */
   record Renewed(DeltaHold hold, Duration read, Duration write, boolean late)
       implements RenewalResult {}
@@ -29,8 +29,8 @@ public sealed interface RenewalResult {
   record Failed(LeaseException cause) implements RenewalResult {}
 
   /**
-   * Our record was overwritten: the lockspace is lost at once, without waiting for 8N. Nothing was
-   * written.
+   * Our record was overwritten: the lockspace is lost at once, without waiting for 8 io timeouts.
+   * Nothing was written.
    *
    * @param cause RENEW_OWNER, RENEW_DIFF, or LEADER_MAGIC, _VERSION, _SECTORSIZE, _LOCKSPACE,
    *     _CHECKSUM
@@ -38,8 +38,8 @@ public sealed interface RenewalResult {
   record Corrupt(LeaseException cause) implements RenewalResult {}
 
   /**
-   * Our lease ran out (8N) between the read and the write, that is in a pause of this process.
-   * Nothing was written: the host id may be another host's by now. The lockspace is lost.
+   * Our lease expired between the read and the write, that is in a pause of this process. Nothing
+   * was written: the host id may be another host's by now. The lockspace is lost.
    */
   record Expired() implements RenewalResult {}
 }

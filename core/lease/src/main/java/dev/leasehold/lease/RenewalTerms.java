@@ -3,7 +3,9 @@ package dev.leasehold.lease;
 
 import dev.leasehold.ondisk.LeaderRecord;
 
-/** Tells a renewal the terms of a delta lease that may be valid for a time other than 8N. */
+/**
+ * Tells a renewal the terms of a delta lease that may be valid for a time other than 8 io timeouts.
+ */
 public interface RenewalTerms {
   /** When the delta lease runs out, in boot-time nanoseconds. The time may grow at any moment. */
   long runsOut();

@@ -9,7 +9,7 @@ import java.time.Duration;
 /**
  * Finds out, after a restart, whether another host owns a lease exclusively in spite of our shared
  * mark. A host that is only trying to acquire the lease gives up as soon as it sees the mark of a
- * live host, so the leader record is polled for N.
+ * live host, so the leader record is polled for one io timeout.
  *
  * <p>A host that states outage terms may have lost the storage before it could give up, and may
  * live through that. Its time counts only from when it is seen to renew.

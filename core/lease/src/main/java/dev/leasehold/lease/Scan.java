@@ -121,7 +121,9 @@ final class Scan {
     return highestMbal;
   }
 
-  /** The highest version that any host is in a ballot for, at least ours. */
+  /**
+   * The highest version for which any host has begun a ballot; at least the version of our ballot.
+   */
   long highestLver() {
     return highestLver;
   }

@@ -13,13 +13,13 @@ import java.util.OptionalLong;
 
 /**
  * Judges the hosts that have marked a lease as shared, for a host that has won it exclusively
- * (docs/spec/algorithms.md 3.7): live ones stand in the way, dead ones do not.
+ * (docs/spec/algorithms.md 3.7): live sharers block it, and dead sharers do not.
  *
- * <p>Unlike sanlock, nobody overwrites a dead sharer's sector: its host id may be used again, and
- * such a write, landing after its sender's lease has expired, would wipe out what the new user of
- * the id has written: a shared mode, or an accepted value of a ballot (docs/internals/bugs-found.md
- * 4). So what a dead sharer left stays until its host id acquires that lease again, and is judged
- * anew each time, which costs two more reads.
+ * <p>Unlike sanlock, Leasehold never overwrites a dead sharer's sector: its host id may be used
+ * again, and such a write, landing after its sender's lease has expired, would wipe out what the
+ * new user of the id has written: a shared mode, or an accepted value of a ballot
+ * (docs/internals/bugs-found.md 4). So what a dead sharer left stays until its host id acquires
+ * that lease again, and is judged anew each time, which costs two more reads.
  */
 record SharedHolders(DiskSet disks, LeaseEnvironment env) {
 
@@ -28,8 +28,8 @@ record SharedHolders(DiskSet disks, LeaseEnvironment env) {
    *
    * @param seen hosts whose mode block said SHARED; our own is ignored
    * @return their host ids
-   * @throws LeaseException I/O, or faults of a delta record: it is then unknown which hosts are
-   *     alive
+   * @throws LeaseException an I/O error or a fault of a delta record; it is then unknown which
+   *     hosts are alive
    */
   List<Long> living(HostBitmap seen) throws LeaseException {
     List<Long> living = new ArrayList<>();
@@ -54,10 +54,10 @@ record SharedHolders(DiskSet disks, LeaseEnvironment env) {
   }
 
   /**
-   * Whether that generation of a host is gone. Sanlock decides from what it has cached; what is
-   * cached may be as old as our own lease allows, and a late write may since have set the host's
-   * record back to a generation that is now used once more (docs/internals/bugs-found.md 1). So no
-   * death is believed before the disk confirms it.
+   * Whether that generation of a host is gone. sanlock decides from its cached records. Those may
+   * be as old as our own lease allows, and a late write may since have set the host's record back
+   * to a generation that is now used once more (docs/internals/bugs-found.md 1). So a host counts
+   * as dead only after a fresh read confirms it.
    */
   private boolean isDead(long hostId, long generation) throws LeaseException {
     Optional<HostSighting> cached = env.hosts().sighting(hostId);
@@ -75,7 +75,7 @@ record SharedHolders(DiskSet disks, LeaseEnvironment env) {
         env.timing()
             .silentSince(hostId, generation, last, seen.lastLive().orElse(seen.firstCheck()));
     // A late write of an older generation hides the sharer's io timeout, so the longest is assumed.
-    // In Leasehold's format silentSince has allowed for that.
+    // For a record in Leasehold's format, Timing.silentSince has already allowed for this case.
     boolean isHidden = age < 0 && !last.isFree() && !last.hasLeaseholdFormat();
     int ioTimeout = isHidden ? Timing.recorded(Integer.MAX_VALUE) : last.ioTimeout();
     Timing timing = env.timing().provenOf(hostId, since, ioTimeout);

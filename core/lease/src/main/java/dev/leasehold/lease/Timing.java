@@ -7,7 +7,8 @@ import java.time.Duration;
 
 /**
  * The timeouts that keep two hosts from holding one lease, all derived from two numbers
- * (docs/spec/algorithms.md 1.1).
+ * (docs/spec/algorithms.md 1.1). In the comments of this class, N is this host's io timeout, No is
+ * the io timeout of another host, and W is the watchdog fire timeout.
  *
  * <p>Immutable. All durations are of {@link Clock#bootNanos()}.
  *
@@ -15,7 +16,7 @@ import java.time.Duration;
  * @param watchdogFire W: seconds from the last ping of this host's watchdog to its reset. It is
  *     assumed for every host that has not published a longer one
  * @param published what other hosts have published, such as their W
- * @param promises what this host has promised to others, for {@link #silentSince}
+ * @param promises what this host has promised to other hosts, for {@link #silentSince}
  */
 public record Timing(
     int ioTimeout, int watchdogFire, HostPublications published, Promises promises) {
@@ -51,7 +52,7 @@ public record Timing(
    * {@link OutageTerms} that is the moment at which it was first seen. Terms and promises move it,
    * so that 8No later the host's leases have run out (docs/internals/outage-design.md).
    *
-   * @param generation of the member that is waited for
+   * @param generation the generation of the member that is waited for
    * @param record the delta lease of its host id, as it was read last
    * @param seenBootNanos our clock when it had just been read for the first time as it is
    * @return boot-time nanoseconds, for {@link #provenOf}, {@link #isDead} and {@link #deadFrom}
@@ -159,7 +160,7 @@ public record Timing(
 
   /**
    * 4No + 5 s: a host that has not renewed for longer counts as unresponsive. On slow storage it
-   * may renew as seldom as that, when a transfer times out and is made once more.
+   * may renew as seldom as that, when a transfer times out and is repeated.
    *
    * @param ioTimeout No of that host in seconds
    */
@@ -180,7 +181,7 @@ public record Timing(
   /**
    * Whether a host that has not renewed since {@code sinceBootNanos} is provably gone: more than
    * 8No + W whole seconds have passed. Whole seconds, because hosts that run sanlock compare
-   * truncated values, and nobody may be declared dead earlier by us than by them.
+   * truncated values, and we must not find a host dead earlier than they do.
    *
    * @param sinceBootNanos our clock when the last renewal had just been read, or later
    * @param nowBootNanos our clock before the read that still found no newer renewal was started
@@ -194,7 +195,7 @@ public record Timing(
   /**
    * When {@link #isDead} turns true at the earliest.
    *
-   * @return bootNanos
+   * @return boot-time nanoseconds
    */
   public long deadFrom(long sinceBootNanos, int ownerIoTimeout) {
     return sinceBootNanos + (hostDead(ownerIoTimeout).toSeconds() + 1) * NANOS;
@@ -228,7 +229,7 @@ public record Timing(
 
   /**
    * Limits a recorded io timeout to 255 s, since hosts write only one byte. A larger value is a
-   * mistake of whoever made the record, and nobody should wait a day because of it.
+   * mistake of whoever made the record, and no host should wait a day because of it.
    */
   public static int recorded(int ioTimeout) {
     return Math.min(ioTimeout, 0xFF);

@@ -6,9 +6,9 @@ import dev.leasehold.ondisk.LeaseException;
 /**
  * Checks, immediately before every write to a lease, that our own host lease is still valid.
  *
- * <p>A host that was paused (GC, SIGSTOP, suspend) for longer than 8N may have lost everything it
- * believes in, its host id included, so it must not write another byte. Implemented by the owner of
- * the delta lease, judged by {@link Clock#bootNanos()} (safety rule 4 of docs/internals/design.md).
+ * <p>A host that was paused (GC, SIGSTOP, suspend) for longer than 8 io timeouts may have lost all
+ * its leases and its host id, so it must not write another byte. Implemented by the owner of the
+ * delta lease, judged by {@link Clock#bootNanos()} (safety rule 4 of docs/internals/design.md).
  * Must not block and must not do I/O. Thread-safe.
  */
 @FunctionalInterface

@@ -10,20 +10,20 @@
  *
  * <p>Where to begin reading: {@link DeltaLease} with {@code DeltaAcquire}; {@link PaxosLease} with
  * {@code PaxosAcquire}, {@code Ballot} and {@code Scan} for the ballot, {@code OwnerLiveness} for
- * the wait for a dead owner, {@code PaxosRelease} for giving up; {@link LeaseRemoval} for removing
- * a held lease with its file.
+ * the wait for a dead owner, {@code PaxosRelease} for the release; {@link LeaseRemoval} for
+ * removing a held lease with its file.
  *
  * <p>On the disk all of it is compatible with sanlock. Where it decides otherwise than sanlock, it
  * is for safety, or so that no lease is lost for ever:
  *
  * <ul>
  *   <li>A value that an earlier attempt of ours proposed and gave up is never taken for a lease.
- *       Others may have seen its RELEASED flag and moved on to the next version ({@code
+ *       Other hosts may have seen its RELEASED flag and moved on to the next version ({@code
  *       PaxosAcquire}).
  *   <li>Before the leader is written for another host it is read once more, so that it is not set
  *       back if that host has already finished.
- *   <li>If a late write has set the leader back all the same, the ballot is for the highest version
- *       that any dblock is for; sanlock aborts for ever there.
+ *   <li>If a late write has set the leader back anyway, the ballot is for the highest version that
+ *       any dblock is for; sanlock aborts for ever there.
  *   <li>Every own proposal that did not win is marked RELEASED, not only one that still might.
  *   <li>The owner's dblock proves that it gave a version up by RELEASED of that or a later version,
  *       or by a later version alone; a RELEASED of an earlier version proves nothing ({@code

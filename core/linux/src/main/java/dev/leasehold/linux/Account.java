@@ -28,7 +28,7 @@ public record Account(String user, int uid, int gid) {
   }
 
   /**
-   * The real user id, of the user who started this process. Root can act as anybody, whatever its
+   * The real user id, of the user who started this process. Root can act as any user, whatever its
    * effective id is now.
    */
   public static int starter() {

@@ -15,7 +15,7 @@ import java.util.function.LongSupplier;
  * <p>Hardly any deadline of a transfer is ever reached, so setting and cancelling must be very
  * cheap. One thread scans all alarms, and is woken only for an alarm that is due before its next
  * scan. A timed park of a virtual thread would wake a thread of the JVM each time
- * (docs/decisions/0020).
+ * (docs/decisions/0020-io-threads-with-deadlines.md).
  *
  * <p>Deadlines may use any clock. The scanning thread sleeps by a clock that stops while the host
  * is suspended, so it scans at least every {@link #LOOK}: no alarm is later than that after the

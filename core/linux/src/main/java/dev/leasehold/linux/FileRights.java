@@ -82,8 +82,9 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
   /**
    * Makes one system call with the rights of the work that is being done.
    *
-   * @param call must not start a thread, nor wake one: a new thread inherits the rights of the one
-   *     that starts it, and the JVM may start one for whoever is woken
+   * @param call must neither start nor wake a thread: a new thread inherits the rights of the
+   *     thread that starts it, and the JVM may start a carrier thread for a virtual thread that is
+   *     woken
    * @param refused the result if this process may not act as that user: nothing is called then
    */
   public static <T> T reach(Supplier<T> call, T refused) {
@@ -136,8 +137,8 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
   }
 
   /**
-   * The process's own rights, looked up when the first client needs others. Until then every thread
-   * has them.
+   * The process's own rights, looked up when the first client needs other rights. Until then every
+   * thread has the process's own rights.
    */
   private static final class Own {
     static final FileRights RIGHTS =

@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Tells a physical machine from a virtual one, which a hypervisor may pause or start twice. In
+ * Tells a physical machine from a virtual machine, which a hypervisor may pause or start twice. In
  * doubt a machine counts as virtual, which is safe and only makes some waits longer.
  *
  * <p>An x86 processor reports whether it runs under a hypervisor. Any other machine is physical if

@@ -5,7 +5,8 @@ import dev.leasehold.engine.port.Watchdog;
 
 /**
  * The watchdog of a host that has none: nothing is armed, and its description says so. A lost lease
- * is then guarded only by killing its holders (algorithms.md 1.3, last sentence). Thread-safe.
+ * is then guarded only by killing its holders (docs/spec/algorithms.md 1.3, last sentence).
+ * Thread-safe.
  */
 public final class NoWatchdog implements Watchdog {
 

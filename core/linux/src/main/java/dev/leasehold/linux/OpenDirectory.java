@@ -35,8 +35,9 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * A directory that is held open. This is the one way to work in a directory that somebody else can
- * write (docs/decisions/0083). That user can replace any name at any moment, so:
+ * A directory that is held open. This is the one way to work in a directory that another user can
+ * write to (docs/decisions/0083-root-believes-nothing-that-others-can-write.md). That user can
+ * replace any name at any moment, so:
  *
  * <ul>
  *   <li>every name is looked up in the open directory, wherever that directory is moved meanwhile;
@@ -92,7 +93,7 @@ public final class OpenDirectory implements Closeable {
     }
   }
 
-  /** A name leads to a link, a device or anything else that is no regular file. */
+  /** Thrown if a name refers to a link, a device or anything else that is not a regular file. */
   public static final class NotRegularFileException extends FileSystemException {
     @Serial private static final long serialVersionUID = 1L;
 
@@ -188,7 +189,7 @@ public final class OpenDirectory implements Closeable {
   }
 
   /**
-   * Opens a directory in this one, with the rights that this one had before {@link #asOwner}.
+   * Opens a subdirectory, with the rights that this directory had before {@link #asOwner}.
    *
    * @throws NotDirectoryException also if the name is a symbolic link
    */
@@ -198,8 +199,9 @@ public final class OpenDirectory implements Closeable {
   }
 
   /**
-   * Opens a directory in this one, to which a symbolic link may lead. That is safe because both
-   * directories are used {@link #strictlyAsOwner}: a link leads only where its maker may go.
+   * Opens a subdirectory, or the directory to which a symbolic link of that name leads. That is
+   * safe because both directories are used {@link #strictlyAsOwner}: a link leads only where its
+   * maker may go.
    */
   public OpenDirectory followChild(String name) throws IOException {
     OpenDirectory child =
@@ -211,7 +213,7 @@ public final class OpenDirectory implements Closeable {
 
   /**
    * Like {@link #child}, but first creates the directory if it is missing. It gets the owner, the
-   * group and the mode of this one, because hosts may use it as different users.
+   * group and the mode of this directory, because hosts may use it as different users.
    */
   public OpenDirectory createChild(String name) throws IOException {
     if (find(name).isPresent()) {
@@ -235,7 +237,7 @@ public final class OpenDirectory implements Closeable {
   }
 
   private void takeAttributesOf(DirectoryEntry parent) throws IOException {
-    // Somebody may have moved another directory to the name since it was created.
+    // Another user may have moved another directory to the name since it was created.
     if (ownersRights.isEmpty() && !isEmpty()) {
       return;
     }
@@ -443,7 +445,10 @@ public final class OpenDirectory implements Closeable {
     }
   }
 
-  /** The JDK cannot adopt a descriptor, but {@code /proc} leads it to the very same file. */
+  /**
+   * Opens a channel for a descriptor. The JDK cannot adopt a descriptor, but the descriptor's entry
+   * in {@code /proc} leads to the same file.
+   */
   private FileChannel channelOf(int opened, StandardOpenOption access) throws IOException {
     Path handle = handleOf(opened);
     return call(() -> FileChannel.open(handle, access));
@@ -470,7 +475,7 @@ public final class OpenDirectory implements Closeable {
     return result != -Errno.ENOENT && checked(result, path.resolve(name)) == 0;
   }
 
-  /** Removes a directory in this one if it is empty; false if it is still there. */
+  /** Removes a subdirectory if it is empty. Returns false if the subdirectory still exists. */
   public boolean removeIfEmpty(String name) throws IOException {
     String place = at(name);
     int result = call(() -> FileSystemCalls.rmdir(place));
@@ -538,7 +543,7 @@ public final class OpenDirectory implements Closeable {
     }
     FutureTask<T> task = new FutureTask<>(call::make);
     Supplier<Boolean> attempt = () -> rights.get().run(task);
-    // Rights belong to a thread of the kernel, and a virtual thread may change to another one.
+    // Rights belong to a kernel thread, and a virtual thread may move to another kernel thread.
     boolean wasAllowed =
         Thread.currentThread().isVirtual()
             ? Threads.supply("leasehold-as-user", attempt).join()

@@ -14,7 +14,10 @@ public final class Pace {
   private final LongSupplier nanos;
   private long nextTurn;
 
-  /** The requests of one second may come at once; further ones are spread evenly. */
+  /**
+   * Creates a rate limit that lets {@code perSecond} requests pass at once and spreads further
+   * requests evenly.
+   */
   public Pace(int perSecond) {
     this(perSecond, System::nanoTime);
   }

@@ -30,7 +30,10 @@ public final class PathWalk {
   private static final int OTHERS_WRITE = 0022;
   private static final int STICKY = 01000;
 
-  /** Stands for the users of a group, and for other machines. No file has this owner. */
+  /**
+   * A pseudo user id that stands for the members of a group and for other machines. No file has
+   * this owner.
+   */
   private static final int ANYBODY = -1;
 
   /** The type of {@code /proc}, by statfs(2). Each process decides where its links there lead. */
@@ -70,7 +73,7 @@ public final class PathWalk {
    * Opens a directory with {@code O_PATH}. Blocks for as long as its storage does.
    *
    * @return the descriptor, or the negative errno
-   * @throws IOException if somebody else may have led root there
+   * @throws IOException if another user may have redirected root to that directory
    */
   public static int open(String directory) throws IOException {
     PathWalk walk = new PathWalk();

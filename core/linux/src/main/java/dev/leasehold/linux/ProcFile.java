@@ -140,7 +140,7 @@ public final class ProcFile {
 
   /**
    * The pids of the children of all threads of a process; none if there is no such process. A child
-   * may be missing if another one ends meanwhile (proc_tid_children(5)).
+   * may be missing if another child ends meanwhile (proc_tid_children(5)).
    */
   public static List<Integer> children(int pid) throws IOException {
     List<Integer> children = new ArrayList<>();

@@ -14,7 +14,7 @@ public final class ServiceManager {
   private final Consumer<String> warning;
 
   /**
-   * @param environment of this process; without NOTIFY_SOCKET nobody is told anything
+   * @param environment of this process; without NOTIFY_SOCKET no notification is sent
    * @param warning takes a line for the log if systemd cannot be told
    */
   public ServiceManager(Map<String, String> environment, Consumer<String> warning) {

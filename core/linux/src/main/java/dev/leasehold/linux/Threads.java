@@ -19,8 +19,8 @@ public final class Threads {
   }
 
   /**
-   * Sleeps. An interrupt ends the sleep and is discarded, so use this only on threads that nobody
-   * interrupts, or that may safely wake early.
+   * Sleeps. An interrupt ends the sleep and is discarded, so use this only on threads that are
+   * never interrupted, or that may safely wake early.
    */
   public static void sleep(long millis) {
     try {

@@ -91,7 +91,7 @@ public record VirtualTasks(
     return new Counter();
   }
 
-  /** A signal; or a task, whose end raises it. */
+  /** A counter that serves as a signal, or as a task whose end raises the signal. */
   private final class Counter implements Signal, Task {
     private final AtomicLong version = new AtomicLong();
     private final Queue<Thread> waiters = new ConcurrentLinkedQueue<>();

@@ -13,7 +13,7 @@ public final class AreaImages {
   /**
    * A lockspace in which no host id was ever used. It is written in two steps, so that an
    * interrupted initialisation leaves no valid lockspace: first {@link #lockspaceFirstStep} over
-   * the whole area, then the first sector of this one.
+   * the whole area, then the first sector of this image.
    *
    * @param ioTimeout seconds; see {@link LeaderRecord#freshDelta}
    */
@@ -21,7 +21,7 @@ public final class AreaImages {
     return lockspace(geometry, LeaderRecord.freshDelta(space, geometry, ioTimeout));
   }
 
-  /** A fresh lockspace like the one above, with an identity. */
+  /** Like {@link #lockspace(Name, Geometry, int)}, with an identity. */
   public static AreaImage lockspace(
       Name space, Geometry geometry, int ioTimeout, LockspaceIdentity identity) {
     return lockspace(space, geometry, ioTimeout)
@@ -71,7 +71,7 @@ public final class AreaImages {
 
   /**
    * A resource that is held by its creator from the start: byte for byte what the first exclusive
-   * acquire of a fresh resource leaves behind. For a file that nobody else can have open yet.
+   * acquire of a fresh resource leaves behind. For a file that no other host can have open yet.
    *
    * @param now CLOCK_MONOTONIC seconds of the creator, not 0
    * @throws IllegalArgumentException if the resource is not for a host of that id, or now is 0
@@ -93,7 +93,7 @@ public final class AreaImages {
     LeaderRecord leader =
         fresh.paxosOwned(
             lver, hostId, generation, now, hostId, generation, now, /* shortHold= */ false, 0);
-    // The lowest ballot number of a host is its id (6.6).
+    // The lowest ballot number of a host is its id (docs/spec/ondisk.md 6.6).
     Dblock dblock = Dblock.phase1(hostId, lver).phase2(hostId, generation, now);
     HostSector own = new HostSector(dblock, ModeBlock.NONE);
     return resource(geometry, leader)

@@ -26,7 +26,7 @@ public final class BallotArea {
   }
 
   /**
-   * The area in a segment that was read for it.
+   * Creates a view of the sectors that a ballot has read into a segment.
    *
    * @param segment starts at the leader and has at least {@code numHosts + 2} sectors
    * @param numHosts the num_hosts of a leader that passed {@link LeaderRecord#verifyPaxos}, or less
@@ -53,8 +53,8 @@ public final class BallotArea {
   }
 
   /**
-   * The first host, from this one on, whose sector is not all zero; above numHosts if there is
-   * none. Compared in bulk: a loop over 2000 sectors would cost more than reading them.
+   * Returns the first host id from {@code hostId} on whose sector is not all zero; above numHosts
+   * if there is none. Compared in bulk: a loop over 2000 sectors would cost more than reading them.
    */
   private long touched(long hostId) {
     long first = geometry.hostSectorOffset(1);
@@ -135,7 +135,8 @@ public final class BallotArea {
   public record Survey(long maxMbal, long highestUsed) {}
 
   /**
-   * Checks every dblock, as the first read of an acquire must (6.9), and summarises them.
+   * Checks every dblock, as the first read of an acquire must (docs/spec/ondisk.md 6.9), and
+   * summarises them.
    *
    * @throws LeaseException DBLOCK_CHECKSUM, naming the first host whose dblock is invalid
    */
@@ -153,7 +154,9 @@ public final class BallotArea {
     return new Survey(max, highest);
   }
 
-  /** The hosts that are shared holders. Dblocks are not checked for this (6.6). */
+  /**
+   * The hosts that are shared holders. Dblocks are not checked for this (docs/spec/ondisk.md 6.6).
+   */
   public HostBitmap sharedHosts() {
     return HostBitmap.of(
         LongStream.rangeClosed(1, numHosts).filter(this::isShared).boxed().toList());

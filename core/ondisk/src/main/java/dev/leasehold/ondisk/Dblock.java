@@ -64,10 +64,11 @@ public record Dblock(
 
   /**
    * Whether the dblock at {@code offset} was never used, without making an object of it: checksum,
-   * mbal, bal, inp and lver are all zero; inp2, inp3 and flags are ignored (6.4).
+   * mbal, bal, inp and lver are all zero; inp2, inp3 and flags are ignored (docs/spec/ondisk.md
+   * 6.4).
    */
   public static boolean isUnused(MemorySegment segment, long offset) {
-    // mbal first: in a used block it is almost always not zero, and then nothing else is read.
+    // mbal is tested first: in a used block it is almost never zero, and then nothing else is read.
     return Bytes.u64(segment, offset) == 0
         && Bytes.u64(segment, offset + LVER) == 0
         && Bytes.u32(segment, offset + CHECKSUM) == 0
@@ -76,8 +77,8 @@ public record Dblock(
   }
 
   /**
-   * The first write of a ballot: a ballot number and the version it is for, nothing proposed (6.6,
-   * step 1).
+   * The first write of a ballot: a ballot number and the version it is for, nothing proposed
+   * (docs/spec/ondisk.md 6.6, step 1).
    */
   public static Dblock phase1(long mbal, long lver) {
     return new Dblock(mbal, 0, 0, 0, 0, lver, 0, 0).withChecksum();
@@ -85,7 +86,7 @@ public record Dblock(
 
   /**
    * The second write of a ballot that this block started: proposes an owner under the same ballot
-   * number (6.6, step 2). Flags are clear.
+   * number (docs/spec/ondisk.md 6.6, step 2). Flags are clear.
    */
   public Dblock phase2(long inp, long inp2, long inp3) {
     return new Dblock(mbal, mbal, inp, inp2, inp3, lver, 0, 0).withChecksum();

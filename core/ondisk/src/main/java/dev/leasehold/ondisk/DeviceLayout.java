@@ -2,9 +2,10 @@
 package dev.leasehold.ondisk;
 
 /**
- * The layout of a lease device (docs/decisions/0080): areas of 1 MiB. The first area is the
- * lockspace. Then comes a resource index with its private lease and its slots; an index that has
- * all 16,000 entries is followed by another. Offsets are bytes from the start of the device.
+ * The layout of a lease device (docs/decisions/0080-leases-on-a-device.md): areas of 1 MiB. The
+ * first area is the lockspace. Then comes a resource index with its private lease and its slots; an
+ * index that has all 16,000 entries is followed by another. Offsets are bytes from the start of the
+ * device.
  *
  * @param lockspace the name in all records
  * @param slots for how many leases there is room; they are numbered from 0, through all indexes

@@ -325,7 +325,7 @@ public enum ErrorCode {
     this.remedy = remedy;
   }
 
-  /** The code of a number, or empty for a number that nobody should send. */
+  /** Returns the code with this number, or empty if there is none. */
   public static Optional<ErrorCode> ofNumber(int number) {
     return Optional.ofNullable(
         switch (number) {

@@ -116,8 +116,8 @@ public record HolderNote(
   }
 
   /**
-   * The note at {@code offset}, or empty if there is none, it is damaged, or a later version that
-   * cannot be read wrote it. Never throws, whatever is there.
+   * The note at {@code offset}, or empty if there is none, it is damaged, or it has a later version
+   * that cannot be read. Never throws, whatever is there.
    */
   public static Optional<HolderNote> decode(MemorySegment segment, long offset) {
     if (offset < 0
@@ -146,7 +146,8 @@ public record HolderNote(
               /* hostName= */ nextText(in),
               /* diskPath= */ nextText(in)));
     } catch (CharacterCodingException | BufferUnderflowException | IllegalArgumentException e) {
-      // Anybody can write a note with a right checksum: numbers and texts are still not trusted.
+      // Anyone who can write to the storage can forge a checksum, so the numbers and texts are not
+      // trusted.
       return Optional.empty();
     }
   }

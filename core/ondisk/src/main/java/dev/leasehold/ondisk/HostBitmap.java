@@ -37,7 +37,7 @@ public final class HostBitmap {
   /**
    * The set of these host ids.
    *
-   * @throws IllegalArgumentException if one is not in 1 to 2048
+   * @throws IllegalArgumentException if a host id is not in 1 to 2048
    */
   public static HostBitmap of(Collection<Long> hostIds) {
     BitSet bits = new BitSet();

@@ -118,7 +118,7 @@ public record LastWriter(
               since,
               /* overlay= */ HolderNote.nextText(in)));
     } catch (CharacterCodingException | BufferUnderflowException | IllegalArgumentException e) {
-      // Anybody can write a record with a right checksum, so its fields are not trusted.
+      // Anyone who can write to the storage can forge a checksum, so the fields are not trusted.
       return Optional.empty();
     }
   }

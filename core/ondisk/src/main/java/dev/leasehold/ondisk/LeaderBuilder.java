@@ -111,7 +111,7 @@ public final class LeaderBuilder {
   /**
    * Sets a field that is a number.
    *
-   * @throws IllegalArgumentException if it is one of 16 bits, and the value has more
+   * @throws IllegalArgumentException if the field has 16 bits, and the value does not fit
    */
   public LeaderBuilder set(LeaderField field, long value) {
     if ((field == LeaderField.IO_TIMEOUT || field == LeaderField.UNUSED2) && value >>> 16 != 0) {

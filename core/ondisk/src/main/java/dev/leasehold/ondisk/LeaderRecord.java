@@ -8,9 +8,9 @@ import java.util.Optional;
  * The leader record: 200 bytes, either the delta lease of a host in a lockspace or the head of a
  * resource's Paxos lease (docs/spec/ondisk.md section 4).
  *
- * <p>The methods that derive a record from another carry over everything they do not name (4.2) and
- * return it with the right checksum. {@link #equals} compares all 200 bytes, residue of names
- * included.
+ * <p>The methods that derive a record from another carry over everything they do not name
+ * (docs/spec/ondisk.md 4.2) and return it with the right checksum. {@link #equals} compares all 200
+ * bytes, residue of names included.
  *
  * @param numHosts Paxos: hosts that may use the lease; delta: 0, or a part of {@link #outageTerms}
  * @param maxHosts Paxos: hosts that the area has room for; delta: 1
@@ -65,7 +65,10 @@ public record LeaderRecord(
   /** The version of new Paxos leases, unless {@link LeaseFormat} says otherwise. */
   public static final int PAXOS_VERSION = 0x00060004;
 
-  /** The owner holds the lease only while it becomes a shared one. */
+  /**
+   * Paxos lease: the owner holds the lease exclusively only for the moment that it needs to make it
+   * shared.
+   */
   public static final int SHORT_HOLD = 0x1;
 
   /** Delta lease: the leases of the lockspace never expire by time (docs/spec/sanlock-5.md 3). */
@@ -185,7 +188,7 @@ public record LeaderRecord(
 
   /**
    * Whether the record has no owner: its timestamp is 0. A Paxos lease may still be held shared
-   * (6.2).
+   * (docs/spec/ondisk.md 6.2).
    */
   public boolean isFree() {
     return timestamp == 0;
@@ -280,12 +283,15 @@ public record LeaderRecord(
     }
   }
 
-  /** The event fields of a delta lease (5.6). */
+  /** The event fields of a delta lease (docs/spec/ondisk.md 5.6). */
   public HostEvent event() {
     return new HostEvent(writeId, writeGeneration, writeTimestamp);
   }
 
-  /** Whether bytes 0 to 151 are equal: how copies on several disks are compared (6.10). */
+  /**
+   * Whether bytes 0 to 151 are equal: how copies on several disks are compared (docs/spec/ondisk.md
+   * 6.10).
+   */
   public boolean sameCopy(LeaderRecord other) {
     return MemorySegment.mismatch(bytes(), 0, COPY_LENGTH, other.bytes(), 0, COPY_LENGTH) < 0;
   }
@@ -326,8 +332,8 @@ public record LeaderRecord(
   }
 
   /**
-   * Checks the record of sector 0 of a lockspace for its sizes, before joining (5.7). Name and
-   * checksum are not checked.
+   * Checks the record of sector 0 of a lockspace for its sizes, before joining (docs/spec/ondisk.md
+   * 5.7). Name and checksum are not checked.
    *
    * @param ownHostId the host that wants to join, 0 to skip that check
    * @return the sizes
@@ -339,7 +345,7 @@ public record LeaderRecord(
   }
 
   /**
-   * The delta record of a freshly initialised lockspace (5.2).
+   * The delta record of a freshly initialised lockspace (docs/spec/ondisk.md 5.2).
    *
    * @param ioTimeout seconds, 16 bits; 1 to 255 is what every reader understands (11.7)
    */
@@ -356,9 +362,10 @@ public record LeaderRecord(
   }
 
   /**
-   * The leader record of a freshly initialised resource (6.6).
+   * The leader record of a freshly initialised resource (docs/spec/ondisk.md 6.6).
    *
-   * @param numHosts unsigned; 0 or more than the area holds gives what the area holds (6.2)
+   * @param numHosts unsigned; 0 or more than the area holds gives what the area holds
+   *     (docs/spec/ondisk.md 6.2)
    */
   public static LeaderRecord freshPaxos(
       Name space, Name resource, Geometry geometry, long numHosts) {
@@ -377,9 +384,9 @@ public record LeaderRecord(
 
   /**
    * Returns the record that a join writes: this delta lease, taken by a host with the next
-   * generation (5.3). The bitmap of the sector is to be written as zero. In Leasehold's format the
-   * terms of the former owner are dropped, and the record is a {@link #isClaim claim}, unless
-   * compare-and-write excludes a rival.
+   * generation (docs/spec/ondisk.md 5.3). The bitmap of the sector is to be written as zero. In
+   * Leasehold's format the terms of the former owner are dropped, and the record is a {@link
+   * #isClaim claim}, unless compare-and-write excludes a rival.
    *
    * @param ownerName see {@link Name#ofOwner}; the whole field is replaced (11.10)
    * @param now CLOCK_MONOTONIC seconds; a clock at 0 is stored as 1, since 0 means free
@@ -433,7 +440,10 @@ public record LeaderRecord(
         .build();
   }
 
-  /** A renewal of this delta lease, with the event to send (5.3); now and ioTimeout as above. */
+  /**
+   * Returns a renewal of this delta lease, with the event to send (docs/spec/ondisk.md 5.3). {@code
+   * now} and {@code ioTimeout} are as in {@link #deltaAcquired}.
+   */
   public LeaderRecord deltaRenewed(long now, int ioTimeout, HostEvent event) {
     return toBuilder()
         .numHosts(isClaim() ? 0 : numHosts)
@@ -461,16 +471,16 @@ public record LeaderRecord(
   }
 
   /**
-   * Returns the record that a host writes when it leaves: its last delta lease, set free (5.3). The
-   * bitmap of the sector is to be written as zero.
+   * Returns the record that a host writes when it leaves: its last delta lease, set free
+   * (docs/spec/ondisk.md 5.3). The bitmap of the sector is to be written as zero.
    */
   public LeaderRecord deltaReleased() {
     return toBuilder().timestamp(0).build();
   }
 
   /**
-   * This Paxos lease with the outcome of a ballot (6.6, step 3). SHORT_HOLD is set or cleared only
-   * if the writer is the owner; else it stays.
+   * This Paxos lease with the outcome of a ballot (docs/spec/ondisk.md 6.6, step 3). SHORT_HOLD is
+   * set or cleared only if the writer is the owner; else it stays.
    *
    * @param timestamp the owner's, as proposed in the ballot; 0 is refused since it means free
    * @param newNumHosts the new num_hosts, 0 to keep it
@@ -508,7 +518,8 @@ public record LeaderRecord(
   }
 
   /**
-   * This Paxos lease set free (6.6, step 3 of release): owner and lver stay.
+   * This Paxos lease set free (docs/spec/ondisk.md 6.6, step 3 of the release): owner and lver
+   * stay.
    *
    * @param now CLOCK_MONOTONIC seconds of the writer
    * @param rename a new resource name, all 48 bytes
@@ -527,8 +538,8 @@ public record LeaderRecord(
 
   /**
    * The record that replaces this Paxos lease when it is removed: a freshly initialised record with
-   * the same names and sizes, but with the cleared magic (6.6). {@code now} is CLOCK_MONOTONIC
-   * seconds.
+   * the same names and sizes, but with the cleared magic (docs/spec/ondisk.md 6.6). {@code now} is
+   * CLOCK_MONOTONIC seconds.
    */
   public LeaderRecord cleared(long now) {
     return new LeaderBuilder()

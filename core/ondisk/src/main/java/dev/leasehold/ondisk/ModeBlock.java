@@ -41,7 +41,10 @@ public record ModeBlock(int flags, long generation) {
     return (flags & SHARED) != 0;
   }
 
-  /** Whether this block excludes an exclusive holder: it is shared and has a generation (6.5). */
+  /**
+   * Whether this block excludes an exclusive holder: it is shared and has a generation
+   * (docs/spec/ondisk.md 6.5).
+   */
   public boolean blocksExclusive() {
     return isShared() && generation != 0;
   }

@@ -14,8 +14,8 @@ import java.util.Arrays;
  * bytes after the first NUL are residue of an earlier, longer name.
  *
  * <p>{@link #equals} compares all 48 bytes, residue included, which is what the renewal self-check
- * (5.4) and "the record is unchanged" want. {@link #sameName} compares up to the first NUL, which
- * is what every check of an expected name wants. Immutable.
+ * (docs/spec/ondisk.md 5.4) and "the record is unchanged" want. {@link #sameName} compares up to
+ * the first NUL, which is what every check of an expected name wants. Immutable.
  */
 public final class Name {
   /** The size of the field in bytes. */

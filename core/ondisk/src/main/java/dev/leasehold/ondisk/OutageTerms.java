@@ -12,7 +12,7 @@ import java.util.TreeSet;
  *
  * @param shortTime seconds after which a witness may assume that the leases have run out, unless it
  *     has promised to wait
- * @param longTime seconds after which every host may assume that
+ * @param longTime seconds after which every host may assume that the leases have run out
  * @param witnesses the host ids of the witnesses, in rising order
  */
 public record OutageTerms(int shortTime, int longTime, Set<Long> witnesses) {

@@ -32,12 +32,15 @@ public record RequestRecord(int magic, int version, long lver, int forceMode) {
 
   private static final int MAJOR_MASK = 0xFFFF0000;
 
-  /** The record of a lease that nobody asked for. */
+  /** The record of a lease that no host has requested. */
   public static RequestRecord fresh() {
     return new RequestRecord(MAGIC, VERSION, 0, NONE);
   }
 
-  /** A request for {@code lver}; the version is the current one whatever was read (section 8). */
+  /**
+   * Returns a request for {@code lver}. Its format version is always the current version, whatever
+   * was read (docs/spec/ondisk.md 8).
+   */
   public static RequestRecord request(long lver, int forceMode) {
     return new RequestRecord(MAGIC, VERSION, lver, forceMode);
   }

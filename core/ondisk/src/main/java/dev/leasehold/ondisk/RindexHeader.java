@@ -43,7 +43,8 @@ public record RindexHeader(
   /**
    * The header of a new index.
    *
-   * @param maxResources 0 gives the default of 4096, more than the limit gives the limit (7.3)
+   * @param maxResources 0 gives the default of 4096, more than the limit gives the limit
+   *     (docs/spec/ondisk.md 7.3)
    * @throws IllegalArgumentException if the lockspace's name has 48 bytes, which sanlock does not
    *     find again (11.6), or {@code maxResources} is negative
    */
@@ -68,7 +69,10 @@ public record RindexHeader(
         lockspace);
   }
 
-  /** How many entries an index of this geometry may have: 16000 for each MiB (7.3). */
+  /**
+   * How many entries an index of this geometry may have: 16000 for each MiB (docs/spec/ondisk.md
+   * 7.3).
+   */
   public static int resourceLimit(Geometry geometry) {
     return RESOURCES_PER_MIB * (geometry.alignSize() / MIB);
   }

@@ -2,7 +2,8 @@
 
 /**
  * The records of a lease area and their bytes: what sanlock 3.8.5 keeps on shared storage, and the
- * one record Leasehold adds, the holder's note.
+ * records that Leasehold adds in spare sectors: the holder note, the last writer and the lockspace
+ * identity.
  *
  * <p>Everything here is a pure function over a {@link java.lang.foreign.MemorySegment}: no I/O, no
  * threads, no clock, no randomness. A record is immutable and carries its stored checksum, so that

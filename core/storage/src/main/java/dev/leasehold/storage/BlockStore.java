@@ -95,7 +95,7 @@ public interface BlockStore extends AutoCloseable {
    * Waits until no write of this store is in flight any more.
    *
    * @return whether all writes have settled. Until then the lease must not be written again
-   *     (algorithms.md 8, 27).
+   *     (docs/spec/algorithms.md 8, item 27).
    */
   boolean awaitWritesSettled(Duration timeout);
 

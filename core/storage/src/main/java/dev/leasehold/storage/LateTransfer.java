@@ -7,7 +7,7 @@ import java.time.Duration;
 public interface LateTransfer {
 
   /**
-   * Waits longer for this transfer (the "read extension" of algorithms.md 2.3).
+   * Waits longer for this transfer (the "read extension" of docs/spec/algorithms.md 2.3).
    *
    * @return {@code Done} or {@code Failed} if it completed in time: the block belongs to the
    *     borrower again; else {@code Unknown} once more

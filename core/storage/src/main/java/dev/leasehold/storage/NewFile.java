@@ -26,8 +26,10 @@ public record NewFile(
   private static final int OWNER_ONLY = 0600;
 
   /**
+   * Checks the sizes and the mode.
+   *
    * @throws IllegalArgumentException if a size or offset is not a multiple of 512, a piece is
-   *     empty, reaches beyond the end or into the next one, or the mode has more than permission
+   *     empty, reaches beyond the end or into the next piece, or the mode has more than permission
    *     bits
    */
   public NewFile {

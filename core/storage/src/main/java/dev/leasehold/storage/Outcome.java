@@ -5,7 +5,7 @@ package dev.leasehold.storage;
  * How a transfer ended, as far as its issuer may know.
  *
  * <p>A missed deadline is not a failure: the transfer may still land (safety rule 2 of
- * docs/internals/design.md, algorithms.md 0.4). There is no fourth outcome.
+ * docs/internals/design.md, docs/spec/algorithms.md 0.4). There is no fourth outcome.
  */
 public sealed interface Outcome {
 
@@ -23,7 +23,10 @@ public sealed interface Outcome {
    * @param operation what was tried, for messages, e.g. "read of 512 bytes at 1024"
    */
   record Failed(int errno, String operation) implements Outcome {
-    /** EMSGSIZE: fewer bytes than asked, e.g. past the end of the file (algorithms.md 0.4). */
+    /**
+     * EMSGSIZE: fewer bytes than asked, e.g. past the end of the file (docs/spec/algorithms.md
+     * 0.4).
+     */
     public static final int SHORT = 90;
 
     /** EILSEQ: the sector did not have the expected content, and has not changed. */

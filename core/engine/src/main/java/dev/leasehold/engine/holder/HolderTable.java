@@ -41,7 +41,7 @@ public final class HolderTable {
    * Registers a live process.
    *
    * @param onExit called once when the process exits, if that exit ends the registration
-   * @throws LeaseException EINVAL pid not positive; ESRCH no such process
+   * @throws LeaseException EINVAL if the pid is not positive; ESRCH if there is no such process
    */
   public HolderId register(int pid, Lifetime lifetime, HolderLabel label, Consumer<HolderId> onExit)
       throws LeaseException {
@@ -108,7 +108,7 @@ public final class HolderTable {
   /**
    * Replaces the restrictions.
    *
-   * @throws LeaseException ESRCH
+   * @throws LeaseException ESRCH if the holder is not registered
    */
   public void restrict(HolderId id, Restrictions restrictions) throws LeaseException {
     synchronized (lock) {
@@ -118,9 +118,9 @@ public final class HolderTable {
   }
 
   /**
-   * Sets the program that recovery runs.
+   * Sets the program that is run to stop the holder when its leases are lost.
    *
-   * @throws LeaseException ESRCH
+   * @throws LeaseException ESRCH if the holder is not registered
    */
   public void setKillPath(HolderId id, KillPath killPath) throws LeaseException {
     synchronized (lock) {
@@ -143,7 +143,7 @@ public final class HolderTable {
     process.ifPresent(watched -> watched.onExit(() -> onExit.accept(id)));
   }
 
-  /** Replaces the memo that a server keeps of a holder, if that is still registered. */
+  /** Replaces the memo that a server keeps of a holder, if the holder is still registered. */
   public void remember(HolderId id, String memo) {
     synchronized (lock) {
       Holder holder = holders.get(id);
@@ -185,7 +185,8 @@ public final class HolderTable {
    * Begins a command for a holder; {@link #end} must follow.
    *
    * @param acquiring the command is an acquire, which is refused while the holder is being killed
-   * @throws LeaseException ESRCH, ESTALE, EBUSY
+   * @throws LeaseException ESRCH if the holder is not registered, ESTALE if it has ended, or EBUSY
+   *     if another command is running for it
    */
   public void begin(HolderId id, boolean acquiring) throws LeaseException {
     synchronized (lock) {
@@ -201,7 +202,7 @@ public final class HolderTable {
   /**
    * Checks that a command could begin now, without beginning one.
    *
-   * @throws LeaseException ESRCH, ESTALE, EBUSY
+   * @throws LeaseException ESRCH, ESTALE or EBUSY, as in {@link #begin}
    */
   public void requireIdle(HolderId id) throws LeaseException {
     synchronized (lock) {

@@ -92,7 +92,10 @@ public final class PendingWrites {
     awaited = true;
   }
 
-  /** The registration is gone; the process is watched only if leases wait for it. */
+  /**
+   * Called when the registration is gone. The process is then watched only if leases wait for its
+   * writes.
+   */
   void forget() {
     boolean close;
     synchronized (this) {

@@ -12,9 +12,9 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * Makes holders stop: in recovery, step by step (docs/spec/algorithms.md 4.6), and on request
- * (3.9). Only a pinned process is ever signalled, never a bare pid. Thread-safe; nothing here
- * blocks.
+ * Makes holders stop: step by step when their leases are lost (docs/spec/algorithms.md 4.6), and on
+ * another host's request (docs/spec/algorithms.md 3.9). A process is signalled only through its
+ * pidfd, never by a bare pid. Thread-safe; nothing here blocks.
  */
 public record Stopper(HolderTable table, Processes processes, Clock clock) {
 
@@ -30,7 +30,8 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
    * What one step did.
    *
    * @param holder the holder as it was before the step
-   * @param action in words, e.g. "SIGTERM" or "killpath /usr/bin/x"; empty if the step only counted
+   * @param action what was done, e.g. "SIGTERM" or "killpath /usr/bin/x"; empty if the step only
+   *     counted
    * @param stuck whether this was the last attempt to kill it
    */
   public record Step(HolderSnapshot holder, Optional<String> action, boolean stuck) {}
@@ -148,7 +149,10 @@ public record Stopper(HolderTable table, Processes processes, Clock clock) {
         writes -> killed || (!writes.mayLandOn().isEmpty() && writes.mustBeAwaited()));
   }
 
-  /** Stops the attempts to kill a holder that has given up all its leases (4.6). */
+  /**
+   * Stops the attempts to kill a holder that has given up all its leases (docs/spec/algorithms.md
+   * 4.6).
+   */
   public void cancelStop(HolderId id) {
     synchronized (table.lock()) {
       table.find(id).ifPresent(Holder::cancelStop);

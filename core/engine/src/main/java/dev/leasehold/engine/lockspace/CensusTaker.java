@@ -76,8 +76,8 @@ final class CensusTaker {
   }
 
   /**
-   * Whether a record equals the next one. Nearly all do, and comparing is much cheaper than
-   * checking.
+   * Whether a host's record equals that of the next host id. Nearly all do, and comparing is much
+   * cheaper than verifying.
    */
   private static boolean equalsNext(MemorySegment bytes, Geometry geometry, long hostId) {
     long own = geometry.deltaOffset(hostId);

@@ -20,7 +20,7 @@ import java.util.OptionalLong;
  *
  * <p>Only a record that passes the checks is believed. But any change of the record counts as a
  * renewal (docs/spec/algorithms.md 8, item 22), because a sector torn by the storage was being
- * written by somebody.
+ * written by some host.
  */
 final class HostEntry {
   private static final LeaderRecord NEVER_USED = LeaderRecord.ofHost(0, 0, Name.EMPTY);
@@ -123,7 +123,10 @@ final class HostEntry {
         new ReceivedEvent(own, event.generation(), event.event(), event.data(), hostId, from));
   }
 
-  /** Accepts a request of this host, unless the last one was accepted too recently. */
+  /**
+   * Accepts a request from the host of this entry, unless its last request was accepted too
+   * recently.
+   */
   boolean acceptRequest(long now, long intervalNanos) {
     if (lastRequest.isPresent() && now - lastRequest.getAsLong() < intervalNanos) {
       return false;
@@ -173,8 +176,8 @@ final class HostEntry {
   /**
    * The host as the lease algorithms see it. Unlike in sanlock, the first read does not count as a
    * renewal, but only starts the timeout. Otherwise the leases of a host that died before we joined
-   * would be refused as held by a live host until the second read. So the first read must never
-   * look like a last read at which the record changed.
+   * would be refused as held by a live host until the second read. So a record that was read only
+   * once is never reported as changed at the last read.
    */
   HostSighting sighting(long firstCheck, long lastCheck) {
     boolean onlySeenOnce = lastLive.isPresent() && lastLive.getAsLong() == firstCheck;

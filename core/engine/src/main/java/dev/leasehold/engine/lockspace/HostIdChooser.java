@@ -64,7 +64,8 @@ final class HostIdChooser {
     List<Slot> slots = new ArrayList<>();
     for (long id = 1; id <= highest; id++) {
       LeaderRecord record = LeaderRecord.decode(area, geometry.deltaOffset(id));
-      // Under a new host id this host would be nobody's witness, not even of its own former self.
+      // Prefer our old id: under a new host id this host would not be a witness for any host, not
+      // even for its own earlier membership.
       boolean ours =
           predecessor
               .filter(
@@ -87,7 +88,7 @@ final class HostIdChooser {
   /**
    * The id to try next that can be had without the long wait; empty if there is none.
    *
-   * @param claimed what other processes of this machine have
+   * @param claimed the ids that other processes of this machine have
    */
   OptionalLong next(List<Slot> slots, Set<Long> claimed) {
     List<Slot> open =
@@ -96,7 +97,7 @@ final class HostIdChooser {
             .toList();
     Optional<Slot> ours = open.stream().filter(slot -> slot.use() == Use.OURS).findFirst();
     if (ours.isPresent()) {
-      // Otherwise other hosts would take that id for a dead host.
+      // If we took another id, other hosts would take our old record for that of a dead host.
       return OptionalLong.of(ours.get().hostId());
     }
     List<Long> candidates =
@@ -143,7 +144,7 @@ final class HostIdChooser {
       }
     }
     if (stale.isEmpty()) {
-      // A claim comes last, because taking it over takes the longest time.
+      // The claim of an unfinished join comes last, because taking it over takes longest.
       return claims.stream().mapToLong(Long::longValue).findFirst();
     }
     long preferred = choice.preferred().orElse(0);
@@ -155,7 +156,10 @@ final class HostIdChooser {
     busy.add(hostId);
   }
 
-  /** The longest io timeout among the held records: their owners write at least every 2N + 2 s. */
+  /**
+   * The longest io timeout among the held records: their owners write at least every 2 io timeouts
+   * plus 2 s.
+   */
   static int longestIoTimeout(List<Slot> slots, int own) {
     return slots.stream()
         .filter(slot -> slot.use() == Use.HELD)

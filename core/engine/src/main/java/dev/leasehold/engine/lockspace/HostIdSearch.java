@@ -60,7 +60,7 @@ final class HostIdSearch {
     return place.matches(wanted.withHostId(0));
   }
 
-  /** Calls the search off. A join that is under way is ended by leaving its lockspace. */
+  /** Cancels the search. A join that is under way is ended by leaving its lockspace. */
   void callOff() {
     stop.callOff();
   }

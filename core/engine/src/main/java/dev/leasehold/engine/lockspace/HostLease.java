@@ -16,11 +16,11 @@ import java.util.Set;
  * Decides whether our host lease in one lockspace is still good. Every grant depends on this
  * decision.
  *
- * <p>It is good until its {@link LeaseTerm} ends, which is usually 8N after the last successful
- * renewal. That is judged by the boot-time clock, which counts suspended time (safety rule 4 of
- * docs/internals/design.md). CLOCK_MONOTONIC, by whose truncated seconds the watchdog expires, must
- * agree: should it ever reach the end first, that counts. Once it was found to be bad it stays bad,
- * whatever is renewed later. Thread-safe.
+ * <p>It is good until its {@link LeaseTerm} ends, which is usually 8 io timeouts (8N) after the
+ * last successful renewal. That is judged by the boot-time clock, which counts suspended time
+ * (safety rule 4 of docs/internals/design.md). CLOCK_MONOTONIC, by whose truncated seconds the
+ * watchdog expires, must agree: should it ever reach the end first, that counts. Once it was found
+ * to be bad it stays bad, whatever is renewed later. Thread-safe.
  */
 final class HostLease {
 
@@ -56,7 +56,7 @@ final class HostLease {
     this.lastAttempt = joined.timestamp();
   }
 
-  /** The last successful write. */
+  /** The host lease as of its last successful write. */
   synchronized DeltaHold hold() {
     return hold;
   }
@@ -226,8 +226,8 @@ final class HostLease {
   }
 
   /**
-   * Whether others may take the leases soon or already: our record is not renewed in time, or is
-   * not ours any more. False as long as the record is renewed, also after the loss.
+   * Whether other hosts may take the leases soon or already: our record is not renewed in time, or
+   * is not ours any more. False as long as the record is renewed, also after the loss.
    */
   boolean isRunOut() {
     long boot = clock.bootNanos();

@@ -33,9 +33,10 @@ final class HostStatusTable {
    * The result of one read of the area.
    *
    * @param events the events for this host
-   * @param examine whether somebody has a request for a lease of ours
+   * @param examine whether another host has requested a lease of ours
    * @param changed hosts whose state has changed since the previous read
-   * @param missed time that our clocks have not counted since about then, see {@link PauseDetector}
+   * @param missed time that our clocks have not counted since about the previous read, see {@link
+   *     PauseDetector}
    */
   record ScanResult(
       List<ReceivedEvent> events, boolean examine, List<HostView> changed, Duration missed) {}
@@ -121,7 +122,10 @@ final class HostStatusTable {
     return new ScanResult(events, examine, changes(ended), Duration.ofNanos(missed));
   }
 
-  /** Skips the sectors that equal a never used one before them, unless their hosts are known. */
+  /**
+   * Returns the next host id whose record must be decoded. It skips the sectors that equal a never
+   * used sector before them, unless their hosts are known.
+   */
   private long nextToDecode(MemorySegment area, long host) {
     if (hosts.containsKey(host)) {
       return host + 1;

@@ -10,9 +10,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Tells the listeners of one lost lockspace that a holder was stopped, but that what it wrote may
- * still land, and when this host is reset for that. Usually the writes land within milliseconds,
- * and nothing is reported. Not thread-safe.
+ * Tells the listeners of one lost lockspace that a holder was stopped, but that its writes may
+ * still reach a disk, and when the watchdog will reset this host because of that. Usually the
+ * writes land within milliseconds, and nothing is reported. Not thread-safe.
  */
 final class LateWriteAlarm {
   private static final long PATIENCE = Duration.ofSeconds(1).toNanos();

@@ -20,9 +20,9 @@ import java.util.TreeMap;
 
 /**
  * Until when this host's delta lease in one lockspace is good (docs/internals/outage-design.md). In
- * sanlock's format that is 8N after the last renewal. A delta lease that states {@link OutageTerms}
- * is good for their short time, and can be prolonged up to their long time for as long as every
- * witness promises to wait.
+ * sanlock's format that is 8 io timeouts (8N) after the last renewal. A delta lease that states
+ * {@link OutageTerms} is good for their short time, and can be prolonged up to their long time for
+ * as long as every witness promises to wait.
  *
  * <p>The end never moves back, and is never more than the short time ahead. So whatever the
  * watchdog, the guard and the journal were told stays true, however late they hear of a change.
@@ -32,7 +32,7 @@ import java.util.TreeMap;
 final class LeaseTerm implements RenewalTerms {
   private static final long SECOND = 1_000_000_000L;
 
-  /** The credit that a witness's farewell gives: it has no end. */
+  /** The credit for a witness that has sent its farewell, which never ends. */
   private static final long FOR_GOOD = Long.MAX_VALUE;
 
   /** The number of most recent rounds of questions to which answers are accepted. */
@@ -56,7 +56,10 @@ final class LeaseTerm implements RenewalTerms {
 
   private final Deque<Round> rounds = new ArrayDeque<>();
 
-  /** The strictest terms of all records that may be on the disk; empty if one may have none. */
+  /**
+   * The strictest outage terms of all our delta records that may be on the disk; empty if one of
+   * those records may have no terms.
+   */
   private Optional<OutageTerms> counted = Optional.empty();
 
   /**
@@ -96,7 +99,10 @@ final class LeaseTerm implements RenewalTerms {
             : noted.renewed().timestamp() + timing.renewalFail().toSeconds();
   }
 
-  /** Obeys the terms from this host's notes until the record itself can be read. */
+  /**
+   * Obeys the terms from the {@code WitnessNotes} on this host's local disk, until the delta record
+   * itself can be read.
+   */
   synchronized void recall(OutageTerms noted) {
     if (!knowsRecord) {
       counted = Optional.of(noted);
@@ -111,7 +117,10 @@ final class LeaseTerm implements RenewalTerms {
     return offer.map(next -> OutageTerms.strictest(counted, next.terms())).orElse(counted);
   }
 
-  /** Sets how the next renewals are written. The host's notes must already allow for that. */
+  /**
+   * Sets how the next renewals are written. The witness notes on this host's local disk must
+   * already allow for that.
+   */
   synchronized void offer(Offer next) {
     offer = Optional.of(next);
   }
@@ -133,7 +142,8 @@ final class LeaseTerm implements RenewalTerms {
   @Override
   public synchronized LeaderRecord state(LeaderRecord renewal, long bootNanos) {
     Offer next = offer.orElse(new Offer(renewal.hasLeaseholdFormat(), renewal.outageTerms()));
-    // A shorter time comes in steps, so that no record undercuts what the watchdog was told.
+    // A shorter short time is reached in steps, so that no record states an earlier end than the
+    // watchdog was told.
     int granted = (int) Math.ceilDiv(Math.max(0, end - bootNanos), SECOND);
     Optional<OutageTerms> terms =
         next.terms().map(it -> it.withShortTime(Math.max(it.shortTime(), granted)));
@@ -245,7 +255,7 @@ final class LeaseTerm implements RenewalTerms {
     return goodFor(counted);
   }
 
-  /** When the long time is over; without terms, when the lease runs out. */
+  /** When the long time of the outage terms is over; without terms, when the lease expires. */
   synchronized long limit() {
     return counted.map(terms -> renewed + terms.longTime() * SECOND).orElse(end);
   }
@@ -255,7 +265,10 @@ final class LeaseTerm implements RenewalTerms {
     return Duration.ofNanos(clock.bootNanos() - renewed);
   }
 
-  /** Whether a renewal, which is due after a quarter of the short time, is late by half of that. */
+  /**
+   * Whether a renewal is overdue. It is due after a quarter of the short time, and overdue after
+   * three eighths.
+   */
   synchronized boolean isOverdue() {
     return clock.bootNanos() - renewed > shortTime().toNanos() * 3 / 8;
   }

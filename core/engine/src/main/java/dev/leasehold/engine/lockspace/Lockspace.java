@@ -98,7 +98,7 @@ final class Lockspace {
     return configured == 0 ? timing.setBitmap() : Duration.ofSeconds(configured);
   }
 
-  /** Calls off the waits of the task that joins and renews. */
+  /** Cancels the waits of the task that joins and renews. */
   StopSwitch stop() {
     return stop;
   }
@@ -144,7 +144,7 @@ final class Lockspace {
     formerIoTimeout = Math.max(formerIoTimeout, ioTimeout);
   }
 
-  /** Why somebody asked to leave the lockspace; empty if nobody did. */
+  /** Why the lockspace is to be left; empty if that was not requested. */
   synchronized Optional<LossReason> leaving() {
     return leaving;
   }
@@ -166,8 +166,7 @@ final class Lockspace {
   }
 
   /**
-   * Called by the table: marks the lockspace as joined, unless somebody asked to leave it
-   * meanwhile.
+   * Called by the table: marks the lockspace as joined, unless a request to leave it came first.
    */
   synchronized boolean becomeJoined(Membership joined) {
     if (leaving.isPresent() && options.former().isEmpty()) {
@@ -231,7 +230,7 @@ final class Lockspace {
 
   /** The state of this lockspace for the next process. */
   Resumption.Joined resumption() {
-    // Read the end last: an older renewal with a newer end is still a true statement.
+    // Read the lease's end last: an older renewal with a newer end is still a true statement.
     Resumption.Joined joined =
         Resumption.Joined.of(
             view(),

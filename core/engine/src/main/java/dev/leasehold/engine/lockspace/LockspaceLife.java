@@ -137,9 +137,9 @@ final class LockspaceLife {
     services.holders().lockspaceGone(lost);
     // Callers that wait for the end of the lockspace need not wait for what follows.
     table.toSettling(lockspace, Optional.empty());
-    // Wait for the previous process's writes. One that landed after the next join would set the
-    // record back. One that lands late may wipe out the record of a host that has taken our id
-    // since.
+    // Wait for the previous process's writes. A write that landed after the next join would set the
+    // record back. A write that lands late may also wipe out the record of a host that has taken
+    // our id since, so the record is remembered only if the wait was short.
     long soon = services.clock().bootNanos() + timing.io().toNanos();
     boolean _ = awaitFormerWrites(before, this::always);
     if (services.clock().bootNanos() < soon) {
@@ -232,7 +232,10 @@ final class LockspaceLife {
     return new HostStatusTable(geometry, spec.name(), spec.hostId(), timing, tellsFor, noted);
   }
 
-  /** Connects once, so that no task can arm again what another one has cleared. */
+  /**
+   * Connects to the watchdog only once, so that no task can rearm a test that another task has
+   * cleared.
+   */
   private WatchdogGuard connectWatchdog() throws LeaseException {
     if (connected.isPresent()) {
       return connected.get();
@@ -378,8 +381,8 @@ final class LockspaceLife {
   }
 
   /**
-   * Runs a read. When resuming, it is retried for as long as the host lease is good, and no longer,
-   * so that a storage error alone does not end the lease.
+   * Runs a read. When the previous daemon's host lease is being resumed, it is retried for as long
+   * as the host lease is good, and no longer, so that a storage error alone does not end the lease.
    */
   private <T> T patiently(Read<T> read) throws LeaseException {
     while (true) {

@@ -145,9 +145,9 @@ public final class LockspaceManager implements Lockspaces {
   }
 
   /**
-   * Joins with a host id that was found.
+   * Joins with a host id that a search has chosen.
    *
-   * @param search calls the search off
+   * @param search the switch that cancels the search
    */
   LockspaceView join(LockspaceSpec spec, JoinOptions options, StopSwitch search)
       throws LeaseException {
@@ -160,7 +160,7 @@ public final class LockspaceManager implements Lockspaces {
     return awaitJoined(lockspace);
   }
 
-  /** Calls off the matching searches, and returns whether there were any. */
+  /** Cancels the matching searches, and returns whether there were any. */
   private boolean callOff(Predicate<HostIdSearch> which) {
     List<HostIdSearch> found;
     synchronized (searches) {
@@ -281,7 +281,7 @@ public final class LockspaceManager implements Lockspaces {
 
   /**
    * Repeats a declaration of death for one renewal interval. A renewal that was in flight would
-   * overwrite the mark, and the host would count as alive again (handover.md 5).
+   * overwrite the mark, and the host would count as alive again (docs/spec/handover.md 5).
    */
   private void keepDead(Membership member, Member dead) {
     Duration time = FencedHost.interval(member.table().view(dead.hostId(), 0).ioTimeout());
@@ -416,7 +416,7 @@ public final class LockspaceManager implements Lockspaces {
         .orElseThrow(() -> ErrorCode.ENOSPC.fault("lockspace " + lockspace + " is not known"));
   }
 
-  // ---- areas, whether anybody has joined them or not ----
+  // ---- areas, whether this host has joined them or not ----
 
   @Override
   public boolean createLockspace(LockspaceFormat format) throws LeaseException {
@@ -444,7 +444,8 @@ public final class LockspaceManager implements Lockspaces {
     if (!format.neverExpires()) {
       return services.config().format().of(fresh);
     }
-    // Hosts with sanlock 3 would take an unresponsive host's leases; the version keeps them out.
+    // Hosts with sanlock 3 would take an unresponsive host's leases anyway, so the newer format
+    // version keeps them out.
     LeaderRecord newer = LeaseFormat.SANLOCK_5.of(fresh);
     return newer.toBuilder().flags(newer.flags() | LeaderRecord.NO_TIMEOUT).build();
   }

@@ -58,7 +58,7 @@ final class LockspaceMonitor {
         over = loss.isPresent() && recover(loss.get());
         next = loss.isPresent() ? KILLING_TICK : watch();
       } catch (RuntimeException e) {
-        // Supervision must outlive any fault of ours.
+        // The monitor must keep running after any bug of ours.
         services.note("internal error in the check of " + membership.name() + ": " + e);
       }
       if (!over) {
@@ -82,9 +82,10 @@ final class LockspaceMonitor {
 
   /**
    * Tells the listeners in good time that the leases will be lost: when no renewal has succeeded
-   * for more than 4N, then every N. At 4N two renewals in a row are missing, which does not happen
-   * to storage that works, and half of the time is left. For a fast failover these times are
-   * shorter, but a stall that promises cover is not reported before 4N.
+   * for more than 4 io timeouts, and then every io timeout. By then two renewals in a row are
+   * missing, which does not happen to storage that works, and half of the time is left. For a fast
+   * failover these times are shorter, but a stall of the storage that the witnesses' promises cover
+   * is still not reported before 4 io timeouts.
    *
    * @return when to check again, boot-time nanoseconds
    */
@@ -125,7 +126,8 @@ final class LockspaceMonitor {
     }
     lateWrites.over();
     // The order matters: the task that joined releases the host id and closes the watchdog's
-    // connection as soon as it is told to stop, so the watchdog must be disarmed by then (6.3).
+    // connection as soon as it is told to stop, so the watchdog must be disarmed by then
+    // (docs/spec/algorithms.md 6.3).
     disarm();
     table.toRemoving(lockspace);
     lockspace.stop().callOff();
@@ -147,7 +149,8 @@ final class LockspaceMonitor {
 
   private void kill(Loss loss) {
     boolean tellOnly = lockspace.options().onLoss() == OnLoss.TELL_THEN_KILL;
-    // A request to leave ends the graceful phase, even if the lockspace was lost before (4.6).
+    // A request to leave ends the graceful phase, even if the lockspace was lost before
+    // (docs/spec/algorithms.md 4.6).
     boolean toLeave = lockspace.leaving().isPresent() && !tellOnly;
     if (toLeave || services.clock().bootNanos() >= graceEnds(loss, tellOnly)) {
       services.holders().killStep(membership, KillPhase.KILL);
@@ -179,7 +182,8 @@ final class LockspaceMonitor {
     int half = services.config().get(Setting.WATCHDOG_FIRE_TIMEOUT) / 2;
     return switch (loss.reason()) {
       case EXPIRED, CORRUPT, REPLACED -> lease.graceEnds(Math.min(grace, half));
-      // A request to leave skips the graceful phase (4.6). Only an embedded holder, which would be
+      // A request to leave skips the graceful phase (docs/spec/algorithms.md 4.6). Only an embedded
+      // holder, which would be
       // the caller itself, gets time to release its leases.
       case REMOVED, SHUTDOWN ->
           tellOnly ? loss.atBootNanos() + Duration.ofSeconds(grace).toNanos() : loss.atBootNanos();

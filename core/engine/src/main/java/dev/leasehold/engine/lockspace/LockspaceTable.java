@@ -26,8 +26,8 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * The lockspaces and the checks of docs/spec/algorithms.md 4.2. Thread-safe; no lock is held when a
- * signal is raised.
+ * The table of this engine's lockspaces, with the checks of docs/spec/algorithms.md 4.2.
+ * Thread-safe; no lock is held when a signal is raised.
  */
 public final class LockspaceTable implements LockspaceDirectory {
 
@@ -42,9 +42,9 @@ public final class LockspaceTable implements LockspaceDirectory {
   private boolean closed;
 
   /**
-   * An empty table.
+   * Creates an empty table.
    *
-   * @param hostName with which host leases are signed
+   * @param hostName the name that this engine writes into its host leases
    */
   public LockspaceTable(Tasks tasks, Name hostName) {
     this.hostName = hostName;
@@ -71,7 +71,8 @@ public final class LockspaceTable implements LockspaceDirectory {
    */
   synchronized void notGivenBack(Lockspace lockspace) {
     LockspaceView last = lockspace.view();
-    // Otherwise another host writes to that record, perhaps under our name.
+    // After a corrupt result another host writes to our record, perhaps under our name, so it is
+    // not remembered.
     if (last.corruptResult().isEmpty()) {
       left.put(lockspace.spec().withHostId(0), Resumption.Joined.of(last, "", List.of()));
     }
@@ -134,7 +135,8 @@ public final class LockspaceTable implements LockspaceDirectory {
   /**
    * Puts a lockspace on the adding list.
    *
-   * @throws LeaseException EINVAL, EEXIST, EINPROGRESS, EAGAIN as 4.2 has them; EPERM after the end
+   * @throws LeaseException EINVAL, EEXIST, EINPROGRESS or EAGAIN, as in docs/spec/algorithms.md
+   *     4.2; EPERM if the engine is being shut down
    */
   void add(Lockspace lockspace) throws LeaseException {
     LockspaceSpec spec = lockspace.spec();
@@ -232,7 +234,7 @@ public final class LockspaceTable implements LockspaceDirectory {
     return find(name).filter(lockspace -> lockspace.state() == LockspaceState.JOINED);
   }
 
-  /** Moves a lockspace from adding to joined; false if somebody asked to leave it meanwhile. */
+  /** Moves a lockspace from adding to joined; false if a request to leave it came first. */
   boolean toJoined(Lockspace lockspace, Membership membership) {
     synchronized (this) {
       if (!lockspace.becomeJoined(membership)) {

@@ -39,7 +39,7 @@ final class Membership implements MemberLockspace {
 
   /**
    * @param area empty if the lockspace could not be opened; the host lease must then be marked as
-   *     lost before anybody sees this object
+   *     lost before another thread sees this object
    * @param joined the hold that the join ended with
    */
   Membership(

@@ -23,7 +23,7 @@ import java.util.Optional;
  * finds no trace of this host, and gets the leases of its running guests at once.
  *
  * <p>A new member needs twice its io timeout to join, so a check every io timeout detects another
- * file before anybody can use it. While the path leads nowhere, nobody can join, running holders
+ * file before any host can use it. While the path leads nowhere, no host can join, running holders
  * keep their leases, and nothing new is granted. The path is then checked every second, and if
  * those checks fail for an io timeout, the lockspace is lost. Thread-safe.
  */
@@ -43,10 +43,13 @@ final class NamedFile {
   /** Whether the listeners were told that the file is missing. */
   private boolean told;
 
-  /** Since when, in boot time, the checks have had no answer; 0 if the last one had. */
+  /**
+   * Since when, in boot-time nanoseconds, the checks have had no answer; 0 if the last check had an
+   * answer.
+   */
   private long blindSince;
 
-  /** Where the name leads. */
+  /** What the lockspace's path leads to. */
   enum PathTarget {
     HERE,
     NOWHERE,

@@ -39,10 +39,11 @@ import java.util.stream.Stream;
  * Carries one lockspace through an outage of its storage (docs/internals/outage-design.md). It
  * connects this host's {@link LeaseTerm} and its {@link Witness} to the {@link OutagePort}, by two
  * tasks that never touch the shared storage. One task asks the witnesses and prolongs the lease.
- * The other one chooses the terms of the next renewals, and saves the notes that must precede them.
+ * The other task chooses the terms of the next renewals, and saves the {@link WitnessNotes} on the
+ * local disk, which must precede them.
  *
- * <p>The tasks start when the lockspace first meets Leasehold's format or a wish for it, and when a
- * restart finds terms. Thread-safe.
+ * <p>The tasks start when the lockspace is first seen in Leasehold's format or that format is
+ * requested, and when a restarted daemon finds outage terms. Thread-safe.
  */
 final class OutageKeeper {
   /** With fast_failover, a renewal keeps the lease good for this long without any promise. */
@@ -62,7 +63,10 @@ final class OutageKeeper {
   /** The number of unanswered rounds after which a witness counts as unresponsive. */
   private static final int MISSED_ROUNDS = 4;
 
-  /** A renewal waits this long for the notes, so that it can name a new member at once. */
+  /**
+   * How long a renewal waits for the witness notes to be saved, so that it can name a new member as
+   * a witness at once.
+   */
   private static final Duration NOTES_PATIENCE = Duration.ofMillis(250);
 
   /** The most unconverted host ids that are reported. */
@@ -86,7 +90,10 @@ final class OutageKeeper {
   /** Whether the lockspace has Leasehold's format, or is being converted to it. */
   private volatile boolean hasLeaseholdFormat;
 
-  /** The first host ids under which sanlock's daemon could still join such a lockspace. */
+  /**
+   * The first host ids whose records are not converted yet, so that sanlock's daemon could still
+   * join under them.
+   */
   private volatile List<Long> unconverted = List.of();
 
   private volatile boolean hasLooked;
@@ -100,13 +107,19 @@ final class OutageKeeper {
    */
   private volatile long overdueAskerAt = Long.MIN_VALUE;
 
-  /** When each host has last asked. It relies on this host, even if this host names no witness. */
+  /**
+   * When each host last sent a question. Such a host relies on this host, even if this host names
+   * no witness.
+   */
   private final Map<Long, Long> askedAt = new ConcurrentHashMap<>();
 
   /** Whether this host has begun to release its host id, or has abandoned the release. */
   private volatile boolean isGoing;
 
-  /** By how many generations the notes of this machine's last membership precede this one. */
+  /**
+   * By how many generations the witness notes of this machine's last membership may precede the
+   * current generation.
+   */
   private volatile int notesBehind = 1;
 
   private volatile boolean isDeparting;
@@ -133,9 +146,7 @@ final class OutageKeeper {
     member = Optional.of(own);
   }
 
-  /**
-   * Records that the generation before this one was only a join of this machine that did not end.
-   */
+  /** Records that the previous generation was only an unfinished join of this machine. */
   void followsOwnClaim() {
     notesBehind = 2;
   }
@@ -167,8 +178,8 @@ final class OutageKeeper {
       hosts.sighting(hostId).ifPresent(seen -> witness.look(hostId, seen.record()));
     }
     if (port().isEmpty()) {
-      // Without a port no terms change. The format follows the others, so that they can state
-      // terms.
+      // Without a port the terms never change. The record's format follows that of the other hosts,
+      // so that they can state terms.
       if (term.counted().isEmpty()) {
         term.offer(new Offer(hasLeaseholdFormat, Optional.empty()));
       }
@@ -205,8 +216,8 @@ final class OutageKeeper {
   }
 
   /**
-   * Updates the notes after a renewal. Only now may they have its terms alone, without which a
-   * restarted daemon could not prolong the lease.
+   * Has the witness notes updated after a renewal. Only now may they drop the earlier terms, which
+   * a restarted daemon needs in order to prolong the lease.
    */
   void renewed() {
     notesDue.raise();
@@ -237,8 +248,9 @@ final class OutageKeeper {
   /**
    * Waits until the other hosts have asked, and so have received their farewells. They need the
    * farewells even if the host id is released, because an outage may begin before they have read
-   * that. In an outage this host stays for two questions. A host that has renewed later than this
-   * one is not overdue yet, and still asks at the calm pace.
+   * that. During an outage this host stays long enough for two questions of each host. A host that
+   * has renewed later than this one is not overdue yet, and still asks at the slower pace of {@link
+   * #calmRound}.
    */
   void sayFarewell(boolean isReleased) {
     isGoing = true;
@@ -254,7 +266,8 @@ final class OutageKeeper {
         boolean _ = stop.sleep(calmRound().multipliedBy(5).dividedBy(2));
       }
     } else if (!askers.isEmpty()) {
-      // The farewells are noted at once, so that the first answer to each host is one.
+      // The farewells are saved in the notes at once, so that the first answer to each host can be
+      // a farewell.
       askers.forEach(witness::partFrom);
       notesDue.raise();
       boolean _ = stop.sleep(calmRound().multipliedBy(5).dividedBy(4));
@@ -406,7 +419,10 @@ final class OutageKeeper {
     return answer.filter(_ -> mayAnswer());
   }
 
-  /** Whether no other machine can have this host id yet, and so be a witness in its place. */
+  /**
+   * Whether this host may still answer questions: no other machine can have its host id yet, and so
+   * be a witness instead.
+   */
   private boolean mayAnswer() {
     if (member.isEmpty() || stop.calledOff()) {
       return false;
@@ -444,7 +460,7 @@ final class OutageKeeper {
         .ifPresent(record -> witness.want(host.hostId(), record));
   }
 
-  // ---- the terms, and the notes that precede them ----
+  // ---- the outage terms, and the witness notes that precede them ----
 
   private void keepNotes() {
     while (!stop.calledOff()) {
@@ -492,8 +508,8 @@ final class OutageKeeper {
   }
 
   /**
-   * Finds out which hosts this host must doubt. Its notes name them, provided that no other machine
-   * has had the host id since they were written.
+   * Finds out which hosts this host must doubt, because they may rely on a farewell. Its witness
+   * notes name them, provided that no other machine has had the host id since they were written.
    *
    * @return false if that cannot be known before the area is read
    */
@@ -511,7 +527,7 @@ final class OutageKeeper {
       }
       witness.doubt(notes.get().doubted());
     } else if (own.generation() == 1 && lockspace.options().former().isEmpty()) {
-      witness.doubt(Set.of()); // Nobody has had this host id before.
+      witness.doubt(Set.of()); // No machine has had this host id before, so no host is doubted.
     } else if (hasLooked) {
       witness.doubt(
           others()
@@ -550,7 +566,8 @@ final class OutageKeeper {
 
   private Offer offerBy(OutagePolicy policy) {
     if (!policy.leaseholdFormat().orElse(hasLeaseholdFormat)) {
-      // sanlock's daemon is let in only when no host relies on its absence any more.
+      // The format goes back to sanlock's, which lets sanlock's daemon in, only when no host relies
+      // on outage terms any more.
       boolean isReliedOn =
           term.counted().isPresent() || !membersWith(LeaderRecord::mayBeProlonged).isEmpty();
       return new Offer(hasLeaseholdFormat && isReliedOn, Optional.empty());
@@ -560,13 +577,15 @@ final class OutageKeeper {
     }
     Duration usual = lockspace.timing().renewalFail();
     Set<Long> witnesses = policy.isAnnounced() ? Set.of() : candidates();
-    // While a witness does not answer, a stall of the storage must have all the usual time.
+    // While a witness does not answer, the short time stays at 8 io timeouts, so that a stall of
+    // the storage is survived as usual.
     boolean isFast =
         policy.failsOverFast()
             && !witnesses.isEmpty()
             && witnesses.stream().allMatch(hostId -> answerOf(hostId).isPresent());
     Duration shortTime = isFast ? shorter(usual, FAST_SHORT_TIME) : usual;
-    // The last renewal may lie before the outage, and the next one needs its time after it.
+    // The long time exceeds the tolerance, because the last renewal lies before the outage, and the
+    // next renewal needs time after it.
     Duration longTime = policy.tolerance().plus(usual);
     OutageTerms terms =
         new OutageTerms((int) shortTime.toSeconds(), (int) longTime.toSeconds(), witnesses);
@@ -574,14 +593,16 @@ final class OutageKeeper {
   }
 
   /**
-   * The hosts that are to be witnesses: all that live. A record that has long been unchanged, or
-   * was never seen to change, may be that of a dead host, whose promise could never be had. A run
-   * with an engine of its own answers no question, and always waits for the long time.
+   * The hosts that are to be witnesses: all live hosts. A record that has long been unchanged, or
+   * was never seen to change, may be that of a dead host, whose promise could never be had. A
+   * {@code leasehold run} with its own engine answers no question, and always waits for the long
+   * time.
    */
   private Set<Long> candidates() {
     Set<Long> named = term.counted().map(OutageTerms::witnesses).orElse(Set.of());
-    // A witness counts from the begin of a write, also of one that fails. So an outage that has
-    // begun without a witness, as an announced one does, must not come to depend on it.
+    // A witness counts from the start of a write that names it, even if that write fails. So no
+    // witness is added during an outage: an announced outage begins without witnesses, and must not
+    // come to depend on any.
     boolean takesNew = !isTroubled() || term.counted().isEmpty();
     return others()
         .filter(host -> takesNew || named.contains(host.hostId()))
@@ -599,8 +620,9 @@ final class OutageKeeper {
 
   /**
    * Whether the host with this record can answer throughout an outage. A host that is joining
-   * cannot, and neither can one that states no terms, for example because its own disk is full.
-   * This host's first terms name the latter all the same, since all hosts begin at about one time.
+   * cannot, and neither can a host that states no outage terms, for example because its own disk is
+   * full. This host's first terms name such a host anyway, since all hosts begin to state terms at
+   * about the same time.
    */
   private boolean outlivesOutage(LeaderRecord record) {
     return !record.isClaim() && (record.outageTerms().isPresent() || term.counted().isEmpty());

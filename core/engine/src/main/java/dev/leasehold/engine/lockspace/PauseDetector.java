@@ -7,7 +7,7 @@ import java.util.OptionalLong;
 
 /**
  * Detects from another host's timestamps that our own clocks have missed time, because this machine
- * is a virtual one that its hypervisor paused or saved.
+ * is a virtual machine that its hypervisor paused or saved.
  *
  * <p>The timestamps are seconds of that host's CLOCK_MONOTONIC. Each is taken after the host's
  * previous write has ended; a member's first one is taken after it has read the record of the
@@ -22,7 +22,10 @@ final class PauseDetector {
   /** Timestamps are cut to whole seconds. */
   private static final long ROUNDING = 2 * SECOND;
 
-  /** Allows one part in 500 for drift: twice the thousandth by which clocks may differ. */
+  /**
+   * The divisor for the allowed drift: one part in 500, which is twice the thousandth by which
+   * clocks may differ.
+   */
   private static final long DRIFT = 500;
 
   /** An advance of this many seconds, about thirty years, can only come from a broken clock. */
@@ -53,7 +56,7 @@ final class PauseDetector {
     boolean left = same && record.timestamp() == 0;
     boolean nextMember = Long.compareUnsigned(record.ownerGeneration(), generation) > 0;
     long missed = movedOn ? missed(advance * SECOND, now) : 0;
-    // If a late write restored older content, nothing is known about when the next was written.
+    // If a late write restored older content, it is not known when the next timestamp was taken.
     takenAfter = movedOn || left || nextMember ? lookBefore : OptionalLong.empty();
     lookBefore = previousLook;
     owner = record.resourceName();

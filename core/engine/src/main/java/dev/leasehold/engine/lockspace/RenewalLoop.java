@@ -13,10 +13,10 @@ import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 
 /**
- * Renews one host lease until told to stop (docs/spec/algorithms.md 2.3): 2N and half a second
- * after a success, half a second after a failure. It continues while holders are being killed,
- * because a renewed record keeps other hosts away from their leases. For a fast failover the pause
- * is shorter than 2N.
+ * Renews one host lease until told to stop (docs/spec/algorithms.md 2.3): two io timeouts (2N) and
+ * half a second after a success, half a second after a failure. It continues while holders are
+ * being killed, because a renewed record keeps other hosts away from their leases. For a fast
+ * failover the pause is shorter than 2N.
  */
 record RenewalLoop(
     Lockspace lockspace,
@@ -57,7 +57,7 @@ record RenewalLoop(
       HostNotices notices = membership.notices();
       take(delta.renew(notices.event(), notices.bitmap(now), this::observe, lockspace.term()));
     } catch (RuntimeException e) {
-      // A fault of ours must not end the renewals: while it lasts it counts as a failed attempt.
+      // A bug of ours must not end the renewals, so it counts as a failed attempt.
       failed(ErrorCode.EPERM.fault("internal error: " + e, e));
     }
   }
@@ -70,7 +70,7 @@ record RenewalLoop(
         feedWatchdog(renewed.hold());
         lockspace.outages().renewed();
         services.tell(listener -> listener.renewed(membership.name(), renewed.hold().timestamp()));
-        // The check task has a new deadline to wait for.
+        // The monitor task has a new deadline to wait for.
         lockspace.changed().raise();
       }
       case RenewalResult.Failed failed -> failed(failed.cause());

@@ -22,7 +22,8 @@ import java.util.TreeSet;
  * decides which promises are given, remembers them, and says whose short time this host may use.
  *
  * <p>Only two things here are a matter of safety: a promise is recorded before it is answered, and
- * a host that may rely on a farewell is doubted. When to promise is a matter of availability.
+ * a host that may rely on a farewell is <em>doubted</em>, which means that its short time is not
+ * used. When to promise is a matter of availability.
  *
  * <p>Times are boot-time nanoseconds. Thread-safe. The {@link HostStatusTable} calls this class
  * under its own lock, so this class is given what that table has seen, and never calls it.
@@ -53,7 +54,7 @@ final class Witness implements Promises {
    * A host that may rely on a farewell which was given under this host id.
    *
    * @param newest its newest record since the doubt began; empty before the first read
-   * @param renewals how many newer records have followed the first one
+   * @param renewals how many newer records have followed the first record
    */
   private record Doubt(Optional<LeaderRecord> newest, int renewals) {
     static final Doubt NEW = new Doubt(Optional.empty(), 0);
@@ -77,7 +78,10 @@ final class Witness implements Promises {
   private final Map<Long, Long> promised = new TreeMap<>();
   private final Map<Long, Doubt> doubts = new TreeMap<>();
 
-  /** For each host whose disks are wanted, its record at that time. A renewal ends the wish. */
+  /**
+   * For each host whose disks are wanted, its record at that time. The entry no longer applies
+   * after a renewal.
+   */
   private final Map<Long, LeaderRecord> wanted = new TreeMap<>();
 
   /** For each host whose renewal is overdue, when it first said so. */
@@ -86,7 +90,7 @@ final class Witness implements Promises {
   /** The hosts that are due a farewell. They stay doubted for as long as this membership lasts. */
   private final Set<Long> parting = new TreeSet<>();
 
-  /** The hosts that the notes on this host's own disk doubt, and will continue to doubt. */
+  /** The hosts that the saved witness notes list as doubted, and will continue to list. */
   private Set<Long> notedParting = Set.of();
 
   private boolean knowsDoubts;
@@ -124,7 +128,7 @@ final class Witness implements Promises {
   public synchronized boolean spares(long hostId, LeaderRecord record, long usualEnd) {
     long now = clock.bootNanos();
     boolean isProlonged = promised.getOrDefault(hostId, Long.MIN_VALUE) > Math.max(now, usualEnd);
-    // A claim may have landed on the record of another host, which has the leases and keeps
+    // A claim may have landed on the record of another host, which still has its leases and keeps
     // running.
     return record.isClaim()
         || (record.outageTerms().isPresent()
@@ -156,7 +160,7 @@ final class Witness implements Promises {
     doubts.values().removeIf(doubt -> doubt.renewals() >= RENEWALS_THAT_END_DOUBT);
   }
 
-  /** Makes a host due a farewell, and returns whether it was not before. */
+  /** Marks a host as due a farewell, and returns true if it was not marked before. */
   synchronized boolean partFrom(long hostId) {
     return knowsDoubts && parting.add(hostId);
   }
@@ -179,7 +183,10 @@ final class Witness implements Promises {
     return Set.copyOf(parting);
   }
 
-  /** Records that notes which doubt these hosts are saved, so that the farewells can be given. */
+  /**
+   * Records that the witness notes with these doubted hosts are saved, so that their farewells can
+   * be given.
+   */
   synchronized void noted(Set<Long> partingHosts) {
     notedParting = partingHosts;
   }
@@ -195,12 +202,15 @@ final class Witness implements Promises {
     isAnnounced = isOutageAnnounced;
   }
 
-  /** Records that somebody wants the disks of the host that has this record. */
+  /** Records that a client or a failover wants the disks of the host that has this record. */
   synchronized void want(long hostId, LeaderRecord record) {
     wanted.put(hostId, record);
   }
 
-  /** Whether this host has missed the storage so lately that others may not have it back yet. */
+  /**
+   * Whether this host could not reach the storage so recently that other hosts may not have it back
+   * yet.
+   */
   synchronized boolean isReconnecting(long now) {
     return lastTrouble.isPresent() && now - lastTrouble.getAsLong() < RECONNECT.toNanos();
   }
@@ -209,7 +219,7 @@ final class Witness implements Promises {
    * Decides on a question.
    *
    * @param seen empty if this host has not read the asker's record
-   * @param timing this host's, for a record without an io timeout
+   * @param timing this host's timing, which is used if the asker's record has no io timeout
    * @return empty if the question is a replay of an old one
    */
   synchronized Optional<Answer> answer(Question question, Optional<Seen> seen, Timing timing) {
@@ -238,13 +248,13 @@ final class Witness implements Promises {
     if (current.isPresent() && !isReconnecting(now)) {
       long io = Duration.ofSeconds(timing.orOwn(current.get().record().ioTimeout())).toNanos();
       long silence = now - current.get().since();
-      // Until a read shows that the asker has missed a renewal, the outage may be one for all. A
+      // Until a read shows that the asker has missed a renewal, the outage may affect all hosts. A
       // host with a longer io timeout than the asker's notices that late.
       boolean isWanted =
           current.get().record().equals(wanted.get(hostId))
               && current.get().lastRead() - current.get().since() >= 3 * io;
-      // A promise up to the usual time delays no failover. A longer one is given only when a
-      // failover would have asked for the disks already.
+      // A promise up to 8 io timeouts after the asker's renewal delays no failover. A longer
+      // promise is given only when a failover would already have asked for the disks.
       if (isWanted || silence < 5 * io) {
         until = Math.min(until, current.get().since() + 8 * io);
       }
@@ -260,8 +270,8 @@ final class Witness implements Promises {
   }
 
   /**
-   * Whether the record is the asker's. It is not after {@code leasehold fenced} has marked it, or
-   * another host's late write has replaced it.
+   * Whether the record is the asker's. It is no longer the asker's after {@code leasehold fenced}
+   * has marked it, or another host's late write has replaced it.
    */
   private static boolean isSignedBy(LeaderRecord record, Question question) {
     return record.ownerGeneration() == question.asker().generation()

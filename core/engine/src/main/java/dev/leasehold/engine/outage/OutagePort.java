@@ -28,7 +28,8 @@ public interface OutagePort {
   /**
    * Replaces the notes, and returns when they would outlive a power cut.
    *
-   * @throws IOException with words for an administrator; the notes may be replaced all the same
+   * @throws IOException with a message for an administrator; the notes may have been replaced
+   *     anyway
    */
   void saveNotes(WitnessNotes notes) throws IOException;
 }

@@ -11,8 +11,8 @@ import java.util.Optional;
  *
  * @param hasLeaseholdFormat whether the lockspace has Leasehold's format, or is being converted to
  *     it
- * @param unconverted the first host ids whose delta leases have sanlock's format all the same. No
- *     host states terms while there is one
+ * @param unconverted the first host ids whose delta leases still have sanlock's format. No host
+ *     states outage terms while there is such a host id
  * @param terms the terms that this host obeys; empty if its leases run out after 8 io timeouts
  * @param unrenewed the time since the last renewal began
  * @param isOverdue whether a renewal is missing, so that the leases are being prolonged if they can

@@ -23,14 +23,14 @@ public interface Outages {
   Optional<PromiseMessage.Answer> receive(Name lockspace, PromiseMessage message);
 
   /**
-   * Says that somebody wants the disks of another host. Until that host renews again, it gets no
-   * promise beyond 8 io timeouts after its last renewal, unless this host has lately missed the
-   * storage, too.
+   * Declares that the disks of another host are wanted, for example for a failover. Until that host
+   * renews again, it gets no promise beyond 8 io timeouts after its last renewal, unless this host
+   * has recently lost the storage, too.
    */
   void want(Name lockspace, Member host);
 
   /**
-   * Says that this host is shutting down. From now on a host that asks during an outage gets a
+   * Declares that this host is shutting down. From now on a host that asks during an outage gets a
    * farewell, also in a lockspace that cannot be left because its leases cannot be released.
    */
   void depart();

@@ -39,13 +39,14 @@ public sealed interface PromiseMessage {
 
   /** The kinds of answer. */
   enum Verdict {
-    /** The witness promises, and will do so again. */
+    /** The witness promises, and is willing to promise again. */
     PROMISED,
-    /**
-     * Somebody wants the asker's disks, or the asker is fenced: the promise will not be extended.
-     */
+    /** The asker's disks are wanted, or the asker is fenced: the promise will not be extended. */
     REFUSED,
-    /** The witness leaves, and gives up the short time until the asker renews again. */
+    /**
+     * The witness is leaving, and will not apply the asker's short time until the asker renews
+     * again.
+     */
     FAREWELL
   }
 }

@@ -4,7 +4,7 @@ package dev.leasehold.engine.outage;
 import java.time.Duration;
 
 /**
- * How much longer than usual this host waits for another one, because of that host's {@link
+ * How much longer than usual this host waits for another host, because of that host's {@link
  * OutageTerms} or of a promise to it.
  *
  * @param extra is added to 8 io timeouts after its last renewal; negative for a fast failover

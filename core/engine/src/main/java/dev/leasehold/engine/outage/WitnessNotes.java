@@ -16,7 +16,7 @@ import java.util.TreeSet;
  * @param terms the strictest terms that its delta lease may state; empty if it may state none
  * @param doubted the host ids whose short time this host must not use, because they may rely on a
  *     farewell
- * @param isReconnecting whether this host has lately missed the storage, so that other hosts may
+ * @param isReconnecting whether this host has recently lost the storage, so that other hosts may
  *     not have it back yet
  */
 public record WitnessNotes(

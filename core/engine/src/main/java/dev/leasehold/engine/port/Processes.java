@@ -11,7 +11,7 @@ public interface Processes {
    * Finds a live process and pins its identity (pidfd), so that a later process with the same pid
    * is never taken for it.
    *
-   * @param pid positive; anything else is empty
+   * @param pid the process id; the result is empty if it is not positive
    */
   Optional<Handle> find(int pid);
 
@@ -85,7 +85,7 @@ public interface Processes {
     /**
      * Whether the process has exited <em>and</em> nothing that it wrote can reach a disk any more:
      * no request to a storage server, no cached data, no queued block I/O. Only then may its leases
-     * be given to somebody else, or the watchdog be disarmed. False while it lives, and as long as
+     * be given to another holder, or the watchdog be disarmed. False while it lives, and as long as
      * that is not known; once true, always true. Cheap, does no I/O itself and never waits: poll
      * it, because a call may start the background work that finds the answer.
      */

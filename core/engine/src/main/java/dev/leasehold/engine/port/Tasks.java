@@ -44,7 +44,7 @@ public interface Tasks {
       // Wait even if not all jobs could be started, so that none outlives this call.
       for (Task task : started) {
         while (!task.join(Duration.ofHours(1))) {
-          // A job that waits for a dead owner takes long; its wait can be called off.
+          // A job that waits for a dead owner takes long; its wait can be cancelled.
         }
       }
     }
@@ -67,8 +67,8 @@ public interface Tasks {
   }
 
   /**
-   * A counter that tasks can wait on. Usage, free of lost wake-ups: read {@link #version()}, look
-   * at the state, then {@link #await} that version.
+   * A counter that tasks can wait on. Usage, free of lost wake-ups: read {@link #version()}, check
+   * the state, then {@link #await} that version.
    */
   interface Signal {
     /** How often the signal was raised. */

@@ -6,7 +6,7 @@ import java.util.OptionalLong;
 
 /**
  * The watchdog, which resets this host when a lease was lost and its holders could not be stopped
- * (algorithms.md 6). Thread-safe.
+ * (docs/spec/algorithms.md 6). Thread-safe.
  */
 public interface Watchdog {
 

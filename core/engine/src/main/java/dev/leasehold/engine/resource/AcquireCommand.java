@@ -54,7 +54,7 @@ record AcquireCommand(
     }
   }
 
-  /** Decides whether to try again, and if so, waits a moment first. */
+  /** Decides whether to try a refused acquisition again, and if so, waits a moment first. */
   private boolean patient(HolderId holder, Refusal refusal, AcquireRequest request, long deadline) {
     if (request.options().patience().isEmpty()
         || !refusal.code().isInUse()
@@ -202,7 +202,10 @@ record AcquireCommand(
       }
     }
 
-    /** Runs the checks that need no I/O, and stops at the first resource that is refused (5.4). */
+    /**
+     * Runs the checks that need no I/O, and stops at the first resource that is refused
+     * (docs/spec/algorithms.md 5.4).
+     */
     private void placeAll() {
       List<Resource> mine = new ArrayList<>();
       for (int i = 0; i < request.leases().size(); i++) {
@@ -269,7 +272,7 @@ record AcquireCommand(
     // ---- refusals ----
 
     /**
-     * The first refusal in request order. A lease that was only called off because of another
+     * The first refusal in request order. A lease that was only cancelled because of another
      * refusal is reported last.
      */
     private Optional<Refusal> firstRefusal() {
@@ -287,7 +290,10 @@ record AcquireCommand(
       return calledOff.or(this::unaccounted);
     }
 
-    /** A lease whose acquisition ended without a result is not held, though nobody refused it. */
+    /**
+     * Returns a refusal for a lease whose acquisition ended without a result: it is not held,
+     * although it was not refused.
+     */
     private Optional<Refusal> unaccounted() {
       String why = "internal error: its acquisition broke off; try again";
       return parts.stream()
@@ -331,7 +337,8 @@ record AcquireCommand(
 
     /**
      * Grants the tokens first, so that recovery sees the holder, and then checks the lockspaces.
-     * Only in this order does a valid lockspace prove that it was valid at the grant (5.4).
+     * Only in this order does a valid lockspace prove that it was valid at the grant
+     * (docs/spec/algorithms.md 5.4).
      */
     private Optional<Refusal> grant() {
       if (!context.table().grant(holder.id(), tokens())) {
@@ -372,7 +379,7 @@ record AcquireCommand(
       }
     }
 
-    /** The resources whose note is to be written after success. */
+    /** The resources whose holder note is to be written after a success. */
     private List<Resource> newlyHeld() {
       return parts.stream()
           .filter(

@@ -20,7 +20,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks every wait (for an owner, for a lease in use, or for a retry), and calls it off when the
+ * Tracks every wait (for an owner, for a lease in use, or for a retry), and cancels it when the
  * engine stops, its holder ends, or its lockspace is lost. Thread-safe.
  */
 final class CommandWaits {
@@ -40,7 +40,7 @@ final class CommandWaits {
     this.lockspaceEnded = tasks.newSignal();
   }
 
-  /** Why a wait was called off. */
+  /** Why a wait was cancelled. */
   enum Reason {
     /** The engine stops. */
     STOPPED(ErrorCode.EPERM, "the engine is being stopped"),
@@ -65,11 +65,12 @@ final class CommandWaits {
   }
 
   /**
-   * Registers the waits of one command, until they are closed. They are called off at once if a
+   * Registers the waits of one command, until they are closed. They are cancelled at once if a
    * reason for that exists already.
    *
    * @param members the lockspaces that the command needs
-   * @param deadline bootNanos at which the caller's patience is over, or {@link #NO_LIMIT}
+   * @param deadline the boot-time nanoseconds at which the caller's patience is over, or {@link
+   *     #NO_LIMIT}
    */
   Wait begin(HolderId holder, List<MemberLockspace> members, long deadline) {
     Wait wait = new Wait(holder, List.copyOf(members), deadline);
@@ -118,13 +119,13 @@ final class CommandWaits {
   }
 
   /**
-   * A pause for background work. It is called off when the lockspace is dead or the engine stops.
+   * A pause for background work. It is cancelled when the lockspace is dead or the engine stops.
    */
   Pause whileAlive(MemberLockspace member) {
     return new StopSwitch(clock, lockspaceEnded, () -> stopped || member.dead());
   }
 
-  /** The waits of one command. The first reason for which they are called off is kept. */
+  /** The waits of one command. The first reason for which they are cancelled is kept. */
   final class Wait implements Pause, AutoCloseable {
     private final HolderId holder;
     private final List<MemberLockspace> members;
@@ -161,7 +162,7 @@ final class CommandWaits {
           .filter(wait -> wait.leader().resourceName().sameName(resource.id().resource()));
     }
 
-    /** Why the waits were called off; empty if they were not. */
+    /** Why the waits were cancelled; empty if they were not. */
     Optional<Reason> reason() {
       if (deadline != NO_LIMIT && clock.bootNanos() >= deadline) {
         callOff(Reason.PATIENCE_OVER);

@@ -10,7 +10,8 @@ import java.util.OptionalInt;
 
 /**
  * How to make a lease file that does not exist yet. The new file appears complete, already naming
- * this host as its owner ("born held", docs/internals/design.md), or not at all.
+ * this host as its owner (docs/internals/design.md, "A disk's first lease needs no ballot"), or not
+ * at all.
  *
  * @param geometry sizes of the new lease; empty for those of its lockspace, which is what hosts
  *     that run sanlock want (docs/spec/ondisk.md 11.3)
@@ -58,7 +59,7 @@ public record CreatePolicy(
   /**
    * The number of host ids that a new lease gets room for. The number is small, because every
    * ballot reads all their sectors. But it must include every host that ever joined the lockspace,
-   * and leave room for a few more (docs/internals/design.md, "Cheap leases").
+   * and leave room for a few more (docs/internals/design.md, "Later acquisitions read less").
    *
    * @param highest the highest host id that was ever used in the lockspace
    * @throws LeaseException LEADER_NUMHOSTS if that is above {@link #maxHosts}

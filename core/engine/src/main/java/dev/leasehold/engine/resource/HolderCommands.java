@@ -63,7 +63,7 @@ public final class HolderCommands implements Leases {
    * @param directory the lockspaces that are joined
    * @param events delivers events to the listeners
    * @param journal records leases before they may be held
-   * @param devices makes missing leases where there is no file system
+   * @param devices creates missing leases on a lease device
    */
   public HolderCommands(
       EnginePorts ports,
@@ -352,7 +352,9 @@ public final class HolderCommands implements Leases {
     }
     Optional<LeaseException> fault = disposal.of(toRelease);
     if (!context.table().hasLeases(holder)) {
-      stopper.cancelStop(holder); // A holder that has released all its leases is not killed (4.6).
+      stopper.cancelStop(
+          holder); // A holder that has released all its leases is not killed
+                   // (docs/spec/algorithms.md 4.6).
     }
     return fault;
   }
@@ -361,7 +363,7 @@ public final class HolderCommands implements Leases {
       Token token, boolean orphaning, Optional<PendingWrites> pendingWrites) {
     Resource.Outcome result = context.table().drop(token, orphaning, pendingWrites);
     if (result == Resource.Outcome.KEPT) {
-      // The note named the holder that left.
+      // The holder note named the holder that has left.
       notes.refresh(token.resource);
     }
     return result;

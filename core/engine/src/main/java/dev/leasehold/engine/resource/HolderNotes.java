@@ -18,12 +18,12 @@ import java.util.function.Consumer;
  * Writes the holder's note of a lease, after it was granted and without delaying the grant. The
  * write waits a moment: only one write to a lease may be in flight, so a holder that releases the
  * lease at once would have to wait for a note that nobody reads. A note that could not be written
- * is only missing; one that is out of date is bound to an older version of the lease and not shown
- * (docs/internals/holder-note.md), so none is ever erased.
+ * is only missing; a note that is out of date is bound to an older version of the lease and not
+ * shown (docs/internals/holder-note.md), so none is ever erased.
  */
 record HolderNotes(EngineContext context) {
 
-  /** How long a lease is held before its note is written. */
+  /** How long a lease is held before its holder note is written. */
   static final Duration MOMENT = Duration.ofMillis(10);
 
   /** How long a reader waits for a note that may be about to be written. */
@@ -55,7 +55,10 @@ record HolderNotes(EngineContext context) {
     }
   }
 
-  /** Writes the record of the last writer, which lies beside the notes, and waits for that. */
+  /**
+   * Writes the record of the lease's last writer, which lies beside the holder notes, and waits
+   * until it is written.
+   */
   void write(Resource resource, LastWriter writer) throws LeaseException {
     if (!resource.takeDiskIfKept()) {
       throw Resource.notHeldHere(resource.id());

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * Acquires one lease on the disk (docs/spec/algorithms.md 3.7), from opening or making its file to
  * the check that the file's name still leads to what was acquired. Used once, by one task.
  *
- * @param waits the waits of the command, which can be called off
+ * @param waits the waits of the command, which can be cancelled
  */
 record LeaseAcquirer(
     EngineContext context,
@@ -51,7 +51,7 @@ record LeaseAcquirer(
    * The lease was not acquired. The resource is given up, and its traces on the disk are being
    * undone.
    *
-   * @param calledOff whether it failed only because the wait was called off
+   * @param calledOff whether it failed only because the wait was cancelled
    * @param freeAt when the lease will be free, if that is too late to wait for
    */
   record Failed(

@@ -32,9 +32,9 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /**
- * The files and devices that leases lie in: opens them, makes a missing lease file, checks that a
- * name still leads to the file that is open, and says what is wrong with a file that holds no
- * usable lease. Never changes a file that exists. Thread-safe.
+ * The files and devices that contain leases. This class opens them, creates a missing lease file,
+ * checks that a name still leads to the open file, and explains what is wrong with a file that
+ * holds no usable lease. It never changes an existing file. Thread-safe.
  */
 record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
 
@@ -65,7 +65,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   /**
    * Checks the number of disks.
    *
-   * @throws LeaseException ERANGE
+   * @throws LeaseException ERANGE unless there are 1 to 4
    */
   static void checkDisks(ResourceLocation where) throws LeaseException {
     int count = where.disks().size();
@@ -179,12 +179,13 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   /**
    * Opens a lease, and creates its file if the file is missing and the request allows it. The new
    * file is complete and already held by us, so that the creation is the acquisition
-   * (docs/internals/design.md, "Cheap leases").
+   * (docs/internals/design.md, "A disk's first lease needs no ballot").
    *
    * @return the lease, with a {@link PaxosLease#hold} if the file was made by this call
-   * @throws FileChanging somebody else made the file at the same moment
-   * @throws LeaseException open errno; AIO_TIMEOUT also if it is not known whether the file was
-   *     made (then {@link Resource#latePublication} is set); LEADER_NUMHOSTS; I/O
+   * @throws FileChanging if another host or task created the file at the same moment
+   * @throws LeaseException the errno of the open; AIO_TIMEOUT, also if it is not known whether the
+   *     file was made (then {@link Resource#latePublication} is set); LEADER_NUMHOSTS if a host id
+   *     does not fit; or an I/O error
    */
   OpenLease openOrMake(Resource resource, LeaseRequest request, Pause wait)
       throws LeaseException, FileChanging {
@@ -212,8 +213,8 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   }
 
   /**
-   * Creates the lease on a lease device, which is what a parent path that is not a directory means.
-   * A new lease on a device is free, not born held.
+   * Creates the lease on a lease device, which the caller has detected by a parent path that is not
+   * a directory. Unlike a new lease file, the new lease is free.
    */
   private OpenLease makeOnDevice(Resource resource, Pause wait)
       throws LeaseException, FileChanging {
@@ -272,7 +273,10 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     };
   }
 
-  /** A lease that was never acquired has version 0, and 0 is no condition. */
+  /**
+   * Refuses a request for a certain version of a lease that does not exist yet. Version 0 is no
+   * condition.
+   */
   private static void requireNoVersion(LeaseRequest request) throws LeaseException {
     long wanted = request.wantLver().orElse(0);
     if (wanted != 0) {
@@ -338,9 +342,10 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   // ---- a file that was made late ----
 
   /**
-   * Checks whether a publication took effect after all.
+   * Checks whether a lease file whose creation timed out has appeared after all.
    *
-   * @return empty if the file is there, and not ours to release: somebody else's, or acquired since
+   * @return empty if the file is there, and not ours to release: another host created it, or has
+   *     acquired it since
    * @throws LeaseException ENOENT if the file is not there; any other code if that is unknown
    */
   Optional<OpenLease> lookFor(Resource resource, BornHeld born) throws LeaseException {
@@ -404,9 +409,9 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   /**
    * Why a lease file cannot be used.
    *
-   * @param why the same fault in words that name the file and the remedy, where it is about the
-   *     file
-   * @param mayChange another host may finish or remove the file in a moment
+   * @param why the fault, with a message that names the file and the remedy if the fault is about
+   *     the file
+   * @param mayChange whether another host may finish or remove the file in a moment
    */
   record Unusable(LeaseException why, boolean mayChange) {
     private static Unusable changing(ErrorCode code, String detail) {
@@ -422,7 +427,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
    * Explains a fault of an acquisition. The file is never overwritten or repaired: another host may
    * be about to finish or to remove it.
    *
-   * @param managed the lease file is one that is made when missing, so removing it is a remedy
+   * @param managed whether the lease file is created when it is missing, so removing it is a remedy
    */
   static Unusable explain(Resource resource, OpenLease open, AcquireException e, boolean managed) {
     String path = resource.firstDisk().path();

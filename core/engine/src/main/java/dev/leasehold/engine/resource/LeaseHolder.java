@@ -19,7 +19,7 @@ import java.util.UUID;
  * @param hostId the owner's host id; 0 if it is on this host and needs none
  * @param generation its generation, 0 if unknown
  * @param hostName the owner's name for people, see {@link dev.leasehold.ondisk.HostNames#best}
- * @param alive whether that host is alive, as far as this host knows; empty if it does not
+ * @param alive whether that host is alive, as far as this host knows; empty if that is not known
  * @param local whether it is this very engine
  * @param mode how it is held
  * @param pid the holder process on that host, if its note or our own table tells

@@ -52,7 +52,7 @@ record LeaseHolders(EngineContext context) {
         true);
   }
 
-  /** The exclusive owner that a leader record names, of a lease that is open. */
+  /** Returns the exclusive owner that the leader record of an open lease names. */
   Optional<LeaseHolder> owner(Resource resource, LeaderRecord leader) {
     MemberLockspace member = resource.member();
     return resource

@@ -23,7 +23,10 @@ record OpenLease(PaxosLease lease, List<LeaseDisk> disks) {
     disks.forEach(disk -> disk.store().awaitWritesSettled());
   }
 
-  /** The area on the first disk, the only one with request record, notes and lock value block. */
+  /**
+   * The area on the first disk, which alone has the request record, the holder notes and the lock
+   * value block.
+   */
   LeaseArea firstArea(Geometry geometry) {
     LeaseDisk first = disks.getFirst();
     return new LeaseArea(first.store(), first.offset(), geometry);

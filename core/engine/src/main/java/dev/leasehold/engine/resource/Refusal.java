@@ -13,7 +13,7 @@ import java.util.OptionalInt;
  * @param code what clients of the sanlock socket see
  * @param index position of that resource in the request; empty when the command itself was refused
  * @param lease that resource's request
- * @param message a sentence for people, naming the culprit where one is known
+ * @param message a sentence for people, which names the holder if that is known
  * @param culprit who holds the lease, as far as it could be found out
  */
 public record Refusal(

@@ -17,10 +17,10 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
- * Gives leases up on the disk (docs/spec/algorithms.md 3.5, 3.6). Every resource handed in is
- * RELEASING already and belongs to nobody. What does not succeed at once continues in the
- * background, one task per lease, until it is done or the lockspace is dead; and no resource is
- * forgotten while a write to its lease may still land (section 8, item 27).
+ * Releases leases on the disk (docs/spec/algorithms.md 3.5, 3.6). Every resource handed in is
+ * RELEASING already and has no holder. What does not succeed at once continues in the background,
+ * one task per lease, until it is done or the lockspace is dead; and no resource is forgotten while
+ * a write to its lease may still land (docs/spec/algorithms.md 8, item 27).
  */
 record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWrites) {
 
@@ -49,7 +49,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
       }
       case Attempt.GivenUp givenUp -> {
         settle(resource);
-        // In a dead lockspace there was nothing to release (3.5).
+        // In a dead lockspace there was nothing to release (docs/spec/algorithms.md 3.5).
         yield resource.member().dead() ? Optional.empty() : Optional.of(givenUp.cause());
       }
       case Attempt.StillPending still -> {
@@ -65,7 +65,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
   /**
    * Releases several leases in parallel.
    *
-   * @return the fault of the last one, in their order, that was not released cleanly
+   * @return the fault of the last lease, in the order of the list, that was not released cleanly
    */
   Optional<LeaseException> nowAll(List<Resource> resources, Optional<Name> rename) {
     Map<Integer, LeaseException> faults = new ConcurrentSkipListMap<>();
@@ -103,9 +103,9 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
   }
 
   /**
-   * Watches for a lease file whose publication timed out. If it appears after all, it names us as
-   * the owner, though nobody here holds it, so it is released. Until that is settled nobody here
-   * can acquire it.
+   * Watches for a lease file whose creation timed out. If it appears after all, it names this host
+   * as the owner although no process here holds it, so it is released. Until that is settled, the
+   * lease cannot be acquired on this host.
    */
   void releaseIfItAppears(Resource resource, LeaseFiles.Expected file) {
     context.start("late file of", resource, () -> lookForFile(resource, file));
@@ -124,7 +124,8 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
           later(resource);
           return;
         }
-        // The name may be free again before our file gets it.
+        // Another host's file has the name now. While our creation is still under way, that file
+        // may be removed and ours may get the name.
         misses = underWay ? 0 : MISSES;
       } catch (LeaseException e) {
         misses = e.code() == ErrorCode.ENOENT && !underWay ? misses + 1 : 0;
@@ -137,7 +138,10 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
     settle(resource);
   }
 
-  /** Continues the retraction of a failed acquisition in the background (3.6). */
+  /**
+   * Continues the retraction of a failed acquisition in the background (docs/spec/algorithms.md
+   * 3.6).
+   */
   void retract(Resource resource, PendingRelease pending) {
     context.start("retract", resource, () -> finish(resource, pending));
   }
@@ -170,7 +174,8 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
     // RELEASING resource.
     resource.takeDisk();
     resource.giveDisk();
-    // Wait even if the engine stops: the host id must not be released earlier (section 8, item 27).
+    // Wait even if the engine stops: the host id must not be released earlier
+    // (docs/spec/algorithms.md 8, item 27).
     open.ifPresent(OpenLease::awaitSettled);
     forget(resource);
   }
@@ -182,7 +187,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
 
   /**
    * Begins the release of a lease. Returns empty if there is nothing to release, because the lease
-   * was never acquired or the lockspace is dead (3.5).
+   * was never acquired or the lockspace is dead (docs/spec/algorithms.md 3.5).
    */
   private Optional<PendingRelease> begin(Resource resource, Optional<Name> rename) {
     if (resource.member().dead()) {
@@ -191,7 +196,8 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
     resource.takeDisk();
     try {
       ReleaseTerms terms = new ReleaseTerms(resource.changedLvb(), rename);
-      // Record the release first, or the next process would take the lease for stolen.
+      // Record the release in the journal first, or the next daemon would think that another host
+      // had stolen the lease.
       context.journal().writeIfPossible();
       return resource
           .toRelease()
@@ -249,8 +255,8 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
   }
 
   /**
-   * Retries the undoing of a failed conversion at once, then N later, then every 2N, for as long as
-   * it is needed (3.5).
+   * Retries the undoing of a failed conversion at once, then after one io timeout, then every two
+   * io timeouts, for as long as it is needed (docs/spec/algorithms.md 3.5).
    */
   private void undo(Resource resource, PendingRelease pending) {
     Duration pause = resource.member().timing().io();
@@ -275,13 +281,15 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
   }
 
   /**
-   * After a failure that is not a timeout the open file itself may be the trouble (a stale NFS
-   * handle, a device that came back): the next attempt opens it afresh (section 8, item 12).
+   * Reopens the lease for the next attempt to release it. After a failure that is not a timeout,
+   * the open file itself may be the trouble, for example a stale NFS handle or a device that came
+   * back (docs/spec/algorithms.md 8, item 12).
    */
   private PendingRelease reopened(
       Resource resource, Attempt.StillPending failure, PendingRelease pending) {
     Optional<OpenLease> old = resource.open();
-    // Only the store that issued a write which may still land knows of it, and stays open.
+    // Keep the old store while one of its writes may still land, because only that store knows of
+    // the write.
     if (old.isEmpty() || failure.cause().code() == ErrorCode.AIO_TIMEOUT || old.get().unsettled()) {
       return pending;
     }

@@ -37,8 +37,8 @@ record RequestCommand(EngineContext context, Stopper stopper) {
   }
 
   /**
-   * Checks in the background whether somebody has requested this lease. At most one check is queued
-   * at a time.
+   * Checks in the background whether another host has requested this lease. At most one check is
+   * queued at a time.
    */
   void examine(Resource resource) {
     if (!context.waits().stopped() && resource.wantsLook()) {
@@ -51,7 +51,8 @@ record RequestCommand(EngineContext context, Stopper stopper) {
       return;
     }
     resource.lookBegins();
-    // Only an exclusive holder can be asked: a lease held shared looks free to those who ask.
+    // Only an exclusive holder can be asked, because a shared lease looks free to the requesting
+    // host.
     Optional<Resource.InUse> lease;
     Optional<RequestRecord> request;
     try {

@@ -21,31 +21,31 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One resource that this engine holds, is acquiring or is giving up, and the only owner of the
- * state of its lease. It stays in the table until no write of ours to its lease can land any more.
+ * state of its lease. It stays in the table until no write of this engine can reach its lease.
  *
  * <pre>
  * from        what happens                                             to
- *             nobody on this host has it, and somebody wants it        ACQUIRING
- * ACQUIRING   {@link #granted}: it is on the disk, its holder lives        HELD
+ *             a process requests a lease that this host lacks          ACQUIRING
+ * ACQUIRING   {@link #granted}: acquired on disk, the holder lives         HELD
  * ACQUIRING   {@link #resumed}: the previous process had the lease         HELD or ORPHAN
- * ACQUIRING   {@link #abandon}: it cannot be had                           RELEASING
+ * ACQUIRING   {@link #abandon}: the acquisition failed                     RELEASING
  * ACQUIRING   {@link #leave}: another lease of the command was refused     RELEASING
  * HELD        {@link #beginConversion}                                     CONVERTING
- * CONVERTING  {@link #endConversion}, whatever came of it                  HELD
- * HELD        {@link #leave}: the last holder gave it up                   RELEASING
+ * CONVERTING  {@link #endConversion}, whatever its result                  HELD
+ * HELD        {@link #leave}: the last holder released it                  RELEASING
  * HELD        {@link #leave}: the last holder ended, it is persistent      ORPHAN
  * ORPHAN      {@link #adopt}                                               HELD
- * HELD        {@link #unadopt}: the adoption came to nothing               ORPHAN
+ * HELD        {@link #unadopt}: the adoption failed                        ORPHAN
  * ORPHAN      {@link #releaseOrphan}                                       RELEASING
- * RELEASING   nothing of ours can land any more                        forgotten
+ * RELEASING   no write of this engine is in flight any more            forgotten
  * </pre>
  *
- * <p>Any other transition throws {@link IllegalStateException} and changes nothing. Holders come
- * ({@link #join}) only while it is ACQUIRING or HELD; RELEASING and ORPHAN have none. Beside the
- * state there is what a failed conversion has left ({@link #conversionFailed}): until that is
- * settled, nobody can join the lease or convert it.
+ * <p>Any other transition throws {@link IllegalStateException} and changes nothing. Holders are
+ * added ({@link #join}) only in the states ACQUIRING and HELD; RELEASING and ORPHAN have no
+ * holders. A failed conversion is recorded apart from the state ({@link #conversionFailed}): until
+ * it is resolved, no holder can join the lease or convert it.
  *
- * <p>Thread-safe: changed with the lock of the table only. The {@link #open} lease is used only by
+ * <p>Thread-safe: changed only under the lock of the table. The {@link #open} lease is used only by
  * the task that has called {@link #takeDisk}, or by the command that is acquiring the lease.
  */
 final class Resource {
@@ -126,7 +126,9 @@ final class Resource {
     return where;
   }
 
-  /** The first disk, the only one with request record, notes and lock value block. */
+  /**
+   * The first disk, which alone has the request record, the holder notes and the lock value block.
+   */
   DiskLocation firstDisk() {
     return where.disks().getFirst();
   }
@@ -135,7 +137,7 @@ final class Resource {
     return member;
   }
 
-  /** The disk that the lease protects, if it is for one. */
+  /** The path of the disk that the lease protects; empty if the lease is not for a disk. */
   Optional<String> diskPath() {
     return diskPath;
   }
@@ -341,7 +343,7 @@ final class Resource {
     }
   }
 
-  // ---- its acquisition ----
+  // ---- acquisition ----
 
   /** Closes the lease's disks, so that they can be opened again. */
   void closeDisks() {
@@ -418,7 +420,7 @@ final class Resource {
     }
   }
 
-  // ---- its conversion (docs/spec/algorithms.md 3.8) ----
+  // ---- conversion (docs/spec/algorithms.md 3.8) ----
 
   /**
    * Begins a conversion.
@@ -435,7 +437,8 @@ final class Resource {
       if (state != ResourceState.HELD || conversionFault != ConversionFault.NONE) {
         throw ErrorCode.EAGAIN.fault(name + ": another conversion is under way");
       }
-      // Unlike sanlock, which forgets the sharers on its own host (section 8, item 4).
+      // Unlike sanlock, which forgets the sharers on its own host (docs/spec/algorithms.md 8, item
+      // 4).
       if (wanted == HoldMode.EXCLUSIVE && tokens.size() > 1) {
         throw ErrorCode.EAGAIN.fault(name + " is shared by others on this host");
       }
@@ -506,7 +509,7 @@ final class Resource {
     }
   }
 
-  // ---- its release ----
+  // ---- release ----
 
   /** The lease that is to be released on the disk; empty if none is held there. */
   Optional<OpenLease> toRelease() {
@@ -574,7 +577,8 @@ final class Resource {
   // ---- checks for requests (docs/spec/algorithms.md 3.9) ----
 
   /**
-   * Queues a check for requests. Returns false if one is queued already, which will see the same.
+   * Queues a check for requests. Returns false if a check is already queued, which will find the
+   * same requests.
    */
   boolean wantsLook() {
     synchronized (lock) {
@@ -591,7 +595,7 @@ final class Resource {
     }
   }
 
-  // ---- its lock value block (docs/spec/algorithms.md 5.7) ----
+  // ---- the lock value block (docs/spec/algorithms.md 5.7) ----
 
   /** Stores the lock value block that was read with the lease. */
   void lvbRead(byte[] value) {
@@ -648,7 +652,7 @@ final class Resource {
     return ErrorCode.ENOENT.fault("resource " + id + " is not held here");
   }
 
-  // ---- work on its disks ----
+  // ---- exclusive use of the disks ----
 
   /**
    * Takes exclusive use of this lease's disks, waiting until no other task works on them: a lease

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.resource;
 
-/** Which of its lists a resource is on (docs/spec/algorithms.md 3.7, docs/spec/wire.md 4.21). */
+/**
+ * The state of a resource, which corresponds to sanlock's lists (docs/spec/algorithms.md 3.7,
+ * docs/spec/wire.md 4.21).
+ */
 public enum ResourceState {
   /** The lease is being acquired (the list "add"). */
   ACQUIRING,

@@ -31,9 +31,10 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * The resources known here, one for each pair of names, the slots of the holders
- * (docs/spec/algorithms.md 3.7), and what is remembered of leases that were released. Thread-safe
- * by the lock that it shares with the holders and the resources; does no I/O and calls no port.
+ * The table of the resources that this engine knows, by lockspace and resource name. It also has
+ * the slots of the holders (docs/spec/algorithms.md 3.7), and the hints for leases that were
+ * released. Thread-safe by the lock that it shares with the holders and the resources; does no I/O
+ * and calls no port.
  */
 final class ResourceTable {
   private static final int MOST_HINTS = 1024;
@@ -53,7 +54,10 @@ final class ResourceTable {
     private final BitSet taken = new BitSet();
   }
 
-  /** An empty table. Its lock guards the holders too: both can be seen at one moment. */
+  /**
+   * Creates an empty table. Its lock guards the holders too, so that a snapshot of both is
+   * consistent.
+   */
   ResourceTable(Processes processes, Tasks tasks) {
     this.holders = new HolderTable(this, processes);
     this.diskGiven = tasks.newSignal();
@@ -63,7 +67,10 @@ final class ResourceTable {
     return holders;
   }
 
-  /** The table's decision on one resource of an acquire command, before any I/O (3.7). */
+  /**
+   * The table's decision on one resource of an acquire command, before any I/O
+   * (docs/spec/algorithms.md 3.7).
+   */
   sealed interface LocalDecision {
 
     /** The request is allowed as far as this host is concerned. */
@@ -243,7 +250,8 @@ final class ResourceTable {
    */
   private void occupy(Token token, int wanted) {
     Slots own = slots.computeIfAbsent(token.holder, _ -> new Slots());
-    token.slot = own.taken.get(wanted) ? own.taken.nextClearBit(0) : wanted; // wire.md 4.4
+    // the lowest free slot, as in docs/spec/wire.md 4.4
+    token.slot = own.taken.get(wanted) ? own.taken.nextClearBit(0) : wanted;
     own.taken.set(token.slot);
     own.tokens.put(token.slot, token);
   }
@@ -318,7 +326,7 @@ final class ResourceTable {
     return tokensOf(holder).stream().map(Token::view).toList();
   }
 
-  /** Everybody who was granted a lease in a lockspace. */
+  /** The holders that were granted a lease in a lockspace. */
   synchronized Set<HolderId> holdersIn(MemberLockspace lockspace) {
     Set<HolderId> found = new TreeSet<>();
     for (Resource resource : in(lockspace)) {
@@ -354,7 +362,10 @@ final class ResourceTable {
     return taken;
   }
 
-  /** Forgets a resource that is RELEASING: nothing of ours can land on its lease any more. */
+  /**
+   * Forgets a RELEASING resource. Call this only when no write of ours can land on its lease any
+   * more.
+   */
   synchronized void forget(Resource resource) {
     if (resource.state() != ResourceState.RELEASING) {
       throw new IllegalStateException(
@@ -371,7 +382,7 @@ final class ResourceTable {
 
   /** Ends the reservation that {@link #reserve} made. */
   synchronized void reserveNoMore(Collection<ResourceId> ids) {
-    ids.forEach(reserved::remove); // removeAll would search the list for each
+    ids.forEach(reserved::remove); // removeAll would search the list once for each entry
   }
 
   /**
@@ -390,8 +401,9 @@ final class ResourceTable {
 
   /**
    * Remembers what makes the next acquisition of a released lease cheaper
-   * (docs/internals/design.md, "Cheap leases"). A hint is valid only until we next try to acquire
-   * the lease, by whatever path, so hints are kept by name. The longest unused is forgotten first.
+   * (docs/internals/design.md, "Later acquisitions read less"). A hint is valid only until we next
+   * try to acquire the lease, by whatever path, so hints are kept by name. The longest unused is
+   * forgotten first.
    */
   synchronized void remember(ResourceId id, AcquireHint hint) {
     hints.remove(id);

@@ -25,11 +25,12 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
- * Resumes the holders of the previous process and their leases (docs/internals/design.md, "Going on
- * after a crash"). The journal says what may be held, and the disk says what is. A lease whose
- * records still name this member stays with each holder that had it or had asked for it, until that
- * holder ends or releases it. Only leases that were being released are released. Until all that is
- * known, a lockspace counts as used, and its journalled leases are granted to nobody else.
+ * Resumes the holders of the previous daemon process and their leases (docs/internals/design.md,
+ * "Recovery after a crash"). The journal says what may be held, and the disk says what is. A lease
+ * whose records still name this member stays with each holder that had it or had asked for it,
+ * until that holder ends or releases it. Only leases that were being released are released. Until
+ * all that is known, a lockspace counts as used, and its journalled leases are granted to no other
+ * holder.
  */
 record ResumeCommand(
     EngineContext context,
@@ -174,7 +175,7 @@ record ResumeCommand(
       context.table().reserveNoMore(ids(leases));
       context.tasks().runAll("resume " + name, jobs);
     } finally {
-      // After a fault the leases stay reserved, because nobody knows who has them.
+      // After a fault the leases stay reserved, because their holders are unknown.
       left.forEach(open::known);
       underWay.remove(name);
     }
@@ -245,7 +246,7 @@ record ResumeCommand(
 
   /**
    * Whether the lockspace's file is still there. If the lease directory is gone, a missing lease
-   * proves nothing, and nobody can take it.
+   * proves nothing, and no other host can take it.
    */
   private static boolean isNamed(MemberLockspace member) {
     try {
@@ -294,7 +295,7 @@ record ResumeCommand(
       return;
     }
     context.table().keep(resource);
-    notes.refresh(resource); // the previous process may have died before writing the note
+    notes.refresh(resource); // the previous process may have died before writing the holder note
     long owner = found.leader().ownerId();
     if (found.mode() == HoldMode.SHARED
         && !found.leader().isFree()

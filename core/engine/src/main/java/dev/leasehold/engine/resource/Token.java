@@ -21,7 +21,10 @@ final class Token {
   final Optional<KillPath> killPath;
   final Restrictions restrictions;
 
-  /** Whether the lease is to become an orphan for a moment, for a successor of the holder. */
+  /**
+   * Whether the lease is to become an orphan for a moment, so that the holder's successor can adopt
+   * it.
+   */
   boolean hasSuccessor;
 
   /** The holder's slot once the lease is granted. */

@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 
 /**
- * Keeps leases for as long as something that a former holder wrote may still reach the disk: only
- * then may another host have them. Thread-safe.
+ * Keeps leases held for as long as a write of a former holder may still reach the disk. Only
+ * afterwards may another host have them. Thread-safe.
  */
 record UnsettledLeases(EngineContext context) {
 

@@ -2,9 +2,9 @@
 
 /**
  * Resources and every command on them: acquire, release, convert, inquire, request, examine,
- * orphans, lock value blocks, first-lease creation, and who stands in the way
+ * orphans, lock value blocks, first-lease creation, and finding the holder of a refused lease
  * (docs/spec/algorithms.md 3.5 to 3.9, 5.3 to 5.7). The entry point is {@link
- * dev.leasehold.engine.Leases}; {@code HolderCommands} stands behind it.
+ * dev.leasehold.engine.Leases}; {@code HolderCommands} implements it.
  *
  * <h2>Why a lease that is granted has one owner</h2>
  *
@@ -12,8 +12,8 @@
  * brain (two writers on one disk), and each is decided in one place only:
  *
  * <ol>
- *   <li><b>Nobody on this host has it</b> ({@code ResourceTable.place}). The disk cannot tell: it
- *       knows owners by host, not by process.
+ *   <li><b>No holder on this host has it</b> ({@code ResourceTable.place}). The disk cannot tell:
+ *       it knows owners by host, not by process.
  *   <li><b>The former owner is gone</b> ({@code OwnerLiveness.judge}, in {@code
  *       dev.leasehold.lease}): it released the lease, or its host has not renewed for so long that
  *       its watchdog has reset it.

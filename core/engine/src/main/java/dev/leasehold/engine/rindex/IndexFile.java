@@ -22,10 +22,10 @@ import java.lang.foreign.ValueLayout;
 import java.time.Duration;
 
 /**
- * An open index, and what the operations read and write there (docs/spec/ondisk.md 7.4). Offsets
- * count from the start of the device.
+ * An open resource index, with the reads and writes of each operation on it (docs/spec/ondisk.md
+ * 7.4). Offsets count from the start of the device.
  *
- * @param formatTimeout for the write of a whole area
+ * @param formatTimeout the deadline for the write of a whole area
  */
 record IndexFile(
     BlockStore store,
@@ -42,7 +42,8 @@ record IndexFile(
     if (lockspace.length() == Name.SIZE) {
       throw ErrorCode.EINVAL.fault("the lockspace of an index has a name of at most 47 bytes");
     }
-    // A count above the limit is cut to the limit, and so is one that is negative as a signed int.
+    // A count above the limit is reduced to the limit, and so is a count that is negative as a
+    // signed int.
     int wanted = maxResources < 0 ? Integer.MAX_VALUE : maxResources;
     // Check two areas: the index's private lease follows the index.
     check.check(store, place.offset(), 2L * geometry.alignSize());

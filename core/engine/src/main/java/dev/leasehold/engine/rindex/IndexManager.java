@@ -46,7 +46,7 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class IndexManager implements ResourceIndexes, DeviceLeases {
   private static final Duration LONG = Duration.ofHours(1);
 
-  /** The longest pause between two tries for the guard of a lease device. */
+  /** The longest pause between two tries to acquire the guard lease of a lease device. */
   private static final int LONGEST_PAUSE_MILLIS = 200;
 
   private final EnginePorts ports;
@@ -272,9 +272,9 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
     }
 
     /**
-     * Opens the index and takes its private lease, in the area behind it, without waiting for an
-     * owner that may be dead. That lease belongs to no holder: nobody is killed for it if the
-     * lockspace fails, the operation just ends with its next write.
+     * Opens the index and takes its private lease, which lies in the next area, without waiting for
+     * an owner that may be dead. That lease belongs to no holder: if the lockspace fails, no
+     * process is killed for it, and the operation just ends with its next write.
      *
      * @throws LeaseException the faults of an acquisition; ENOSPC if our host lease has run out
      */
@@ -310,7 +310,7 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
     public void close() {
       try {
         if (guard.isPresent()) {
-          // A sector of the index that lands late would undo the entries of others.
+          // A write to the index that landed late would undo the entries of other hosts.
           mustNotBeLate = unsettled();
           pending = Optional.of(guard.get().release(ReleaseTerms.PLAIN));
           pending.ifPresent(PendingRelease::attempt);
@@ -326,7 +326,8 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
     }
 
     /**
-     * Retries the release and waits until no write of this operation can land any more (3.5, 3.6).
+     * Retries the release and waits until no write of this operation can land any more
+     * (docs/spec/algorithms.md 3.5, 3.6).
      */
     private void settle() {
       Duration pause = ioTimeout();

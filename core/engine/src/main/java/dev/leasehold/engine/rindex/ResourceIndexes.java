@@ -11,10 +11,10 @@ import dev.leasehold.ondisk.Name;
  * Thread-safe; in one lockspace one operation runs at a time, a second one is refused.
  *
  * <p>Besides its own errors, every method may throw these: the errno of a path that cannot be
- * opened; EBUSY (-16) another index operation runs in that lockspace; RINDEX_MAGIC … RINDEX_OFFSET
- * (-274 … -277) the index on the disk is not as expected; I/O codes. Unless an operation says
- * otherwise or {@code alone} is set, the lockspace must be joined: ENOENT (-2) if it is not, ENOSPC
- * (-28) if it is failing.
+ * opened; EBUSY (-16) if another index operation runs in that lockspace; RINDEX_MAGIC …
+ * RINDEX_OFFSET (-274 … -277) if the index on the disk is not as expected; an I/O error. Unless an
+ * operation says otherwise or {@code alone} is set, the lockspace must be joined: ENOENT (-2) if it
+ * is not, ENOSPC (-28) if it is failing.
  */
 public interface ResourceIndexes {
 
@@ -22,8 +22,8 @@ public interface ResourceIndexes {
    * Writes an empty index and its private lease over whatever is there. Needs no lockspace.
    *
    * @param maxResources 0 for the default, at most what the geometry allows
-   * @param check must agree; what it throws is thrown
-   * @throws LeaseException EINVAL (-22) the lockspace's name has 48 bytes
+   * @param check may refuse the overwriting by throwing
+   * @throws LeaseException EINVAL (-22) if the lockspace's name has 48 bytes
    */
   void format(IndexPlace place, Geometry geometry, int maxResources, AreaCheck check)
       throws LeaseException;
@@ -34,8 +34,8 @@ public interface ResourceIndexes {
    *
    * @param numHosts room for host ids, unsigned; 0 for all that fit
    * @return the offset of the new lease
-   * @throws LeaseException ENOENT the index is full; ACQUIRE_IDLIVE (-243) and the like: another
-   *     host works on the index
+   * @throws LeaseException ENOENT if the index is full; ACQUIRE_IDLIVE (-243) or a similar refusal
+   *     if another host is working on the index
    */
   long create(IndexPlace place, Name resource, long numHosts, AreaCheck check)
       throws LeaseException;
@@ -43,7 +43,7 @@ public interface ResourceIndexes {
   /**
    * Frees the first entry of that name and marks its lease as cleared.
    *
-   * @throws LeaseException ENOENT no such entry; else as {@link #create}
+   * @throws LeaseException ENOENT if there is no such entry; otherwise as {@link #create}
    */
   void delete(IndexPlace place, Name resource, AreaCheck check) throws LeaseException;
 

@@ -11,9 +11,10 @@ public interface DeviceLeases {
 
   /**
    * Creates a lease of this name on the device unless it exists; the caller then acquires it like
-   * any other. Waits while others create or remove leases there, even if a host died doing so.
+   * any other. Waits while other hosts create or remove leases there, even if a host died doing so.
    *
-   * @throws LeaseException ENOTDIR it is no lease device; ENOSPC it is full; AIO_TIMEOUT; I/O
+   * @throws LeaseException ENOTDIR if the device is not a lease device; ENOSPC if it is full;
+   *     AIO_TIMEOUT or another I/O error
    */
   void add(String device, Name lease, MemberLockspace member, Pause wait) throws LeaseException;
 }

@@ -5,8 +5,8 @@ import java.util.List;
 
 /**
  * The operations on holders that the recovery of a lockspace needs. No call blocks or does I/O;
- * signals are sent and releases are started in the background. Called by the check task of the
- * lockspace, or by the calls named; never with a lock held.
+ * signals are sent and releases are started in the background. The methods are called mainly by the
+ * lockspace's monitor task, and never with a lock held.
  */
 public interface HolderSupervision {
 
@@ -20,8 +20,8 @@ public interface HolderSupervision {
 
   /**
    * Whether a write to a lease of the lockspace has missed its deadline and may still land. Then
-   * our host lease is left as it is, and others wait until it is provably dead: a write that lands
-   * later must not meet a host that trusts the free record.
+   * our host lease is left as it is, and other hosts wait until it is provably dead: a write that
+   * lands later must not meet a host that trusts the free record.
    */
   boolean writesInFlight(MemberLockspace lockspace);
 
@@ -34,9 +34,10 @@ public interface HolderSupervision {
   boolean namesUsed(MemberLockspace lockspace);
 
   /**
-   * One step of killing, called every 200 ms: for each living holder with a lease in the lockspace,
-   * at most once a second and 100 times (4.6). Tells listeners what it does, and tells them once
-   * about each holder that is stuck.
+   * Runs one step of stopping the live holders that have a lease in the lockspace. It is called
+   * every 200 ms, and signals each holder at most once a second and 100 times
+   * (docs/spec/algorithms.md 4.6). It tells the listeners what it does, and tells them once about
+   * each holder that is stuck.
    */
   void killStep(MemberLockspace lockspace, KillPhase phase);
 
@@ -50,12 +51,12 @@ public interface HolderSupervision {
   List<LateWriter> lateWriters(MemberLockspace lockspace);
 
   /**
-   * The lockspace has become dead ({@link MemberLockspace#dead()} is true already): acquires in it
-   * that wait are called off, and from now on releases in it skip the disk.
+   * Called when the lockspace has become dead ({@link MemberLockspace#dead()} is already true).
+   * Cancels the waiting acquisitions in it. From now on its releases skip the disk.
    */
   void lockspaceDead(MemberLockspace lockspace);
 
-  /** The lockspace was left: orphans and remembered resources of it are forgotten. */
+  /** Called when the lockspace was left. Forgets its orphans and its remembered resources. */
   void lockspaceGone(MemberLockspace lockspace);
 
   /**

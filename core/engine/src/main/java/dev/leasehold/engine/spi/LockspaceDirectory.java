@@ -14,7 +14,8 @@ public interface LockspaceDirectory {
   /**
    * The lockspace of that name, ready to grant leases.
    *
-   * @throws LeaseException ENOSPC (-28): not joined, failing, or our host lease has run out
+   * @throws LeaseException ENOSPC (-28) if it is not joined or is failing, or if our host lease has
+   *     run out
    */
   MemberLockspace usable(Name name) throws LeaseException;
 }

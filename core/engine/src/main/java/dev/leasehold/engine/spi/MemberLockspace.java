@@ -13,7 +13,7 @@ import dev.leasehold.ondisk.Name;
 
 /**
  * A lockspace that this host has joined, as the code that holds leases in it sees it. One object
- * per join: after a removal and a new join there is another one, and the old one stays dead.
+ * per join: after a removal and a new join there is a new object, and the old object stays dead.
  * Thread-safe; nothing here does I/O except {@link HostViews#readDelta} and {@link #lookAtName}.
  */
 public interface MemberLockspace extends ValidityCheck, HostViews {
@@ -36,7 +36,7 @@ public interface MemberLockspace extends ValidityCheck, HostViews {
     return environment().member();
   }
 
-  /** Times derived from its io timeout. */
+  /** The times that are derived from the lockspace's io timeout. */
   default Timing timing() {
     return environment().timing();
   }
@@ -87,14 +87,14 @@ public interface MemberLockspace extends ValidityCheck, HostViews {
   void lookAtName() throws LeaseException;
 
   /**
-   * Whether the lockspace is failing, being removed, or gone. Releases then skip the disk (3.5,
-   * 4.3).
+   * Whether the lockspace is failing, being removed, or gone. Releases then skip the disk
+   * (docs/spec/algorithms.md 3.5, 4.3).
    */
   boolean dead();
 
   /**
    * Sets the notification bit of a host for a while: it goes out with the next renewals, and makes
-   * that host read the request records of the leases it holds (3.9, 4.5).
+   * that host read the request records of the leases it holds (docs/spec/algorithms.md 3.9, 4.5).
    */
   void notifyHost(long hostId);
 }

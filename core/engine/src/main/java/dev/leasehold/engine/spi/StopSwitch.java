@@ -8,7 +8,7 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
 /**
- * A {@link Pause} over {@link Tasks}: waits that can be called off once and for all. Thread-safe.
+ * A {@link Pause} over {@link Tasks}, whose waits can be cancelled once and for all. Thread-safe.
  */
 public final class StopSwitch implements Pause {
 
@@ -17,13 +17,13 @@ public final class StopSwitch implements Pause {
   private final BooleanSupplier over;
   private volatile boolean off;
 
-  /** A switch that has not been called off. */
+  /** Creates a switch whose waits are not cancelled. */
   public StopSwitch(Clock clock, Tasks tasks) {
     this(clock, tasks.newSignal(), () -> false);
   }
 
   /**
-   * Creates a switch that also counts as called off while {@code over} is true.
+   * Creates a switch that also counts as cancelled while {@code over} is true.
    *
    * @param signal raised by whoever makes {@code over} true
    */
@@ -33,7 +33,7 @@ public final class StopSwitch implements Pause {
     this.over = over;
   }
 
-  /** Calls off every wait, now and later. Idempotent. */
+  /** Cancels every wait, now and later. Idempotent. */
   public void callOff() {
     off = true;
     signal.raise();

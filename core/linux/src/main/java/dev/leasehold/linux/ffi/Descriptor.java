@@ -7,7 +7,7 @@ import java.util.function.IntUnaryOperator;
 /**
  * A file descriptor with an owner and users: it is closed when the owner has given it up and no
  * call uses it any more. So a number is never closed, and given to another file by the kernel,
- * while a call still means the old one. Thread-safe.
+ * while a call still refers to the old file. Thread-safe.
  */
 public final class Descriptor {
 

@@ -170,7 +170,10 @@ public final class FileSystemCalls {
     return callInt("flock", fd, LOCK_EX | LOCK_NB);
   }
 
-  /** Like {@link #tryLock}, but shared: fails only if somebody holds the lock exclusively. */
+  /**
+   * Like {@link #tryLock}, but shared: fails only if another open file description holds the lock
+   * exclusively.
+   */
   public static int tryLockShared(int fd) {
     return callInt("flock", fd, LOCK_SH | LOCK_NB);
   }

@@ -23,7 +23,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * pointers and integers travel in the same registers on x86_64 and aarch64, a callee looks at the
  * lower half of one where it expects an int, and at none that it does not expect. The reason is
  * that the JVM needs some milliseconds to prepare each new shape, which a short command cannot
- * afford (docs/decisions/0021). The callers restore the types.
+ * afford (docs/decisions/0021-native-calls-live-in-linux.md). The callers restore the types.
  *
  * <p>Each function is linked when it is first called. Thread-safe. Errors come as the kernel has
  * them: the negative errno.

@@ -37,13 +37,14 @@ public final class ScsiCalls {
   /**
    * COMPARE AND WRITE.
    *
-   * @param pair what the blocks must have, followed by what they get; native memory that stays as
-   *     it is until the call returns
-   * @param block first block, of the whole disk
-   * @param blocks how many
-   * @param seconds after which the kernel gives the command up
+   * @param pair the expected content of the blocks, followed by their new content; native memory
+   *     that must not change until the call returns
+   * @param block the first block, counted from the start of the whole disk
+   * @param blocks the number of blocks
+   * @param seconds the timeout after which the kernel aborts the command
    * @return 0, or the negative errno: EILSEQ if the blocks have other content; EOPNOTSUPP if the
-   *     device does not know the command; EINTR if it has not begun it, and is to be asked again
+   *     device does not know the command; EINTR if the device has not begun the command, so that
+   *     the caller should retry
    */
   public static int compareAndWrite(
       int fd, MemorySegment pair, long block, int blocks, int seconds) {

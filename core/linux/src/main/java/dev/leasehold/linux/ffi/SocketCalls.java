@@ -111,8 +111,8 @@ public final class SocketCalls {
   }
 
   /**
-   * setsockopt(2) SO_PASSRIGHTS, Linux 6.16: nobody can send descriptors to this socket, or to the
-   * connections that are made to it from now on. ENOPROTOOPT on an older kernel.
+   * setsockopt(2) SO_PASSRIGHTS, Linux 6.16: no process can send descriptors to this socket, or to
+   * the connections that are made to it from now on. ENOPROTOOPT on an older kernel.
    */
   public static int refuseDescriptors(int socket) {
     return callInt("setsockopt", socket, SOL_SOCKET, SO_PASSRIGHTS, new int[] {0}, Integer.BYTES);
@@ -128,7 +128,7 @@ public final class SocketCalls {
     return callInt("listen", socket, backlog);
   }
 
-  /** accept4(2): a descriptor, closed on exec; EAGAIN if nobody waits. */
+  /** accept4(2): a descriptor, closed on exec; EAGAIN if no connection is waiting. */
   public static int accept(int socket) {
     return callInt("accept4", socket, 0, 0, NON_BLOCKING | CLOSE_ON_EXEC);
   }

@@ -99,7 +99,8 @@ public final class SpawnCalls {
 
   /**
    * Turns this process into a program, which is searched for as a shell does it. No signal is
-   * blocked in it, and it has none of the descriptors that are open now but a copy of one.
+   * blocked in it, and of the descriptors that are open now it inherits only a copy of {@code
+   * kept}.
    *
    * @param argv the program, and its arguments
    * @param environment lines {@code NAME=value}

@@ -5,7 +5,8 @@
  *
  * <p>There is one method per system call, and no policy. A result is what the kernel says, zero or
  * positive for success and the negative errno for failure, so that no caller has to read {@code
- * errno}. Used by {@code dev.leasehold.linux} and its sub-packages only (docs/decisions/0021).
+ * errno}. Used by {@code dev.leasehold.linux} and its sub-packages only
+ * (docs/decisions/0021-native-calls-live-in-linux.md).
  */
 @NullMarked
 package dev.leasehold.linux.ffi;

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class BlockPool {
 
-  /** Longest block, the largest lease area (algorithms.md 0.2). */
+  /** Longest block, the largest lease area (docs/spec/algorithms.md 0.2). */
   static final int MAX_LENGTH = 8 << 20;
 
   /** The length of every block is a multiple of this many bytes. */

@@ -9,16 +9,17 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Threads for calls that may hang. A job gets a thread at once: the one that became idle last, else
- * a new one; so no job ever waits for another. The callers limit the number of threads. Threads end
- * after some seconds without work, and never keep the program from ending. Thread-safe.
+ * Threads for calls that may hang. A job gets a thread at once: the thread that became idle last,
+ * or else a new thread. So no job ever waits for another job. The callers limit the number of
+ * threads. Threads end after some seconds without work, and never keep the program from ending.
+ * Thread-safe.
  */
 class IoThreads {
 
   /** How long a thread stays without work. */
   static final Duration KEEP_ALIVE = Duration.ofSeconds(5);
 
-  /** Native calls need little; the JVM rounds up to its minimum. */
+  /** Native calls need only a small stack. The JVM rounds this size up to its minimum. */
   private static final long STACK_BYTES = 256 * 1024;
 
   private final Duration keepAlive;

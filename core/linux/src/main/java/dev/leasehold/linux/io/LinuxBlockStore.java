@@ -28,9 +28,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * A file or block device open for direct, synchronous transfers. Thread-safe.
  *
- * <p>At most {@link #SLOTS} transfers are in flight at once. One that finds no slot within its
- * timeout is {@code Failed} with EAGAIN: it was never issued, so nothing of it can land later, as
- * {@code Unknown} would say.
+ * <p>At most {@link #SLOTS} transfers are in flight at once. A transfer that finds no slot within
+ * its timeout is {@code Failed} with EAGAIN: it was never issued, so nothing of it can land later,
+ * as {@code Unknown} would say.
  */
 final class LinuxBlockStore implements BlockStore {
 
@@ -233,7 +233,7 @@ final class LinuxBlockStore implements BlockStore {
   private enum Direction {
     READ("read"),
     WRITE("write"),
-    /** The block has the expected content, and then the new one. */
+    /** Writes the new content only if the block has the expected content. */
     COMPARE_AND_WRITE("compare and write");
 
     private final String verb;
@@ -255,7 +255,7 @@ final class LinuxBlockStore implements BlockStore {
     private final long offset;
     private final Queue<Thread> waiters = new ConcurrentLinkedQueue<>();
 
-    /** Written before {@link #done}, read after. */
+    /** Written before {@link #done} is set, and read only after {@link #done} is true. */
     private Outcome outcome = Outcome.Done.DONE;
 
     private volatile boolean done;
@@ -385,8 +385,8 @@ final class LinuxBlockStore implements BlockStore {
   /**
    * A series of transfers on this store, made by one thread of {@link IoThreads} together with what
    * is decided between them, while its issuer waits: control passes between the two threads once,
-   * not at every transfer (docs/decisions/0064). It owns a slot of the store and a use of the
-   * descriptor until its last transfer has returned, however late.
+   * not at every transfer (docs/decisions/0064-a-series-of-transfers.md). It owns a slot of the
+   * store and a use of the descriptor until its last transfer has returned, however late.
    *
    * <p>The issuer watches the deadline of the transfer that is under way. When it passes, either
    * the issuer breaks the series off or the thread continues, never both: {@link #state} decides.
@@ -397,7 +397,7 @@ final class LinuxBlockStore implements BlockStore {
     private final Optional<FileRights> rights = FileRights.current();
     private final AtomicReference<State> state = new AtomicReference<>(Idle.WORKING);
 
-    /** Written before {@link #done}, read after. */
+    /** Written before {@link #done} is set, and read only after {@link #done} is true. */
     private @Nullable T result;
 
     private @Nullable Throwable failure;

@@ -10,7 +10,7 @@ import java.util.concurrent.ConcurrentHashMap;
 /**
  * Lets several hosts keep a lease file open across a restart of the NFS server. Thread-safe.
  *
- * <p>After a restart each host opens its files again. The Linux server gives the first one a write
+ * <p>After a restart each host opens its files again. The Linux server gives the first host a write
  * delegation, although the client asked for none when it opened the file for direct I/O. The other
  * hosts then wait until the first has given the delegation back, which the server allows only when
  * its grace period is over: for 90 s none of them reads or writes anything on that server, and all

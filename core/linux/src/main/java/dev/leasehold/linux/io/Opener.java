@@ -97,7 +97,7 @@ final class Opener {
   }
 
   /**
-   * Opens a file as root, following only symbolic links that root owns. Otherwise anybody who can
+   * Opens a file as root, following only symbolic links that root owns. Otherwise any user who can
    * write to a lease directory could lead root to any file, or to the lease of another disk.
    *
    * @param opener opens a name and returns the descriptor or a negative errno, ELOOP for a link

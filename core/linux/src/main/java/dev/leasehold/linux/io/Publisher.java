@@ -20,7 +20,8 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Makes one file under a temporary name and gives it its own name when it is complete
- * (docs/internals/design.md, "Lease files without races"). Every method may hang.
+ * (docs/internals/design.md, "Lease files are created and removed without races"). Every method may
+ * hang.
  *
  * @param abandoned whether the caller has gone: then the file does not get its name any more
  */

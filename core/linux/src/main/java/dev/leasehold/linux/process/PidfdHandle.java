@@ -36,7 +36,7 @@ final class PidfdHandle implements Handle {
   }
 
   /**
-   * A handle for a process that exited while nobody watched it.
+   * A handle for a process that exited while no daemon was watching it.
    *
    * @param writer tracks the writes of that process that may still land
    */

@@ -7,9 +7,9 @@ import java.nio.channels.ClosedChannelException;
 import java.util.function.Consumer;
 
 /**
- * Accepts the connections of one listener until that is closed. A lack of descriptors or memory, or
- * a fault with one connection, does not end the loop: it pauses, and serves the waiting clients
- * later.
+ * Accepts the connections of one listener until the listener is closed. A lack of descriptors or
+ * memory, or a fault with one connection, does not end the loop: it pauses, and serves the waiting
+ * clients later.
  *
  * @param listener where clients come from
  * @param admit serves or refuses a connection; must be quick, because the next connection waits

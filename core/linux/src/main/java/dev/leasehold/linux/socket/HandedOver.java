@@ -32,7 +32,7 @@ public record HandedOver(List<Descriptor> left) {
    *
    * @param variables the environment of this process
    * @param pid of this process
-   * @throws IOException the variables make no sense, or a descriptor is not open
+   * @throws IOException if the variables are invalid, or a descriptor is not open
    */
   public static HandedOver of(Map<String, String> variables, long pid) throws IOException {
     if (!variables.getOrDefault("LISTEN_PID", "").equals(Long.toString(pid))) {

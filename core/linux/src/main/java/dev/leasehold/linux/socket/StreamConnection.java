@@ -24,16 +24,17 @@ import java.util.function.IntUnaryOperator;
 
 /**
  * One end of a connected stream. One thread may read while another one writes; otherwise the caller
- * must keep calls from overlapping. {@link #close} may be called by anybody at any time and ends
+ * must keep calls from overlapping. {@link #close} may be called by any thread at any time and ends
  * every wait.
  *
  * <p>Before Linux 6.16 the other end can send descriptors along, which the kernel closes on the
  * thread that reads or closes this end. That takes as long as the sender likes (SO_LINGER): an
- * untrusted client must not be served on a virtual thread, whose carrier all others need.
+ * untrusted client must not be served on a virtual thread, whose carrier thread all other virtual
+ * threads need.
  *
- * <p>Time limits are of CLOCK_MONOTONIC: they bound how long somebody is waited for, they never
- * decide about a lease. Every method throws {@link java.nio.channels.ClosedChannelException} when
- * this end is closed.
+ * <p>Time limits use CLOCK_MONOTONIC: they only limit the wait for the other end, and never decide
+ * about a lease. Every method throws {@link java.nio.channels.ClosedChannelException} when this end
+ * is closed.
  */
 public class StreamConnection implements AutoCloseable {
 
@@ -118,7 +119,7 @@ public class StreamConnection implements AutoCloseable {
     }
   }
 
-  /** Wakes all waiters. One whose own condition does not hold waits again. */
+  /** Wakes all waiters. A waiter whose own condition does not hold waits again. */
   private void changed() {
     synchronized (this) {
       wanted = 0;

@@ -10,8 +10,8 @@ public interface StreamListener extends AutoCloseable {
    * Waits for the next connection.
    *
    * @throws java.nio.channels.ClosedChannelException when closed
-   * @throws IOException if one could not be accepted, e.g. for lack of descriptors; it may be tried
-   *     again later
+   * @throws IOException if a connection could not be accepted, e.g. for lack of descriptors; it may
+   *     be tried again later
    */
   StreamConnection accept() throws IOException;
 

@@ -74,7 +74,7 @@ public final class UnixSockets implements AutoCloseable {
   }
 
   private StreamListener listener(int descriptor) {
-    // The class comment of StreamConnection says why.
+    // Refuse descriptors that clients send along. The class comment of StreamConnection says why.
     int _ = SocketCalls.refuseDescriptors(descriptor);
     return new Listener(connection(descriptor), all);
   }
@@ -104,8 +104,9 @@ public final class UnixSockets implements AutoCloseable {
     }
 
     /**
-     * A connection that was made before the listener refused descriptors still takes them, such as
-     * the one for which systemd has started this process. Makes it refuse them, too.
+     * Makes a connection refuse descriptors that its client sends along. A connection that was made
+     * before the listener refused descriptors still accepts them; an example is the connection for
+     * which systemd has started this process.
      *
      * @return false if descriptors have arrived already, so that the connection must not be read
      */

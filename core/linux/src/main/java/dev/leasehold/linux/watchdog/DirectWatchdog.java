@@ -13,10 +13,10 @@ import java.util.function.Consumer;
 /**
  * The watchdog device without wdmd, by wdmd's own rules (docs/spec/algorithms.md 6.2), so that the
  * same inequality holds: no ping at or after the expiry of any test, so the host is reset before
- * {@code renewal + 8 N + W}.
+ * {@code renewal + 8 N + W}, where N is the I/O timeout and W the watchdog's fire timeout.
  *
  * <p>The device is opened with the first lockspace and stopped cleanly when the last test was
- * cleared. One that cannot be stopped (nowayout) is still pinged instead, for as long as this
+ * cleared. A device that cannot be stopped (nowayout) is still pinged instead, for as long as this
  * process lives. If this process ends otherwise, the kernel leaves the timer running. The kernel
  * knows nothing of the tests, so the next process that opens the device restarts the timer.
  * Thread-safe.
@@ -37,13 +37,17 @@ public final class DirectWatchdog implements Watchdog {
   private boolean failing;
   private boolean running;
 
-  /** Whether the previous process left the timer running, and nobody has taken it over yet. */
+  /**
+   * Whether the previous process left the timer running, and this process has not opened the device
+   * yet.
+   */
   private boolean leftRunning;
 
   /**
    * @param opener opens the device
    * @param clock CLOCK_MONOTONIC decides, as in wdmd
-   * @param fireTimeout W, which the device must take
+   * @param fireTimeout the seconds without a ping after which the device resets the host; the
+   *     device must accept this value
    * @param alarm receives urgent messages for the administrator
    */
   public DirectWatchdog(
@@ -154,7 +158,7 @@ public final class DirectWatchdog implements Watchdog {
             + " s after its end this host is reset unless the program is restarted by then");
   }
 
-  /** The seconds between two checks of the tests, derived from W as wdmd does. */
+  /** The seconds between two checks of the tests, derived from the fire timeout as wdmd does. */
   static int interval(int fireTimeout) {
     return fireTimeout >= 60 ? 10 : fireTimeout >= 30 ? 5 : fireTimeout >= 10 ? 2 : 1;
   }

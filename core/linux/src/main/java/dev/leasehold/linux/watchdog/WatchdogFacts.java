@@ -10,7 +10,7 @@ import java.nio.file.Path;
  * {@code CONFIG_WATCHDOG_SYSFS} the device is assumed to be stoppable and not running.
  *
  * @param stoppable whether its timer ends with an orderly close; not with {@code nowayout}: then it
- *     resets the host whenever nobody pings it
+ *     resets the host whenever it is not pinged
  * @param running whether its timer runs
  */
 public record WatchdogFacts(boolean stoppable, boolean running) {

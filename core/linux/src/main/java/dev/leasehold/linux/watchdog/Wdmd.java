@@ -32,7 +32,8 @@ public final class Wdmd implements Watchdog {
 
   /**
    * @param socket usually {@link #SOCKET}
-   * @param fireTimeout W, the seconds that wdmd must have as well
+   * @param fireTimeout the seconds without a ping after which the watchdog resets the host; wdmd
+   *     must use the same value
    */
   public Wdmd(UnixSockets sockets, Path socket, int fireTimeout) {
     this(sockets, socket, fireTimeout, PATIENCE, Keeper.NONE);

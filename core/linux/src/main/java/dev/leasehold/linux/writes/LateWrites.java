@@ -17,9 +17,9 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * Finds out whether something that a process wrote may still land after its end, and cuts file
- * servers off that do not answer, so that nothing does. Usage: {@link #watch} while the process
- * lives; after its end ask {@link Writer#settled} until it is true.
+ * Finds out whether a write of a process may still reach the storage after the process has ended.
+ * To prevent that, it cuts off file servers that do not answer. Usage: {@link #watch} while the
+ * process lives; after its end ask {@link Writer#settled} until it is true.
  *
  * <p>One thread scans the open files of the watched processes every few seconds; it starts with the
  * first process. Thread-safe.
@@ -120,7 +120,8 @@ public final class LateWrites {
       for (Writer writer : List.copyOf(watched.keySet())) {
         int age = Optional.ofNullable(watched.computeIfPresent(writer, (_, n) -> n + 1)).orElse(0);
         if (age < YOUNG_TICKS || age % TICKS_BETWEEN_LOOKS == 0) {
-          writer.look(ScanPatience.MOST); // No signal waits for this thread.
+          // A scan may take its time here, because no signal to a process waits for this thread.
+          writer.look(ScanPatience.MOST);
         }
       }
       releaseUnused();

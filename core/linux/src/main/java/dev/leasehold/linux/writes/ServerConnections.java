@@ -40,7 +40,7 @@ record ServerConnections(Kernel kernel) {
       return new ServerConnections(
           (states, destroy, found) -> ConnectionCalls.find(bytes, port, states, destroy, found));
     }
-    // A socket of IPv6 can lead there, too: to ::ffff:a.b.c.d.
+    // An IPv6 socket can reach an IPv4 server, too, under the address ::ffff:a.b.c.d.
     byte[] mapped = ByteBuffer.allocate(16).putInt(8, 0xFFFF).put(12, bytes).array();
     return new ServerConnections(
         (states, destroy, found) ->

@@ -180,7 +180,8 @@ final class ServerMount {
 
   /**
    * Cuts the server off, on this thread, which takes some seconds. It does so only if the
-   * connections can be destroyed: otherwise nobody could tell any more when a request has landed.
+   * connections can be destroyed: otherwise it would be impossible to tell when the last request
+   * has reached the server.
    *
    * @param drained whether the NFS client has no more requests or cached data of the affected
    *     writers

@@ -91,7 +91,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   /** Whether another process watched the files before, and may have been killed during a cut. */
   private volatile boolean inherited;
 
-  /** The file that is waited for, and since when. */
+  /** The file that is being checked, and the time at which the wait for it began. */
   private @Nullable OpenFile current;
 
   private long currentSince;
@@ -102,7 +102,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   /**
    * The last scan of the process's descriptors.
    *
-   * @param deadline by {@link System#nanoTime}; nobody waits for the scan after it
+   * @param deadline by {@link System#nanoTime}; the scan is not waited for beyond this time
    */
   private record Scan(Thread thread, long deadline) {}
 
@@ -476,7 +476,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   /**
    * Opens a name only if it leads to a file of that file system: a process may have names of its
-   * own, and somebody may have put a link, or a device whose opening has side effects, there.
+   * own, and another user may have put a link, or a device whose opening has side effects, there.
    */
   static int open(String name, OpenFile file) {
     int follow = name.startsWith("/proc/") ? 0 : OpenFlags.NO_FOLLOW;
