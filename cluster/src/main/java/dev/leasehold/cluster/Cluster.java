@@ -82,7 +82,7 @@ public final class Cluster implements AutoCloseable {
     stores.start();
     repeat("the list of stores", this::followPrimary);
     // These are separate tasks, because storage that is gone may hang, and must not delay the
-    // reading of the list.
+    // reading of the list of stores.
     repeat("stores that are being removed", stores::mendAbandoned);
     repeat("stores that were removed", stores::closeReturned);
   }
@@ -146,7 +146,7 @@ public final class Cluster implements AutoCloseable {
   /**
    * Reads the list of stores anew, after the engine has found a lease of another lockspace.
    *
-   * @return whether the lease may lie in another store than the one that was tried
+   * @return whether the lease may lie in another store than the store that was tried
    */
   public boolean mayLieElsewhere() throws LeaseFailure {
     stores.readList();
@@ -175,12 +175,15 @@ public final class Cluster implements AutoCloseable {
     return stores.all().anyMatch(StoreMembership::isJoined);
   }
 
-  /** All stores that this host knows, the primary one first. */
+  /** All stores that this host knows, the primary store first. */
   public List<LeaseStore> stores() {
     return stores.all().map(StoreMembership::store).toList();
   }
 
-  /** The records of the hosts that have not left the primary store, as they were read last. */
+  /**
+   * The {@link HostRecord}s of the hosts that have not left the primary store, as they were read
+   * last.
+   */
   public List<HostRecord> hosts() {
     return stores.primary().registry().hosts();
   }
@@ -203,7 +206,7 @@ public final class Cluster implements AutoCloseable {
     List<ClusterFault> faults = new ArrayList<>();
     for (StoreMembership member : now.additional()) {
       Optional<Obstacle> obstacle = member.obstacle().filter(_ -> !member.isLost());
-      if (obstacle.isPresent()) { // a loss has its own, more detailed report
+      if (obstacle.isPresent()) { // a lost lockspace has its own, more detailed report
         boolean wasMember =
             member.phase() != StoreMembership.Phase.STORE_CLOSED
                 && member.known().hostId().isPresent();
@@ -263,7 +266,10 @@ public final class Cluster implements AutoCloseable {
     return !stores.all().map(StoreMembership::retire).toList().contains(false);
   }
 
-  /** Stops joining and following. Stores that are joined stay so, and guests keep their leases. */
+  /**
+   * Stops joining stores and following the cluster's settings. Stores that are joined stay joined,
+   * and guests keep their leases.
+   */
   @Override
   public void close() {
     stores.close();

@@ -46,7 +46,7 @@ public record ClusterCheck(
   /**
    * Checks all stores.
    *
-   * @param answers whether the storage of an additional store answers; a call to one that hangs
+   * @param answers whether the storage of an additional store answers; a call to storage that hangs
    *     would hang, too
    */
   public List<Finding> examine(StoreAddress primary, Predicate<StoreAddress> answers) {

@@ -14,8 +14,8 @@ public sealed interface ClusterFault {
   /**
    * An additional store cannot be joined, so guests with leases there cannot be started here.
    *
-   * @param wasMember whether this host has joined the store before, and nobody is removing it. A
-   *     host need not have all storages
+   * @param wasMember whether this host has joined the store before, and the store is not being
+   *     removed. A host need not have access to every storage
    */
   record StoreUnavailable(StoreAddress store, Obstacle obstacle, boolean wasMember)
       implements ClusterFault {}

@@ -26,7 +26,7 @@ record ClusterServices(
   /** Storage that does not answer a call within this time counts as hanging. */
   static final Duration CALL = Duration.ofSeconds(10);
 
-  /** The longest pause between two reads of a store's records. */
+  /** The longest pause between two reads of the host records and settings in a store. */
   static final Duration LONGEST_POLL = Duration.ofSeconds(5);
 
   /** The most calls that may hang in one storage. Each of them occupies a thread. */
@@ -36,7 +36,7 @@ record ClusterServices(
     return host.clock();
   }
 
-  /** The pause between two reads of a store's records. */
+  /** The pause between two reads of the host records and settings in a store. */
   Duration poll() {
     return poll(config);
   }

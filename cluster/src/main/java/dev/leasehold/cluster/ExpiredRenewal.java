@@ -12,7 +12,10 @@ import dev.leasehold.ondisk.LeaderRecord;
  * @param timestamp the time of the renewal, in seconds of the dead host's monotonic clock
  */
 public record ExpiredRenewal(long hostId, long generation, long timestamp) {
-  /** A host record names no more dead hosts than a delta lease names witnesses. */
+  /**
+   * The most dead hosts that a host record names, which is also the most witnesses that a delta
+   * lease names.
+   */
   static final int MOST_PUBLISHED = 64;
 
   static ExpiredRenewal of(HostView host) {

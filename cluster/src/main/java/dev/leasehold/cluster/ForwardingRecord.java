@@ -18,7 +18,7 @@ import java.time.Duration;
 /**
  * The file that the primary store has under the name of a lease. That one file decides for all
  * hosts where the lease lies: it is either the lease itself, or a forwarding record that names an
- * additional store (docs/decisions/0073).
+ * additional store (docs/decisions/0073-a-forwarding-record-says-where-a-lease-lies.md).
  *
  * <p>A forwarding record is a lease that was never taken, and that names the other store's
  * lockspace. So a host that knows only the primary store is refused the disk, and cannot remove the

@@ -80,7 +80,10 @@ public record Heartbeat(
         respite);
   }
 
-  /** The respite that a delta lease has with a watcher who is not one of its witnesses. */
+  /**
+   * Returns the respite of a delta lease, as a host that is not one of its witnesses must assume
+   * it.
+   */
   public static Duration respiteOf(LeaderRecord record) {
     return Duration.ofNanos(
         Timing.DEFAULT.silentSince(record.ownerId(), record.ownerGeneration(), record, 0));

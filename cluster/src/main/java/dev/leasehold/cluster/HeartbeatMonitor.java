@@ -43,7 +43,9 @@ final class HeartbeatMonitor {
   private record Change(LeaderRecord record, long at, boolean wasSeen) {}
 
   /**
-   * @param own the timeouts of this host, which apply to hosts that publish no longer ones
+   * Creates a monitor.
+   *
+   * @param own the timeouts of this host, which apply to hosts that publish no longer timeouts
    */
   HeartbeatMonitor(LeaseStore store, HostSystem host, Timing own) {
     this.store = store;

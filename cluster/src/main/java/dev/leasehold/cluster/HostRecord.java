@@ -22,7 +22,7 @@ import java.util.Optional;
  * @param member the host id and the generation with which the host has joined this store
  * @param name the display name of the host
  * @param fireTimeout the longest time, in seconds, that its watchdog takes now or will take after
- *     the next start of its daemon. Others wait for the host by this time
+ *     the next start of its daemon. Other hosts wait for the host by this time
  * @param settings the values with which its daemon was started
  * @param dead the hosts that it has found dead, in a store with Leasehold's format
  */
@@ -125,7 +125,7 @@ public record HostRecord(
     return PREFIX + hostId;
   }
 
-  /** This record without its free memory, which changes all the time. */
+  /** This record without the host's free memory, which changes all the time. */
   HostRecord withoutRoom() {
     return new HostRecord(
         member,

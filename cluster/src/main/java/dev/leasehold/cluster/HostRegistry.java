@@ -33,12 +33,13 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * The {@link HostRecord}s of one store. The registry publishes this host's record, reads those of
- * the others, and tells the engine how long their watchdogs take (docs/decisions/0082), and whom
- * they have found dead. Thread-safe.
+ * The {@link HostRecord}s of one store. The registry publishes this host's record, reads the
+ * records of the other hosts, and tells the engine how long their watchdogs take
+ * (docs/decisions/0082-hosts-publish-their-times.md), and which hosts they have found dead.
+ * Thread-safe.
  */
 final class HostRegistry implements HostPublications {
-  /** A change of the free memory alone is published no more often than this. */
+  /** The least time between two publications in which only the free memory has changed. */
   private static final Duration ROOM = Duration.ofMinutes(1);
 
   /** The fire timeout of a host that has published none, in seconds. */
@@ -56,10 +57,10 @@ final class HostRegistry implements HostPublications {
   private final Supplier<OptionalInt> clusterFireTimeout;
   private final BoundedCalls reads;
 
-  /** Allows one write at a time, so that an older record never follows a newer one. */
+  /** Allows one write at a time, so that an older record never follows a newer record. */
   private final BoundedCalls writes;
 
-  /** The host ids that the engine has asked about, though it may not list them. */
+  /** The host ids that the engine has asked about, which may be missing from its list of hosts. */
   private final Set<Long> asked = new ConcurrentSkipListSet<>();
 
   private volatile Reading last = NOTHING;
@@ -67,7 +68,8 @@ final class HostRegistry implements HostPublications {
   private volatile Optional<String> fault = Optional.empty();
 
   /**
-   * The records by host id. A host id whose record could not be read is missing.
+   * One reading of the host records, by host id. A host id whose record could not be read is
+   * missing.
    *
    * @param begun when the reads began, by the boot-time clock
    * @param members the generation of each host id that was in use; a record outlives its host
@@ -131,7 +133,9 @@ final class HostRegistry implements HostPublications {
     return last.dead().contains(ExpiredRenewal.of(hostId, record));
   }
 
-  /** The records of the hosts that have not left, as they were read last, by rising host id. */
+  /**
+   * The host records of the hosts that have not left, as they were read last, by rising host id.
+   */
   List<HostRecord> hosts() {
     Reading reading = last;
     return reading.records().values().stream()
@@ -140,7 +144,7 @@ final class HostRegistry implements HostPublications {
         .toList();
   }
 
-  /** Why the records could not be read or written the last time, if they could not. */
+  /** Why the host records could not be read or written the last time; empty if they could. */
   Optional<String> fault() {
     return fault;
   }
@@ -210,8 +214,8 @@ final class HostRegistry implements HostPublications {
 
   /**
    * The part of a record that is kept in memory. Only the primary store's records are shown to
-   * people. Of the others only the timeouts are kept, because each store can have 2,000 records,
-   * which an attacker may have filled.
+   * people. Of the records in other stores only the timeouts are kept, because each store can have
+   * 2,000 records, which an attacker may have filled.
    */
   private HostRecord kept(HostRecord record) {
     if (store.address().identity().isPresent()) {
@@ -254,7 +258,7 @@ final class HostRegistry implements HostPublications {
   // ---- this host ----
 
   /**
-   * Checks that other hosts will wait long enough for this one, before it is granted a lease. If
+   * Checks that other hosts will wait long enough for this host, before it is granted a lease. If
    * this host's fire timeout exceeds neither the default nor the cluster's, a failed write of its
    * record refuses no lease, unless the storage hangs.
    */
@@ -289,8 +293,8 @@ final class HostRegistry implements HostPublications {
   }
 
   /**
-   * The dead hosts to publish. They include those that were read, because after a reboot this
-   * host's own earlier record may be the only one that names them.
+   * The dead hosts to publish. They include the dead hosts that the host records already name,
+   * because after a reboot this host's own earlier record may be the only record that names them.
    */
   private List<ExpiredRenewal> knownDead() {
     return Stream.concat(foundDead().stream(), last.dead().stream())
@@ -301,7 +305,7 @@ final class HostRegistry implements HostPublications {
 
   /**
    * The hosts that this host has found dead. Empty in sanlock's format, where all hosts wait for
-   * the same time, so that nobody needs to be told.
+   * the same time, so that no host needs to be told.
    */
   private List<ExpiredRenewal> foundDead() {
     List<ExpiredRenewal> dead =

@@ -108,10 +108,10 @@ public final class KnownStore {
     return store;
   }
 
-  // ---- whether the store is the right one ----
+  // ---- whether the store is the one that this host knows ----
 
   /**
-   * Checks a lockspace that exists.
+   * Checks that an existing lockspace is the lockspace that this host knows at this path.
    *
    * @param found its identity, if it has one
    * @throws LeaseFailure if this host knows another lockspace here, or the storage is not mounted
@@ -232,7 +232,8 @@ public final class KnownStore {
   }
 
   /**
-   * Returns the identity with which this host has joined since its last boot, if it has.
+   * Returns the identity with which this host has joined since its last boot; empty if it has not
+   * joined since.
    *
    * @param bootId the id of the present boot
    */
@@ -296,7 +297,7 @@ public final class KnownStore {
     return !Collections.disjoint(self.networkCards(), host.networkCards());
   }
 
-  // ---- the record ----
+  // ---- the record on this host's own disk ----
 
   /**
    * Remembers the identity with which this host has joined.
@@ -347,8 +348,8 @@ public final class KnownStore {
   }
 
   /**
-   * Reads a record. A damaged one gives an empty memory, as it still proves that the store is not
-   * new.
+   * Reads the memory of a store. A damaged record gives an empty memory, as it still proves that
+   * the store is not new.
    */
   private Optional<Memory> read(String record) {
     try {

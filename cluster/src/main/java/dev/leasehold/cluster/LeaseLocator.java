@@ -16,7 +16,8 @@ import java.util.Optional;
 /**
  * Finds the store in which a lease lies, so that no disk ever has two leases. Hosts may see the
  * storages differently, so "on the disk's own storage" is only the preference of the host that
- * creates a lease. The {@link ForwardingRecord} decides (docs/decisions/0073).
+ * creates a lease. The {@link ForwardingRecord} decides
+ * (docs/decisions/0073-a-forwarding-record-says-where-a-lease-lies.md).
  *
  * <p>Thread-safe; blocks on storage, and waits for stores that are being joined.
  */
@@ -49,7 +50,7 @@ final class LeaseLocator {
       found = known.isPresent() ? known.get() : askPrimary(search);
     } catch (LeaseFailure e) {
       if (e.kind() == LeaseFailure.Kind.BUSY) {
-        throw e; // The primary store has answered.
+        throw e; // The primary store has answered, so its refusal is final.
       }
       found = holding(search).orElseThrow(() -> e);
     }
@@ -118,7 +119,7 @@ final class LeaseLocator {
    * been removed.
    */
   private Optional<StoreMembership> follow(Search search, String lockspace) throws LeaseFailure {
-    // No other host sees what was read or created below a mount point.
+    // Check the mount: no other host sees what was read or created below an empty mount point.
     Geometry _ = primary.requireMounted();
     if (membership(lockspace).filter(StoreMembership::isJoined).isEmpty()) {
       stores.readList(); // the store may have been added or removed a moment ago
@@ -151,7 +152,8 @@ final class LeaseLocator {
    * the record was created, or another host was faster.
    */
   private Optional<StoreMembership> forwardIfWished(Search search) throws LeaseFailure {
-    // If the lease exists already, somebody has removed its forwarding record by hand.
+    // If the lease already exists in an additional store, its forwarding record was removed by
+    // hand.
     Optional<StoreMembership> target = holding(search).or(() -> wished(search));
     if (target.isEmpty()) {
       return Optional.of(primary);
@@ -162,8 +164,8 @@ final class LeaseLocator {
   }
 
   /**
-   * Moves a lease out of the primary store if it belongs in an additional one. Returns empty if the
-   * lease was free, and has been removed from the primary store.
+   * Moves a lease out of the primary store if it belongs in an additional store. Returns empty if
+   * the lease was free, and has been removed from the primary store.
    */
   private Optional<StoreMembership> moveIfWished(Search search) throws LeaseFailure {
     Optional<StoreMembership> other = holding(search);
@@ -205,7 +207,10 @@ final class LeaseLocator {
     return Optional.empty();
   }
 
-  /** Removes a lease as a cleanup does; returns false if somebody holds it, or that has failed. */
+  /**
+   * Removes a lease from the primary store, as a cleanup does. Returns false if the lease is held,
+   * or the removal has failed.
+   */
   private boolean removeFromPrimary(Search search) {
     try (Claim claim = new DaemonsClaim(services.manager(), services.host())) {
       claim.take(primary.store().address().lease(search.lease()));

@@ -9,11 +9,14 @@ public enum Liveness {
   UNKNOWN,
   /** A renewal is overdue. On slow storage that also happens to a healthy host. */
   LATE,
-  /** The host has had the time for a slow renewal and its repetition. It keeps its leases. */
+  /**
+   * The host has not renewed in the time that a slow renewal and its repetition take. It still
+   * keeps its leases.
+   */
   UNRESPONSIVE,
-  /** The host's watchdog has reset it by now, so others may take its leases. */
+  /** The host's watchdog has reset it by now, so other hosts may take its leases. */
   DEAD,
-  /** The host is confirmed as fenced, so others may take its leases. */
+  /** The host is confirmed as fenced, so other hosts may take its leases. */
   FENCED,
   /** The host has released its host id. */
   LEFT;

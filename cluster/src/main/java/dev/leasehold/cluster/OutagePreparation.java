@@ -40,7 +40,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
 
   /**
    * The most renewals that are waited for. The longest change, back to sanlock's format, takes each
-   * host five.
+   * host five renewals.
    */
   private static final int MOST_RENEWALS = 8;
 
@@ -154,7 +154,10 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
     }
   }
 
-  /** Waits until each host has followed, is unresponsive, or has had all the time that it needs. */
+  /**
+   * Waits until each host has followed the change, is unresponsive, or has had all the time that it
+   * needs.
+   */
   private Stragglers await(
       Predicate<LeaderRecord> hasFollowed, Round round, Consumer<String> progress)
       throws LeaseException, StorageException, LeaseFailure {

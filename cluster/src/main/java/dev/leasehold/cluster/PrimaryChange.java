@@ -27,8 +27,8 @@ import java.util.function.Predicate;
 /**
  * The change of this host to another primary store, after {@code disk_lease_dir} was edited. Hosts
  * with different primary stores could start the same guest twice, also if one store is a copy of
- * the other. So a host changes over only when no other host lives in the old store, and it leaves a
- * record there for hosts that were off meanwhile.
+ * the other. So a host changes over only when no other host lives in the old store. It leaves a
+ * record there that names the new store, for hosts that were powered off meanwhile.
  *
  * <p>All methods block on storage.
  *
@@ -43,8 +43,8 @@ public record PrimaryChange(
   private static final RecordKind SUCCESSOR_KIND = new RecordKind(SUCCESSOR, 1);
 
   /**
-   * Checks that the next store is not local to this host if the last one was shared. Otherwise a
-   * forgotten {@code disk_lease_dir} on one host would cause a split brain.
+   * Checks that the next store is not local to this host if the previous store was shared.
+   * Otherwise a forgotten {@code disk_lease_dir} on one host would cause a split brain.
    */
   void requireShared() throws LeaseFailure {
     Optional<String> own = next.store().storageType().filter(type -> !LeaseStore.mayBeShared(type));
@@ -192,9 +192,10 @@ public record PrimaryChange(
   // ---- the record for hosts that come back ----
 
   /**
-   * Records in the former store where the leases are now, after this host has joined the next one.
+   * Records in the former store where the leases are now, after this host has joined the next
+   * store.
    *
-   * @param joined the identity of the next store, which may be the former one by another path
+   * @param joined the identity of the next store, which may be the former store under another path
    */
   void announceIn(KnownStore former, Optional<LockspaceIdentity> joined) {
     boolean isSameStore = former.has(joined) && !former.isCopy(next.store());
@@ -210,8 +211,9 @@ public record PrimaryChange(
   }
 
   /**
-   * Checks that the hosts have not left the next store for another one while this host was off. A
-   * host that comes from that other store has found it deserted, and so brings the leases back.
+   * Checks that the hosts have not left the next store for another store while this host was
+   * powered off. A host that comes from that other store has found it deserted, and so brings the
+   * leases back.
    */
   void requireNotLeft() throws LeaseFailure {
     Records records = next.store().records();

@@ -21,7 +21,7 @@ import java.util.Set;
 /**
  * What the hosts of a store have published, as it was read once. A command with an engine of its
  * own takes its fire timeouts from this snapshot, because the files of its machine need not know
- * the cluster's settings (docs/decisions/0082). Immutable.
+ * the cluster's settings (docs/decisions/0082-hosts-publish-their-times.md). Immutable.
  *
  * @param seconds the longest fire timeout that any host may obey; 0 if neither the cluster nor any
  *     host has published one
@@ -30,8 +30,9 @@ import java.util.Set;
 public record PublicationSnapshot(int seconds, Set<ExpiredRenewal> dead)
     implements HostPublications {
   /**
-   * Reads the records of a store, and makes an engine use the fire timeouts in them. Call it before
-   * the engine joins the store. If the records cannot be read, the engine uses {@code least}.
+   * Reads the settings and the host records of a store, and makes an engine use the fire timeouts
+   * in them. Call it before the engine joins the store. If the records cannot be read, the engine
+   * uses {@code least}.
    *
    * @param least the fire timeout of this machine's files without the cluster's settings, in
    *     seconds. The hosts of this store need not belong to that cluster

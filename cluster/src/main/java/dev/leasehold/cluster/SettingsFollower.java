@@ -21,8 +21,8 @@ import java.util.stream.IntStream;
 /**
  * Follows the {@link ClusterSettings} for one daemon. New settings take effect when the daemon is
  * restarted, from this host's copy. The copy is replaced only when every store in which the host is
- * a member has its new fire timeout, so no watchdog takes longer than the others wait
- * (docs/decisions/0082). Thread-safe.
+ * a member has its new fire timeout, so no watchdog takes longer than the other hosts wait
+ * (docs/decisions/0082-hosts-publish-their-times.md). Thread-safe.
  */
 final class SettingsFollower {
   private final ClusterServices services;
@@ -85,7 +85,8 @@ final class SettingsFollower {
 
   /**
    * Restores the settings of a store that was recreated, or restored from an old backup. Without
-   * this the hosts would silently go back to their files, and so switch failover off.
+   * this the hosts would silently go back to the values in their own files, and so switch failover
+   * off.
    */
   private void restoreIfLost(StoreSet stores, ClusterSettings copy)
       throws IOException, LeaseFailure {

@@ -36,8 +36,8 @@ import java.util.stream.Stream;
  *
  * <p>A change is a sequence of {@link Step}s, made while the lease {@value #LOCK} in the primary
  * store is held. So only one change is made at a time, and the lock ends with its process. A change
- * may be interrupted anywhere and repeated. If nobody repeats it, the daemons put the store back in
- * use or finish its removal ({@link #mend}).
+ * may be interrupted anywhere and repeated. If it is not repeated, the daemons put the store back
+ * in use or finish its removal ({@link #mend}).
  *
  * <p>All methods block on storage. Thread-safe.
  *
@@ -187,7 +187,7 @@ public record StoreChange(
 
   /**
    * Closes a store that is listed as removed, so that it can never be added again. This needs no
-   * lock, because nobody opens such a store.
+   * lock, because no host reopens such a store.
    *
    * @return whether the store is there
    */
@@ -249,7 +249,7 @@ public record StoreChange(
       try {
         takeLock(tries);
         this.list = StoreList.read(primary);
-        // Otherwise the list may be that of an empty mount point.
+        // Check the mount again, or the list may have been read from an empty mount point.
         if (!requirePrimary().has(cluster)) {
           throw LeaseFailure.unavailable(primary.path() + " was replaced just now; try again");
         }
@@ -436,7 +436,7 @@ public record StoreChange(
                   .formatted(hosts, store.path()));
     }
 
-    /** Waits until every host has left or is dead, or returns those that will do neither. */
+    /** Waits until every host has left or is dead, or returns the hosts that will do neither. */
     private List<Sighting> awaitDeserted(LeaseStore store) throws LeaseFailure, LeaseException {
       HeartbeatMonitor monitor = new HeartbeatMonitor(store, host, config.timing());
       long begun = host.clock().bootNanos();
@@ -631,7 +631,7 @@ public record StoreChange(
       return Stream.concat(list.used().stream(), lost).toList();
     }
 
-    /** Whether this primary store, and not an earlier one, has listed the store. */
+    /** Whether this primary store, and not an earlier primary store, has listed the store. */
     boolean isListed(StoreAddress store) {
       return list.find(store.lockspace())
           .filter(entry -> entry.store().equals(store) && entry.primary().equals(cluster))

@@ -9,8 +9,8 @@ import java.util.Optional;
 
 /**
  * The format that the administrator wants for the lockspace of a store (docs/guide/outages.md). It
- * is a record in that store, and each member converts its own delta lease by it. A store without
- * the record keeps the format that it has.
+ * is a record in that store, and each member converts its own delta lease accordingly. A store
+ * without the record keeps the format that it has.
  */
 public enum StoreFormat {
   /** Hosts with sanlock's daemon can join, and guests are stopped in an outage of the storage. */

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 /**
  * The additional stores of a cluster, as its primary store lists them: one record for each. No
  * lease depends on the list, because a lease is found by its {@link ForwardingRecord}
- * (docs/decisions/0073).
+ * (docs/decisions/0073-a-forwarding-record-says-where-a-lease-lies.md).
  *
  * @param entries sorted by their paths
  */
@@ -58,8 +58,8 @@ public record StoreList(List<Entry> entries) {
      */
     CLOSING,
     /**
-     * The store is gone. It stays listed, so that a host that was off can tell a removed store from
-     * a lost entry.
+     * The store is gone. It stays listed, so that a host that was powered off can tell a removed
+     * store from a lost entry.
      */
     REMOVED
   }

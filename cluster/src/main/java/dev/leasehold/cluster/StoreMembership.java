@@ -56,7 +56,7 @@ import java.util.stream.Stream;
  * <p>The state of a membership is a {@link Phase}, which {@link #advance} changes. Thread-safe.
  */
 final class StoreMembership implements AutoCloseable {
-  /** At most this many hosts that have left are checked for the mark of a retirement. */
+  /** The most departed hosts that are checked for the mark of {@link RetiredHosts}. */
   private static final int MOST_RETIRED = 64;
 
   /** How often a member checks its membership. A loss is noticed at once. */
@@ -78,7 +78,7 @@ final class StoreMembership implements AutoCloseable {
      * not answered in time.
      */
     BLOCKED,
-    /** The lockspace has refused the last attempt, and will probably refuse the next one. */
+    /** The lockspace has refused the last attempt, and will probably refuse the next attempt. */
     REFUSED,
     /** The store is being removed from the cluster, so the host leaves it and stays out. */
     STORE_CLOSED,
@@ -91,16 +91,15 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
+   * The state of the membership.
+   *
    * @param since when the present join began
    * @param obstacle why the last attempt has failed
    * @param failures how many attempts have failed since the daemon started
    */
   private record State(Phase phase, Instant since, Optional<Obstacle> obstacle, long failures) {}
 
-  /**
-   * The conditions of a join that depend on whether the store is the primary one or an additional
-   * one.
-   */
+  /** The conditions of a join, which differ between the primary store and an additional store. */
   @FunctionalInterface
   interface Admission {
     /**
@@ -129,10 +128,13 @@ final class StoreMembership implements AutoCloseable {
   /** The result of {@link HostSystem#storageOf} for the store, once its lockspace was found. */
   private volatile Optional<String> storage = Optional.empty();
 
-  /** What was last written to this host's memory. Only the membership's own task uses it. */
+  /**
+   * What was last written to this host's {@link KnownStore}. Only the membership's own task uses
+   * it.
+   */
   private Optional<Remembered> remembered = Optional.empty();
 
-  /** The hosts that the memory of the store does not name, because they are retired. */
+  /** The retired hosts, which are left out of the host names that {@link KnownStore} remembers. */
   private List<Member> retired = List.of();
 
   private long retiredDueAt = Long.MIN_VALUE;
@@ -233,7 +235,10 @@ final class StoreMembership implements AutoCloseable {
     return state().phase();
   }
 
-  /** Moves to a phase without an obstacle, but only from the given one. */
+  /**
+   * Moves to the phase {@code to} and clears the obstacle, but only if the present phase is {@code
+   * from}.
+   */
   private void enterFrom(Phase from, Phase to) {
     Instant now = services.clock().wallTime();
     state.updateAndGet(
@@ -428,7 +433,8 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * Saves the store's identity, which is right because it was read with this host's delta lease.
+   * Saves the store's identity on this host's own disk. It is the right identity, because it was
+   * read together with this host's delta lease.
    */
   private void remember(LockspaceView view, LockspaceIdentity identity)
       throws LeaseException, LeaseFailure {
@@ -513,7 +519,8 @@ final class StoreMembership implements AutoCloseable {
     if (member.isPresent()) {
       return member.get();
     }
-    // A daemon that was asked to end may be kept running by something else, and then keeps serving.
+    // A daemon that was asked to end may be kept running by other leases, and then joins again to
+    // serve this request.
     enterFrom(Phase.RETIRED, Phase.JOINING);
     long failures = state().failures();
     wanted.raise();
@@ -705,7 +712,10 @@ final class StoreMembership implements AutoCloseable {
     return Optional.of(since.plus(usual).plus(respiteOfFormerOwner()));
   }
 
-  /** How much longer than usual the join waits, because the host id's last owner stated terms. */
+  /**
+   * How much longer than usual the join waits, because the host id's last owner stated outage
+   * terms.
+   */
   private Duration respiteOfFormerOwner() {
     OptionalLong hostId = inEngine().stream().mapToLong(view -> view.spec().hostId()).findAny();
     return lockspaces.hostsIfKnown(name).stream()
@@ -792,7 +802,7 @@ final class StoreMembership implements AutoCloseable {
         .filter(lease -> lease.where().id().lockspace().sameName(name));
   }
 
-  /** Stops joining. A lockspace that is joined stays so, and guests keep their leases. */
+  /** Stops joining. A lockspace that is joined stays joined, and guests keep their leases. */
   @Override
   public void close() {
     state.updateAndGet(it -> new State(Phase.ENDED, it.since(), it.obstacle(), it.failures()));

@@ -35,8 +35,9 @@ import java.util.UUID;
 /**
  * Gives the engine what it needs to keep the leases of one store through an outage
  * (docs/internals/outage-design.md): the administrator's policy, the network to the witnesses, and
- * storage for its notes. The witnesses' addresses are kept on this host's own disk, too, because a
- * daemon that is restarted during an outage cannot read them from the store.
+ * local storage for the engine's witness notes. The witnesses' addresses are kept on this host's
+ * own disk, too, because a daemon that is restarted during an outage cannot read them from the
+ * store.
  *
  * <p>Thread-safe. Only {@link #refresh} touches the store, and one task calls it.
  */
@@ -124,14 +125,14 @@ final class StoreOutagePort implements OutagePort {
       Optional<Fields> fields = memory.read(name, NOTES).filter(this::isOfThisMachine);
       return fields.isEmpty() ? Optional.empty() : Optional.of(notesIn(fields.get()));
     } catch (IOException e) {
-      return Optional.empty(); // without notes the engine assumes the worst
+      return Optional.empty(); // without witness notes the engine assumes the worst
     }
   }
 
   /**
-   * Whether this machine wrote the notes. A clone of a machine has its notes, but not its network
-   * cards. A virtual machine that was started a second time has both, while the first copy may have
-   * kept promising.
+   * Whether this machine wrote the witness notes. A clone of a machine has the same notes, but not
+   * its network cards. A virtual machine that was started a second time has both, while the first
+   * copy may have kept promising.
    */
   private boolean isOfThisMachine(Fields notes) {
     List<String> cards = notes.all("network_card");
@@ -217,8 +218,8 @@ final class StoreOutagePort implements OutagePort {
   }
 
   /**
-   * Reads the administrator's records and the witnesses' addresses. If that fails, the last values
-   * stay.
+   * Reads the records of the wanted format and the announced outage, and the witnesses' addresses.
+   * If that fails, the last values stay.
    *
    * @param identity the identity of the lockspace, if this host has joined it
    */
@@ -251,7 +252,8 @@ final class StoreOutagePort implements OutagePort {
   }
 
   /**
-   * Reads a record, and treats a damaged one as missing. The command that writes it replaces it.
+   * Reads a record, and treats a damaged record as missing. The administrator's next command
+   * replaces it.
    */
   private <T> Optional<T> sound(RecordReader<T> reader) throws IOException {
     try {

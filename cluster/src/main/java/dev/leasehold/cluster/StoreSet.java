@@ -30,9 +30,9 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * The stores of one daemon: a membership of the primary store, and one of each additional store
- * that the {@link StoreList} names. The rules for the primary store are in this class: it is the
- * one that {@code disk_lease_dir} names, a daemon may create it, and it keeps the list, the
+ * The stores of one daemon: a membership of the primary store, and a membership of each additional
+ * store that the {@link StoreList} names. The rules for the primary store are in this class: it is
+ * the store that {@code disk_lease_dir} names, a daemon may create it, and it keeps the list, the
  * settings and the forwarding records. Thread-safe.
  */
 final class StoreSet implements AutoCloseable {
@@ -48,7 +48,7 @@ final class StoreSet implements AutoCloseable {
   private final Function<LeaseStore, HostRegistry> registries;
   private final StoreMembership primary;
 
-  /** Allows one read at a time, so that an older list never follows a newer one. */
+  /** Allows one read at a time, so that an older list never follows a newer list. */
   private final BoundedCalls lists;
 
   private final BoundedCalls creations;
@@ -126,7 +126,7 @@ final class StoreSet implements AutoCloseable {
     return picture;
   }
 
-  /** All memberships, the one of the primary store first. */
+  /** All memberships, beginning with that of the primary store. */
   Stream<StoreMembership> all() {
     return Stream.concat(Stream.of(primary), picture.additional().stream());
   }
@@ -211,10 +211,11 @@ final class StoreSet implements AutoCloseable {
   }
 
   /**
-   * Keeps a list that changes all the time from filling the memory. A store costs megabytes until
-   * it is left, and the engine and the metrics remember a little of it for ever.
+   * Refuses to join more additional stores than the heap has room for, so that a list of stores
+   * that keeps changing cannot fill the memory. A store costs megabytes until it is left, and the
+   * engine and the metrics remember a little of it for ever.
    *
-   * @param number counts the memberships that this daemon has begun, up to the one that asks
+   * @param number how many memberships this daemon has begun, including the one that is to join
    * @param listed how many additional stores are in use
    * @param leaving how many removed stores this host has not left yet
    */
@@ -251,10 +252,10 @@ final class StoreSet implements AutoCloseable {
     return _ -> {};
   }
 
-  // ---- following the list ----
+  // ---- following the list of stores ----
 
   /**
-   * Reads the list, and joins and leaves stores accordingly.
+   * Reads the list of stores, and joins and leaves stores accordingly.
    *
    * @throws LeaseFailure if it cannot be read, or this host cannot accept it
    */
@@ -382,14 +383,15 @@ final class StoreSet implements AutoCloseable {
           }
         }
       } catch (LeaseFailure e) {
-        services.log().debug(e.words()); // usually the command is still running
+        // usually the command that removes the store is still running
+        services.log().debug(e.words());
       }
     }
   }
 
   /**
-   * Closes the stores that were removed as gone and have come back. Otherwise a host that was off,
-   * and cannot reach the primary store, would use the old leases there.
+   * Closes the stores that were removed as gone and have come back. Otherwise a host that was
+   * powered off, and cannot reach the primary store, would use the old leases there.
    */
   void closeReturned() {
     List<StoreAddress> removed = listed(Stage.REMOVED);

@@ -29,7 +29,10 @@ import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 
-/** Scans one lease store, and removes what nobody uses. An instance serves one cleanup. */
+/**
+ * Scans one lease store, and removes its unused leases and leftover files. An instance serves one
+ * cleanup.
+ */
 public final class Cleaner {
   /** How many entries are inspected or removed at once, at the most. */
   public static final int WIDTH = 32;
@@ -70,7 +73,7 @@ public final class Cleaner {
   }
 
   /**
-   * Inspects every entry, and removes the leftovers that nobody can hold.
+   * Inspects every entry, and removes the leftover files that no host can hold.
    *
    * @return how many leases may be removed; if there are none, no lease has to be taken
    * @throws StorageException if the store cannot be listed
@@ -177,10 +180,10 @@ public final class Cleaner {
   }
 
   /**
-   * Removes the leases that {@link #survey()} has found, unless somebody holds them.
+   * Removes the leases that {@link #survey()} has found, unless they are held.
    *
    * @param hostId the host id with which the leases are taken
-   * @param claims one for each lease that may be removed at the same time; closed at the end
+   * @param claims one claim for each lease that may be removed at the same time; closed at the end
    * @param done is told after each lease how many have been dealt with
    */
   public void remove(long hostId, List<? extends Claim> claims, IntConsumer done) {

@@ -11,7 +11,7 @@ import java.time.Duration;
  * @param dryRun whether only to report what would be done
  */
 public record CleanupOptions(Duration olderThan, boolean onlyGone, boolean dryRun) {
-  /** The options that remove every lease that nobody holds. */
+  /** The options that remove every lease that is not held. */
   public static final CleanupOptions ALL = new CleanupOptions(Duration.ZERO, false, false);
 
   /**

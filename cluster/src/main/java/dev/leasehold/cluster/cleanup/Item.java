@@ -23,7 +23,7 @@ public record Item(
 
   /** What was done with a file. */
   public enum Outcome {
-    /** The lease was removed or, in a dry run, would be unless somebody takes it. */
+    /** The lease was removed or, in a dry run, would be unless it is acquired first. */
     REMOVED,
     /** The leftover of an interrupted creation was removed or, in a dry run, would be. */
     LEFTOVER_REMOVED,

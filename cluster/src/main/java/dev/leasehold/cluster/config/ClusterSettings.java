@@ -40,7 +40,7 @@ public record ClusterSettings(Map<Key, String> values) {
   /** The name of the record. */
   public static final String RECORD = "settings";
 
-  /** The topic of a host's memory under which it keeps what it knows of its cluster. */
+  /** The name under which a host keeps, on its own disk, what it knows of its cluster. */
   public static final String MEMORY = "cluster";
 
   /** Where a value comes from, in messages that would otherwise name a file and a line. */

@@ -16,7 +16,7 @@ import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Checks the values and fills in the defaults. */
+/** Checks the values of the configuration files, and fills in the defaults. */
 final class ConfigValues {
   private static final int USUAL_IO_TIMEOUT = 10;
   private static final int USUAL_MIN_HOSTS = 14;
@@ -208,7 +208,7 @@ final class ConfigValues {
         .toList();
   }
 
-  /** The address at which something is served; empty if the key is set to "". */
+  /** The address at which a socket or the metrics are served; empty if the key is set to "". */
   private Optional<String> served(Key key, String usual) {
     return Optional.of(text(key).orElse(usual)).filter(place -> !place.isEmpty());
   }
@@ -242,7 +242,7 @@ final class ConfigValues {
         return OptionalInt.of(id);
       }
     } catch (NumberFormatException e) {
-      // Reported below.
+      // The fault is thrown below.
     }
     throw fault(
         key,

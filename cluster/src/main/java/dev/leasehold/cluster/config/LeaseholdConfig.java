@@ -20,15 +20,16 @@ import java.util.stream.Collectors;
  * What {@code leasehold.conf} and {@code qemu-sanlock.conf} say, checked and with every default
  * filled in. The meanings are in {@link Key} and docs/reference/configuration.md.
  *
- * @param autoDiskLeases every disk has a lease by itself
+ * @param autoDiskLeases whether every disk gets a lease automatically
  * @param diskLeaseDir absolute path of the lease directory, the first if several are named
  * @param hostId 1 to 2000; empty to choose one automatically
- * @param requireLeaseForDisks refuse guests with exclusively written disks and no lease
+ * @param requireLeaseForDisks whether to refuse guests that write to disks exclusively and have no
+ *     lease
  * @param ioTimeout seconds, 1 to 255
  * @param uid owner of new files, if set
  * @param gid group of new files, if set
  * @param leaseIdentity what makes two paths one disk
- * @param protectBackingFiles shared leases on backing files
+ * @param protectBackingFiles whether backing files get shared leases
  * @param lostLeaseAction how a guest is ended when its leases are lost
  * @param gracePeriod seconds from the loss of the leases to SIGKILL, at most {@code
  *     watchdogFireTimeout}
@@ -38,13 +39,13 @@ import java.util.stream.Collectors;
  * @param hostName the name of this host, if it is set
  * @param minHosts fewest host ids that a new lease has room for
  * @param maxHosts most host ids that a new lease has room for
- * @param sanlockSocket path, empty: not served
- * @param virtlockdSocket path, empty: not served
+ * @param sanlockSocket the path of the sanlock socket; empty if it is not served
+ * @param virtlockdSocket the path of the virtlockd socket; empty if it is not served
  * @param libvirtUri the libvirt that is asked to power off guests
  * @param fenceCommand fences an unresponsive host whose disks are wanted
  * @param fenceHosts the hosts that the command may fence, if they are named
  * @param notifyCommand notifies the administrator of events
- * @param metricsListen {@code HOST:PORT} or {@code unix:PATH}, empty: not served
+ * @param metricsListen {@code HOST:PORT} or {@code unix:PATH}; empty if the metrics are not served
  * @param metricsNames further host names under which the status page may be requested
  * @param restarts which lost guests are restarted
  * @param additionalStores what {@code disk_lease_dir} names after the primary store
@@ -98,7 +99,10 @@ public record LeaseholdConfig(
     return new Timing(ioTimeout, watchdogFireTimeout);
   }
 
-  /** The primary lease store. The cluster, and not this host, says which others there are. */
+  /**
+   * The primary lease store. The cluster, and not this host, says which additional stores there
+   * are.
+   */
   public StoreAddress primary() {
     return StoreAddress.primary(diskLeaseDir);
   }
@@ -120,8 +124,8 @@ public record LeaseholdConfig(
 
   /**
    * Says which of these hosts {@code fence_command} may not fence, and what to do; empty if it may
-   * fence all. Anybody with access to the store can write a name into a record, so the
-   * configuration must name the host too.
+   * fence all. Anyone with access to the store can write a name into a record, so the configuration
+   * must name the host too.
    *
    * @param signed the names in the hosts' records
    * @param here the name of this host
@@ -162,7 +166,7 @@ public record LeaseholdConfig(
   /**
    * Returns the permission bits of new files, which let a configured group use them. libvirt's
    * sanlock plugin makes leases 0600 even then, so a daemon that has only the group cannot open
-   * them (libvirt-sanlock.md 8, row 13).
+   * them (docs/spec/libvirt-sanlock.md 8, row 13).
    */
   public int fileMode() {
     return gid.isPresent() ? OWNER_AND_GROUP : OWNER_ONLY;

@@ -10,8 +10,8 @@ import java.util.Optional;
  *
  * @param tolerance the longest outage that guests are to survive; zero for none
  * @param failsOverFast whether a dead host's leases may be taken after 16 s and the watchdog's time
- * @param listen {@code PORT} or {@code ADDRESS:PORT} at which this host answers the others; empty
- *     if it does not
+ * @param listen {@code PORT} or {@code ADDRESS:PORT} at which this host answers other hosts as
+ *     their witness; empty if it does not
  */
 public record OutageSettings(Duration tolerance, boolean failsOverFast, Optional<String> listen) {
   /** The longest outage that can be configured or announced. */

@@ -38,7 +38,7 @@ public record RestartPolicy(Which guests, List<String> first, int reserve) {
    * Returns this policy with the cluster's present default. A running daemon follows that default,
    * but needs a restart to begin or to cease taking part in failover.
    *
-   * @param memory the records that have this host's copy of the cluster's settings
+   * @param memory the records on this host's own disk that have its copy of the cluster's settings
    * @param primary the path of the primary store
    */
   public RestartPolicy following(Records memory, String primary) {

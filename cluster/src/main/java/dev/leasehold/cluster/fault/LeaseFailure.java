@@ -15,7 +15,7 @@ public final class LeaseFailure extends Exception {
 
   /** The kinds of failure that callers tell apart. */
   public enum Kind {
-    /** Somebody else holds the lease. */
+    /** Another holder has the lease. */
     BUSY,
     /** The operation is not possible with this set-up, or not at the moment. */
     UNAVAILABLE,

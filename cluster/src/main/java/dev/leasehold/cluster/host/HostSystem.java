@@ -35,9 +35,9 @@ public interface HostSystem {
   UUID randomId();
 
   /**
-   * A new set of calls with a time limit.
+   * Creates a runner for calls that may hang, each with this time limit.
    *
-   * @param most how many calls may be under way at once; further ones wait
+   * @param most how many calls may be under way at once; further calls wait
    */
   BoundedCalls calls(Duration limit, int most);
 
@@ -103,8 +103,8 @@ public interface HostSystem {
   /**
    * Gives a regular file to a user and a group, and lets that group write to it.
    *
-   * @param uid empty: the owner stays
-   * @param gid empty: the group and its rights stay
+   * @param uid the new owner; empty to keep the owner
+   * @param gid the new group; empty to keep the group and its rights
    */
   void giveAway(String file, OptionalInt uid, OptionalInt gid) throws IOException, StorageException;
 

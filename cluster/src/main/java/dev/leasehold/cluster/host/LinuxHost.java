@@ -103,7 +103,7 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
     try (OpenDirectory parent = OpenDirectory.onStorage(path.resolveSibling(".")).asOwner()) {
       parent.removeIfEmpty(String.valueOf(path.getFileName()));
     } catch (IOException e) {
-      // The directory does no harm.
+      // A directory that stays does no harm.
     }
   }
 
@@ -209,8 +209,9 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
   }
 
   /**
-   * Counts the cards that are hardware, or that a hypervisor gave. Cards on USB are left out: many
-   * servers have one to their management controller, with the same address for a whole model.
+   * Returns the addresses of the cards that are hardware or come from a hypervisor. Cards on USB
+   * are left out: many servers have such a card for their management controller, with the same
+   * address for a whole model.
    */
   @Override
   public Set<String> networkCards() {

@@ -108,7 +108,10 @@ public final class ClusterKey {
         .collect(Collectors.joining());
   }
 
-  /** Parses a {@link #text}; empty if it is not one, or has a wrong or missing character. */
+  /**
+   * Parses the result of {@link #text}; empty if the text has another form, or a wrong or missing
+   * character.
+   */
   public static Optional<ClusterKey> parse(String text) {
     List<SecretKeySpec> keys = new ArrayList<>();
     for (String line : text.strip().lines().toList()) {
@@ -242,7 +245,8 @@ public final class ClusterKey {
   }
 
   /**
-   * The ids of the keys with which data claims to be sealed. Anybody can falsify them.
+   * The ids of the keys with which data claims to be sealed. They are not authenticated, and may be
+   * forged.
    *
    * @throws DamagedRecordException if the bytes do not have the shape of sealed data
    */

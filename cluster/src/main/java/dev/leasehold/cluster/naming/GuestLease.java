@@ -12,8 +12,8 @@ public record GuestLease(UUID guest) {
   private static final String PREFIX = "network:";
 
   /**
-   * Whether {@code disk} has the form {@code network:UUID}. No file has, as disk paths are
-   * absolute.
+   * Whether {@code disk} has the form {@code network:UUID}. No file has such a name, as disk paths
+   * are absolute.
    */
   public static boolean is(String disk) {
     return disk.startsWith(PREFIX);

@@ -12,8 +12,8 @@ import java.util.Optional;
 /**
  * Decides which leases a disk has. The first lease is always that of the disk's path as written.
  * Hosts with libvirt's sanlock plugin take that lease, so they are locked out whatever {@code
- * lease_identity} is. The other identities add a second one, which all paths of one disk share
- * (libvirt-sanlock.md 8, row 10).
+ * lease_identity} is. The other identities add a second lease, which all paths of one disk share
+ * (docs/spec/libvirt-sanlock.md 8, row 10).
  *
  * <p>A disk in {@code local_directories} is the exception: its keys begin with the name of this
  * host ({@link LocalDisks}). Thread-safe.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * Derives the names of a disk's leases from its path (docs/spec/libvirt-sanlock.md 4,
- * docs/internals/design.md "Aliases").
+ * Derives the names of a disk's leases from its path (docs/spec/libvirt-sanlock.md 4, and {@code
+ * lease_identity} in docs/reference/configuration.md).
  *
  * <p>This package examines disks, never leases, and changes nothing.
  */

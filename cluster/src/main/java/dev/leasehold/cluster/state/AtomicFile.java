@@ -45,7 +45,7 @@ public final class AtomicFile {
    * place is replaced, not followed.
    *
    * @param permissions such as 0644, whatever the umask is
-   * @throws IOException if that has failed; the file may be replaced all the same
+   * @throws IOException if that has failed; the file may have been replaced anyway
    */
   public static void replace(Path file, byte[] content, int permissions) throws IOException {
     try (OpenDirectory directory = directoryOf(file)) {

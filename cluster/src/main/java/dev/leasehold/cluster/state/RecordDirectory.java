@@ -22,7 +22,7 @@ import java.util.TreeMap;
  * Thread-safe.
  */
 public final class RecordDirectory implements Records {
-  /** A directory with more files is not listed. */
+  /** The most files in a directory of records. A directory with more files is not listed. */
   private static final int MOST_FILES = 20_000;
 
   /** Where the directory is. */
@@ -40,7 +40,10 @@ public final class RecordDirectory implements Records {
     SHARED
   }
 
-  /** A link or a file has the name of the directory, so no host can read a record there. */
+  /**
+   * Thrown if a link or a file has the name of the records' directory, so that no host can read a
+   * record there.
+   */
   public static final class NoDirectoryException extends IOException {
     @Serial private static final long serialVersionUID = 1L;
 

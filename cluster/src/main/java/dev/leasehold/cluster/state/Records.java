@@ -12,8 +12,9 @@ import java.util.UUID;
 import java.util.regex.Pattern;
 
 /**
- * Records by name, each replaced as a whole: a reader sees the old content or the new one, also
- * after a crash. If several writers replace one record at the same time, one of them wins.
+ * A set of small named records, such as settings or host records. Each is replaced as a whole: a
+ * reader sees the old content or the new one, also after a crash. If several writers replace one
+ * record at the same time, one of them wins.
  *
  * <p>A name has letters, digits, hyphens and underscores. Implementations are thread-safe, and
  * block for as long as their storage does.
@@ -62,7 +63,7 @@ public interface Records {
   /**
    * Creates or replaces a record, and returns when it is on stable storage.
    *
-   * @throws IOException if that has failed; the record may be replaced all the same
+   * @throws IOException if that has failed; the record may have been replaced anyway
    */
   void replace(String name, byte[] content) throws IOException;
 

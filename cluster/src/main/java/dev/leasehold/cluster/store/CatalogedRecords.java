@@ -25,8 +25,8 @@ import java.util.SortedMap;
 import java.util.function.BiFunction;
 
 /**
- * Records of any name and size on a lease device (docs/decisions/0080). The {@link RecordCatalog}
- * gives each record an extent, in which it has its {@link RecordCopies}.
+ * Records of any name and size on a lease device (docs/decisions/0080-leases-on-a-device.md). The
+ * {@link RecordCatalog} gives each record an extent, in which it has its {@link RecordCopies}.
  *
  * <p>A record that fits into its extent is replaced without any lease, so a host that hangs holds
  * up no other writer. The catalog is changed only under the {@link DeviceGuard}: when a record is

@@ -6,8 +6,8 @@ import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.ondisk.LeaseException;
 
 /**
- * Takes leases exclusively for a change to a store, such as their removal: one after the other, by
- * one thread.
+ * Acquires leases exclusively for a change to a store, such as the removal of those leases. They
+ * are acquired one after the other, by one thread.
  */
 public interface Claim extends AutoCloseable {
   /** The holder name with which a cleanup takes a lease that it is about to remove. */
@@ -41,7 +41,7 @@ public interface Claim extends AutoCloseable {
    */
   void ensureValid() throws LeaseException;
 
-  /** Releases the lease. If it was cleared, nothing is written and nobody can acquire it. */
+  /** Releases the lease. If it was cleared, nothing is written and no host can acquire it. */
   void drop();
 
   @Override

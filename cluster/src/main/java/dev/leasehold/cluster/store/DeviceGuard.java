@@ -13,7 +13,7 @@ import java.util.concurrent.locks.LockSupport;
 
 /**
  * Takes the guard of a lease device: the lease under which its index and its catalog of records are
- * changed (docs/decisions/0080). Not thread-safe.
+ * changed (docs/decisions/0080-leases-on-a-device.md). Not thread-safe.
  */
 final class DeviceGuard {
   private static final Duration PAUSE = Duration.ofMillis(50);

@@ -17,8 +17,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The small records of a lease device, which lie behind its last slot (docs/decisions/0082). Each
- * has one page in each of its {@link RecordCopies}. A removed record has no content.
+ * The small records of a lease device, which lie behind its last slot
+ * (docs/decisions/0082-hosts-publish-their-times.md). Each has one page in each of its {@link
+ * RecordCopies}. A removed record has no content.
  *
  * <p>The name of a record gives its position, so hosts need not agree on one: a device has room for
  * the record of each host id and for the {@link #SINGLE} records. Thread-safe.

@@ -43,7 +43,7 @@ final class DeviceRemoval implements LeaseRemover {
       if (failed) {
         throw ErrorCode.EIO.fault("not tried, since a removal from " + device + " has failed");
       }
-      // A write that failed may yet be carried out, and would undo the next one.
+      // A write that failed may still be carried out, and would undo the next removal.
       failed = true;
       leases.remove(Name.of(name), hostId, claim::ensureValid);
       failed = false;

@@ -42,7 +42,7 @@ import java.util.function.LongConsumer;
 
 /**
  * A store that is a block device. Its leases lie in the slots of sanlock's resource index, and its
- * records behind the last slot (docs/guide/devices.md, docs/decisions/0080).
+ * records behind the last slot (docs/guide/devices.md, docs/decisions/0080-leases-on-a-device.md).
  */
 final class DeviceStore extends LeaseStore {
   /** The storage type of a device. A directory has the type of its file system instead. */
@@ -94,7 +94,7 @@ final class DeviceStore extends LeaseStore {
         return Optional.empty();
       }
     } catch (LeaseFailure e) {
-      // Reported by the next line.
+      // The next statement reports the device as detached.
     }
     return Optional.of(
         new Detachment(

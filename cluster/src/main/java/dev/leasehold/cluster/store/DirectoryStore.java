@@ -72,7 +72,8 @@ final class DirectoryStore extends LeaseStore {
   public Optional<String> absence() {
     return switch (host.typeOf(path())) {
       case DIRECTORY -> Optional.empty();
-      // A link to a device is refused: while the link is missing, nothing would show its kind.
+      // A link to a device is refused, because while the link is missing, nothing would show that
+      // the store is a device.
       case BLOCK_DEVICE ->
           Optional.of(path() + " leads to a block device; name that by its path below /dev");
       case MISSING, FILE ->
@@ -216,7 +217,7 @@ final class DirectoryStore extends LeaseStore {
   public void erase() throws StorageException, IOException {
     for (String lease : leases()) {
       try (BlockStore file = open(lease, TIMEOUT)) {
-        // An image may have a name like that of a lease, too.
+        // Check the content, because a disk image may have a name like that of a lease.
         if (isOwnLease(file, lease)) {
           boolean _ = storage.unlink(address.leasePath(lease), file, TIMEOUT);
         }

@@ -197,7 +197,8 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   /**
    * The identity for a new lockspace in this store.
    *
-   * @param occasion the same text if an interrupted creation is repeated, and else another one
+   * @param occasion a text that is the same when an interrupted creation is repeated, and differs
+   *     otherwise
    */
   public abstract UUID newIdentity(String occasion);
 
@@ -301,8 +302,8 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
       throws LeaseFailure;
 
   /**
-   * Removes a name that nobody can hold, if it still leads to the area that is open. Returns only
-   * when the removal cannot happen later any more, or the validity has ended.
+   * Removes a name whose lease no host can hold, if it still leads to the area that is open.
+   * Returns only when the removal cannot happen later any more, or the validity has ended.
    */
   public final void unlink(String lease, BlockStore open, ValidityCheck validity)
       throws LeaseException {
@@ -312,7 +313,8 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
         boolean _ = storage.unlink(address.leasePath(lease), open, TIMEOUT);
         return;
       } catch (StorageException e) {
-        // Changes of a directory are serialized, so a call that ends proves that earlier ones have.
+        // Changes of a directory are serialized, so a call that ends proves that the earlier calls
+        // have ended too.
         if (e.errno() != StorageException.TIMED_OUT) {
           throw e.toLeaseException();
         }
@@ -324,7 +326,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   public abstract Optional<StoreEntry> inspect(String name) throws IOException;
 
   /**
-   * Removes an entry that nobody can hold, unless it has changed since it was inspected.
+   * Removes an entry that no host can hold, unless it has changed since it was inspected.
    *
    * @return whether it was removed
    */
@@ -337,7 +339,10 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
    */
   public abstract LeaseRemover remover(Duration timeout);
 
-  /** The name of the lease that a host holds while it creates another; empty if it needs none. */
+  /**
+   * The name of the lease that a host holds while it creates another lease; empty if this kind of
+   * store needs no such lease.
+   */
   public abstract Optional<String> creationLease();
 
   // ---- records and checks ----

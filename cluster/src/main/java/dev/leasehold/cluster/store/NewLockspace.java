@@ -24,8 +24,8 @@ import java.util.function.Function;
  * Atomically creates the lockspace of a lease directory that has none.
  *
  * <p>It refuses a directory with lease files. Only a host that has joined creates a lease, so there
- * was a lockspace, and hosts may still be using it. A new one would show none of those hosts, and
- * their leases would be free for all.
+ * was a lockspace, and hosts may still be using it. A new lockspace would show none of those hosts,
+ * and their leases would be free for all.
  *
  * @param store a directory
  */

@@ -158,15 +158,17 @@ record RecordCopies(BlockStore device, long start, long firstPage, int pages, lo
     Optional<Copy> current = newestSound(found, Optional.empty());
     int last = current.map(Copy::number).orElse(-1);
     found.sort(Comparator.comparing(first -> first.number() == last));
-    // Somebody else may have written the highest number, and the next one would be negative.
+    // Another host may have written the highest possible sequence number, whose successor would be
+    // negative.
     long sequence = Math.min(current.map(Copy::sequence).orElse(0L), Long.MAX_VALUE - COPIES);
     byte[] bytes = new byte[pagesFor(content.length) * PAGE];
     ByteBuffer copy = ByteBuffer.wrap(bytes);
     copy.putInt(Long.BYTES + Integer.BYTES, content.length).put(HEAD, content);
     try {
       for (FirstPage first : found) {
-        // Each copy has a higher number than the one before it. So the last copy of the next writer
-        // outranks any write of this one that was still in flight when that writer began.
+        // Each copy has a higher sequence number than the previous copy. So the last copy of the
+        // next writer outranks any write of this writer that was still in flight when the next
+        // writer began.
         copy.putLong(0, ++sequence).putInt(Long.BYTES, checksumOf(bytes));
         writeFrom(bytes, first.number(), validity);
       }

@@ -23,7 +23,7 @@ public record StoreEntry(
     FORWARDING,
     /** A lease whose removal was interrupted, and that must be held again to be removed. */
     HALF_REMOVED,
-    /** A lease that was marked for its removal. Nobody can hold it any more. */
+    /** A lease that was marked for removal. No host can acquire it any more. */
     CLEARED,
     /** An empty file whose creation was interrupted. */
     UNFINISHED,
